@@ -111,6 +111,7 @@ linters:
             - github.com/maesh-dev/ichor/internal/expression
             - github.com/maesh-dev/ichor/internal/hosts
             - github.com/maesh-dev/ichor/internal/machineconfig
+            - github.com/maesh-dev/ichor/internal/nodeops
             - github.com/maesh-dev/ichor/internal/text/prose
             - github.com/maesh-dev/ichor/internal/rollout
             - github.com/maesh-dev/ichor/internal/schematic

@@ -18,17 +18,18 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // situation is a Cluster with one worker that is being upgraded to Kubernetes 1.36.
 type situation struct {
 	tcp     controlplanev1.TalosControlPlane
 	machine clusterv1.Machine
-	row     nodeops.Row
+	row     schedule.Row
 }
 
 func newSituation() *situation {
-	s := &situation{row: nodeops.Row{Machine: "w", Current: nodeops.System{Version: "v1.14.1"}, Target: nodeops.System{Version: "v1.14.1"}}}
+	s := &situation{row: schedule.Row{Machine: "w", Current: nodeops.System{Version: "v1.14.1"}, Target: nodeops.System{Version: "v1.14.1"}}}
 	s.tcp.ObjectMeta = metav1.ObjectMeta{
 		Namespace: "team", Name: "cp", Annotations: map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue},
 	}
@@ -57,7 +58,7 @@ func (s *situation) extension(t *testing.T) *Extension {
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: "cp"}
 
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &s.tcp, &s.machine).Build()
-	g.Expect(disruption.WritePlan(t.Context(), c, cluster, nodeops.Plan{Nodes: []nodeops.Row{s.row}})).To(Succeed())
+	g.Expect(disruption.WritePlan(t.Context(), c, cluster, schedule.Plan{Nodes: []schedule.Row{s.row}})).To(Succeed())
 
 	return &Extension{Client: c}
 }
@@ -72,7 +73,7 @@ func TestExtensionAcceptsInPlaceUpdatesOnlyIfNodeOperationsWillApplyThem(t *test
 		"the defaults":       {func(*situation) {}, true},
 		"a locked Machine":   {func(s *situation) { s.machine.Labels[controlplanev1.LockLabel] = "" }, true},
 		"a closed window":    {func(s *situation) { s.row.Reason = controlplanev1.OutsideWindowReason }, true},
-		"an unassessed node": {func(s *situation) { s.row = nodeops.Row{} }, true},
+		"an unassessed node": {func(s *situation) { s.row = schedule.Row{} }, true},
 		"an outdated plan":   {func(s *situation) { s.row.Current.Version, s.row.Target.Version = oldTalos, oldTalos }, true},
 		"another Machine is blocked": {func(s *situation) {
 			s.row.Machine, s.row.Reason = "other", controlplanev1.ConfigNotApplicableReason

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -128,7 +129,7 @@ func (o *imagesOptions) paths(ctx context.Context, found *analysis.Findings) (an
 }
 
 // add adds the images of one machine to the list and, with --check, to the checker.
-func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []nodeops.Versions) error {
+func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []upgradepath.Versions) error {
 	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
 	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // The keys of the plan ConfigMap. The rows are compressed, so that those of several thousand nodes fit.
@@ -37,27 +37,27 @@ func getPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Clust
 }
 
 // ReadSummary returns the summary of a Cluster's plan. It is empty until a valid plan has been published.
-func ReadSummary(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (nodeops.Summary, error) {
+func ReadSummary(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (schedule.Summary, error) {
 	object, err := getPlan(ctx, reader, cluster)
 	if err != nil {
-		return nodeops.Summary{}, err
+		return schedule.Summary{}, err
 	}
 
 	return summaryOf(object), nil
 }
 
-func summaryOf(object *corev1.ConfigMap) nodeops.Summary {
-	var summary nodeops.Summary
+func summaryOf(object *corev1.ConfigMap) schedule.Summary {
+	var summary schedule.Summary
 	if json.Unmarshal([]byte(object.Data[summaryKey]), &summary) != nil {
-		return nodeops.Summary{}
+		return schedule.Summary{}
 	}
 
 	return summary
 }
 
 // ReadPlan returns a Cluster's plan. It is empty until one has been published.
-func ReadPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (nodeops.Plan, error) {
-	plan := nodeops.Plan{Nodes: []nodeops.Row{}}
+func ReadPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (schedule.Plan, error) {
+	plan := schedule.Plan{Nodes: []schedule.Row{}}
 
 	object, err := getPlan(ctx, reader, cluster)
 	if err != nil || object.ResourceVersion == "" {
@@ -79,7 +79,7 @@ func ReadPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Clus
 }
 
 // WritePlan publishes a plan.
-func WritePlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, plan nodeops.Plan) error {
+func WritePlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, plan schedule.Plan) error {
 	object, err := getPlan(ctx, c, cluster)
 	if err != nil {
 		return err

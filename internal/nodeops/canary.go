@@ -41,17 +41,6 @@ func CanarySettingsOf(spec controlplanev1.CanaryPodSpec) CanarySettings {
 	}
 }
 
-// tests reports whether the first node of a pool runs the canary for some work. Work that is never undone does not wait for it.
-func (c CanarySettings) tests(work *Work, verdict *Verdict) bool {
-	if c.Image == "" || work.Kind != KindConfig {
-		return c.Image != "" && work.Kind == KindUpgrade
-	}
-
-	final := work.Urgent || work.TakesBack || work.Returns && verdict.Repairing
-
-	return !final && !verdict.Insisted && !work.RotatesCA && !work.InstallerOnly
-}
-
 // Proof states that a node of a pool is healthy with a change. The control plane is a pool of its own.
 type Proof struct {
 	ControlPlane    bool
@@ -86,7 +75,8 @@ type CanaryRecord struct {
 	Cause string `json:"cause,omitempty"`
 }
 
-func (c *CanaryRecord) wanted() bool { return !c.Started.IsZero() }
+// Wanted reports whether another run follows.
+func (c *CanaryRecord) Wanted() bool { return !c.Started.IsZero() }
 
 // CanaryName returns the name of the current run, with which the names of its Jobs begin.
 func (r *Record) CanaryName(machine string) string {

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeops decides on in-place operations: Talos upgrades, config changes, Kubernetes upgrades and requested reboots.
+// Package nodeops holds what all decisions about in-place operations share: the Work that a node needs, the Record and History on its
+// Machine, and the Settings. The operations are Talos upgrades, config changes, Kubernetes upgrades and requested reboots.
 //
-//   - Assess compares one node with its desired state and returns the next piece of work.
-//   - PathOf computes the hops of an upgrade across several minor versions, and limits the versions that nodes may get now.
-//   - Watch judges a config rollout by the health of the whole cluster, and decides which nodes go back to a previous config.
-//   - Admit decides which Machines of a cluster may start now, and why the others wait.
-//   - Next returns the next step of one running operation, and After the state that follows its action. steps.go has the state machine.
+// The packages below it decide, in this order:
 //
-// It is pure. The control-plane provider's reconcilers and the CLI import it.
+//   - upgradepath limits the versions that nodes may get now.
+//   - assess finds the next work for one node.
+//   - rolloutwatch decides whether a config rollout is taken back.
+//   - schedule decides which Machines start now, and reports the plan.
+//   - steps advances one running operation.
+//   - carotation advances a rotation of the Talos CA.
+//
+// They use the verdicts of health and safety. All are pure. The reconcilers, the adapters and the CLI import them.
 package nodeops

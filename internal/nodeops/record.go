@@ -12,6 +12,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
@@ -105,20 +106,20 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// cordons reports whether the operation cordons the Node, or has taken a cordon over.
-func (r *Record) cordons() bool { return r.Cordoned || r.Work.Reboot && !r.Work.Urgent }
+// Cordons reports whether the operation cordons the Node, or has taken a cordon over.
+func (r *Record) Cordons() bool { return r.Cordoned || r.Work.Reboots() && !r.Work.Urgent() }
 
 // Harm is a problem that a config change has caused.
 type Harm struct {
-	Problem  string   `json:"problem"`
-	Severity Severity `json:"severity,omitempty"`
+	Problem  string          `json:"problem"`
+	Severity health.Severity `json:"severity,omitempty"`
 
 	// Probe is true if a probe found it, and the node has not been healthy since.
 	Probe bool `json:"probe,omitempty"`
 }
 
-// explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
-func (h Harm) explains(problem Check) bool {
+// Explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
+func (h Harm) Explains(problem health.Check) bool {
 	return h.Probe && problem.Probe && problem.Severity <= h.Severity
 }
 
@@ -304,7 +305,7 @@ func (s State) Store(annotations map[string]string) error {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 
-	suspend := s.Running() && !s.Record.Step.inService()
+	suspend := s.Running() && !s.Record.Step.InService()
 
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
 	case suspend && !set:
@@ -319,9 +320,24 @@ func (s State) Store(annotations map[string]string) error {
 // OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
 // gates, and differs from the IDs of all earlier operations.
 func OperationID(work Work, history History) string {
-	if work.Urgent {
+	if work.Urgent() {
 		return "revert-" + Digest(work.Key, history.Last)
 	}
 
 	return strings.ToLower(string(work.Kind)) + "-" + Digest(work.Key, history.Last)
 }
+
+// Final reports whether the work must not be undone.
+func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }
+
+// Workload is a Deployment, StatefulSet or ReplicaSet with a pod on a node that is about to be drained.
+type Workload struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+
+	// Available is the number of its available replicas before the drain.
+	Available int32 `json:"available"`
+}
+
+func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }

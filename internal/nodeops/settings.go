@@ -97,11 +97,13 @@ func AppliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Ma
 	return tcp.NodeOperationsEnabled() && !onlyReported
 }
 
-func (s *Settings) hasHooks() bool {
+// HasHooks reports whether any reboot hook is set.
+func (s *Settings) HasHooks() bool {
 	return s.Hooks.BeforeDrain.IsDefined() || s.Hooks.AfterReboot.IsDefined()
 }
 
-func (s *Settings) hookTimeout() time.Duration {
+// HookTimeout is how long the Job of a reboot hook may run.
+func (s *Settings) HookTimeout() time.Duration {
 	return time.Duration(cmp.Or(s.Hooks.TimeoutSeconds, defaultHookTimeoutSeconds)) * time.Second
 }
 

@@ -90,11 +90,11 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		want   nodeops.Settings
 	}{
 		{nil, nodeops.Settings{
-			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: defaultCanary,
+			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
 		{inPool, nodeops.Settings{
 			Pool: "own", Windows: weekend, DrainTimeout: 30 * time.Minute, ReadyTimeout: time.Minute, Replace: true, ReportConfig: true, PowerCycle: true,
-			Canary: defaultCanary,
+			Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
 	} {
 		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})

@@ -42,3 +42,12 @@ func DefaultTiming() Timing {
 		Tolerance:      10 * time.Second,
 	}
 }
+
+// RecoveryTime is how long a node may need to show the effect of a config that was put back.
+func (t Timing) RecoveryTime(work Work) time.Duration {
+	if work.Light() || work.Impact == ImpactNetwork {
+		return t.TryTimeout
+	}
+
+	return t.RestartTimeout
+}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
@@ -44,6 +43,51 @@ func (s System) Meets(target System) bool {
 	return s.Version == target.Version && (target.Schematic == "" || target.Schematic == cmp.Or(s.Schematic, machineconfig.VanillaSchematic))
 }
 
+// Impact is what work interrupts on the node.
+type Impact int
+
+const (
+	// ImpactRestart is a live change that may restart services or static pods.
+	ImpactRestart Impact = iota
+
+	// ImpactLight is a live change that interrupts nothing.
+	ImpactLight
+
+	// ImpactNetwork is a live change that may cut the node off the network.
+	ImpactNetwork
+
+	// ImpactReboot drains and reboots the node.
+	ImpactReboot
+
+	// ImpactLegacyUpgrade is ImpactReboot through Talos' Upgrade call, which installs and reboots in one step.
+	ImpactLegacyUpgrade
+)
+
+// Purpose is why a node gets work.
+type Purpose int
+
+const (
+	// PurposeUpdate brings the node to a new desired state.
+	PurposeUpdate Purpose = iota
+
+	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never taken back.
+	PurposeInstallerImage
+
+	// PurposeRotateCA only brings the Talos CAs to the phase of a rotation. It has no Trial either.
+	PurposeRotateCA
+
+	// PurposeRevert applies a desired config that only puts back values of a kept one, as it does after a patch is deleted.
+	PurposeRevert
+
+	// PurposeTakeBack leaves the desired config for the last good one, because its rollout has failed.
+	PurposeTakeBack
+
+	// PurposeUrgentRevert and PurposeUrgentTakeBack need only the node's Talos API. They skip the ordinary preconditions, the drain and
+	// the handover of a virtual IP.
+	PurposeUrgentRevert
+	PurposeUrgentTakeBack
+)
+
 // Work is what one operation does. It holds no config values.
 type Work struct {
 	Kind Kind `json:"kind"`
@@ -58,19 +102,16 @@ type Work struct {
 	// Summary describes the work: "upgrade Talos from v1.13.9 to v1.14.1".
 	Summary string `json:"summary"`
 
-	// Reboot is true if the node is drained and rebooted, Try if the config is applied in try mode first, and Light if nothing on the
-	// node is interrupted.
-	Reboot bool `json:"reboot,omitempty"`
-	Try    bool `json:"try,omitempty"`
-	Light  bool `json:"light,omitempty"`
+	// Impact and Purpose are stored as flags. See MarshalJSON.
+	Impact  Impact  `json:"-"`
+	Purpose Purpose `json:"-"`
 
 	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
 	Formats bool `json:"formats,omitempty"`
 
-	// Installer is the image that installs Target. Legacy selects Talos' Upgrade call, which installs and reboots in one step.
+	// Installer is the image that installs Target.
 	Installer string `json:"installer,omitempty"`
 	Target    System `json:"target,omitzero"`
-	Legacy    bool   `json:"legacy,omitempty"`
 
 	// ConfigHash is the SHA-256 of the config to apply.
 	ConfigHash string `json:"configHash,omitempty"`
@@ -82,21 +123,6 @@ type Work struct {
 	// Change identifies the inputs and the paths of a config change.
 	Change Change `json:"change,omitzero"`
 
-	// Returns is true if the desired config only puts back values of a kept one, as it does after a patch is deleted. TakesBack is true
-	// if the work leaves the desired config for the last good one, because its rollout has failed.
-	Returns   bool `json:"returns,omitempty"`
-	TakesBack bool `json:"takesBack,omitempty"`
-
-	// Urgent is true if work that goes back needs only the node's Talos API: it skips the ordinary gates, the drain and the handover.
-	Urgent bool `json:"urgent,omitempty"`
-
-	// RotatesCA is true if the work only brings the Talos CAs to the phase of a rotation. It has no Trial, so Watch never blames it or takes
-	// it back.
-	RotatesCA bool `json:"rotatesCA,omitempty"`
-
-	// InstallerOnly is true if only the installer image changes, which no running node reads. Such work has no Trial either.
-	InstallerOnly bool `json:"installerOnly,omitempty"`
-
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 
@@ -107,66 +133,40 @@ type Work struct {
 // Pending reports whether there is any work.
 func (w Work) Pending() bool { return w.Kind != "" }
 
+// Light reports whether the work interrupts nothing.
+func (w Work) Light() bool { return w.Impact == ImpactLight }
+
+// Reboots reports whether the work reboots the node.
+func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
+
+// Reverts reports whether the work is a revert, urgent or not.
+func (w Work) Reverts() bool { return w.Purpose == PurposeRevert || w.Purpose == PurposeUrgentRevert }
+
+// TakesBack reports whether the work is a take-back, urgent or not.
+func (w Work) TakesBack() bool {
+	return w.Purpose == PurposeTakeBack || w.Purpose == PurposeUrgentTakeBack
+}
+
+// Urgent reports whether the work is an urgent revert or take-back.
+func (w Work) Urgent() bool {
+	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack
+}
+
 // GoesBack reports whether the work leads to a config that the node has run before.
-func (w Work) GoesBack() bool { return w.Returns || w.TakesBack }
+func (w Work) GoesBack() bool { return w.Reverts() || w.TakesBack() }
 
-// Blocker is a reason why something waits. The zero value means that nothing does.
-type Blocker struct {
-	// Reason is a reason of the NodeOperations condition.
-	Reason  string `json:"reason,omitempty"`
-	Message string `json:"message,omitempty"`
-}
-
-// Blocked returns a Blocker.
-func Blocked(reason, format string, args ...any) Blocker {
-	return Blocker{reason, fmt.Sprintf(format, args...)}
-}
-
-// Blocks reports whether the Blocker is set.
-func (b Blocker) Blocks() bool { return b.Reason != "" }
-
-// Assessment is the comparison of one node with its desired state.
-type Assessment struct {
-	// Current is empty if the node could not be probed.
-	Current, Target System
-
-	// Work is the next operation.
-	Work Work
-
-	// Problem reports a difference that no operation can remove. Other work may still be pending.
-	Problem Blocker
-
-	// Goals identify the desired state for each kind of work. A goal that could not be determined is missing.
-	Goals map[Kind]string
-
-	// Component is the next Kubernetes component that the node needs.
-	Component configchange.Component
-
-	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
-	InSync, Drifted bool
-
-	// TakenBack is true if the node was to be taken back, and has gone back as far as it can. Irreversible names what stays.
-	TakenBack    bool
-	Irreversible string
-
-	// UsesISCSI is true if the node has, or is to get, an iSCSI initiator.
-	UsesISCSI bool
-
-	// Inputs are the objects that the desired config is rendered from.
-	Inputs []machineconfig.Source
-
-	// Config is the config that Work applies. It holds secrets.
-	Config []byte
-}
-
-// Outdated reports whether the node needs a Talos upgrade.
-func (a Assessment) Outdated() bool { return !a.Current.Meets(a.Target) }
-
-// Supersedes reports whether a goal is known to be no longer desired.
-func (a Assessment) Supersedes(kind Kind, goal string) bool {
-	current, known := a.Goals[kind]
-
-	return known && current != goal
+// SetUrgent sets the urgency of a revert or a take-back. No other work can be urgent.
+func (w *Work) SetUrgent(urgent bool) {
+	switch {
+	case w.TakesBack() && urgent:
+		w.Purpose = PurposeUrgentTakeBack
+	case w.TakesBack():
+		w.Purpose = PurposeTakeBack
+	case w.Reverts() && urgent:
+		w.Purpose = PurposeUrgentRevert
+	case w.Reverts():
+		w.Purpose = PurposeRevert
+	}
 }
 
 // Hash returns the SHA-256 of a config in hex.
@@ -178,3 +178,6 @@ func Hash(config []byte) string {
 
 // Digest returns a short identifier for a list of strings.
 func Digest(parts ...string) string { return Hash([]byte(strings.Join(parts, "\x00")))[:16] }
+
+// UpgradeGoal returns the goal of a Talos upgrade.
+func UpgradeGoal(talos, schematic string) string { return Digest(talos, schematic) }

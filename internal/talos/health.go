@@ -7,7 +7,7 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // crashingExits is the number of failed runs in a row after which a service is not expected to recover.
@@ -45,44 +45,44 @@ func (n Node) NotReady() string {
 }
 
 // Checks returns the health of the required services and the control-plane components.
-func (n Node) Checks() nodeops.Health {
+func (n Node) Checks() health.Checks {
 	if n.Err != nil || len(n.Gaps) > 0 {
-		return nodeops.Health{{Name: "Talos API", Problem: "failed to read its services and static pods", Severity: nodeops.Unreadable}}
+		return health.Checks{{Name: "Talos API", Problem: "failed to read its services and static pods", Severity: health.Unreadable}}
 	}
 
-	var health nodeops.Health
+	var checks health.Checks
 
 	for _, service := range n.Services {
 		if service.Required() {
-			health = append(health, service.check())
+			checks = append(checks, service.check())
 		}
 	}
 
 	if n.ControlPlane && len(n.WantedPods) == 0 {
-		return append(health, nodeops.ChecksWithoutPods(components)...)
+		return append(checks, health.ChecksWithoutPods(components)...)
 	}
 
 	// Talos has no pod status while the kubelet's certificate is pending. The mirror pods still do.
 	if !n.ControlPlane || n.KubeletCSRPending {
-		return health
+		return checks
 	}
 
 	for _, component := range components {
 		if _, wanted := n.WantedPods[component]; wanted {
-			health = append(health, n.podCheck(component))
+			checks = append(checks, n.podCheck(component))
 		}
 	}
 
-	return health
+	return checks
 }
 
-func (s Service) check() nodeops.Check {
-	check := nodeops.Check{Name: s.ID, Problem: s.Problem(), Run: s.run}
+func (s Service) check() health.Check {
+	check := health.Check{Name: s.ID, Problem: s.Problem(), Run: s.run}
 
 	switch {
 	case s.Error != "" && s.exits >= crashingExits:
-		check.Severity = nodeops.Crashing
-	case check.Problem == "" && (!s.Running() || s.ID == nodeops.CheckKubelet && s.Healthy == nil):
+		check.Severity = health.Crashing
+	case check.Problem == "" && (!s.Running() || s.ID == health.CheckKubelet && s.Healthy == nil):
 		check.Problem = "service " + s.ID + " has not started"
 	}
 
@@ -91,18 +91,18 @@ func (s Service) check() nodeops.Check {
 
 // podCheck gives up early only on the API server, because the other components also crash while they wait for it. It waits for the
 // error, which is gone once the change is undone.
-func (n Node) podCheck(component string) nodeops.Check {
-	check := nodeops.Check{Name: component}
+func (n Node) podCheck(component string) health.Check {
+	check := health.Check{Name: component}
 
 	switch pod, running := n.StaticPod(component); {
 	case !running:
 		check.Problem = component + " is not running"
 	case pod.lastError != "":
 		check.Problem = component + " keeps exiting: " + pod.lastError
-		check.Severity = nodeops.Restarting
+		check.Severity = health.Restarting
 
 		if component == k8s.APIServerID {
-			check.Severity = nodeops.Crashing
+			check.Severity = health.Crashing
 		}
 	case !pod.Ready:
 		check.Problem = component + " is not ready: " + pod.Problem

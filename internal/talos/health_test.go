@@ -8,7 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -16,7 +16,7 @@ import (
 func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
 	t.Parallel()
 
-	wanted := map[string]nodeops.StaticPod{"kube-apiserver": {}}
+	wanted := map[string]health.StaticPod{"kube-apiserver": {}}
 
 	for name, test := range map[string]struct {
 		node    talos.Node

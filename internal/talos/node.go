@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // Node is one observation of a Machine's node. Anything that the node did not report is unknown, never assumed.
@@ -55,7 +55,7 @@ type Node struct {
 
 	// WantedPods are the control-plane components that Talos wants the kubelet to run, by name. APIServerPort is where the API
 	// server listens.
-	WantedPods    map[string]nodeops.StaticPod
+	WantedPods    map[string]health.StaticPod
 	APIServerPort int
 
 	// KubeletCSRPending is set if Talos has no static pod status because the kubelet's serving certificate is not approved.

@@ -14,11 +14,11 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // check runs a probe on a node.
-func (n *Nodes) check(ctx context.Context, machine string, probe func(context.Context, *session) (nodeops.Check, error)) (result nodeops.Check, err error) {
+func (n *Nodes) check(ctx context.Context, machine string, probe func(context.Context, *session) (health.Check, error)) (result health.Check, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { result, err = probe(ctx, s); return err })
 
 	return result, err
@@ -32,15 +32,15 @@ func (s *session) kubeletSpec(ctx context.Context) (spec *k8s.KubeletSpecSpec, e
 
 // CheckKubeletSpec tests whether Talos can build the kubelet's spec from the active config. If it cannot, the previous kubelet keeps
 // running, and none starts after a reboot. Source: Talos, internal/app/machined/pkg/controllers/k8s, nodeip.go and kubelet_spec.go.
-func (n *Nodes) CheckKubeletSpec(ctx context.Context, machine string, active []byte) (nodeops.Check, error) {
+func (n *Nodes) CheckKubeletSpec(ctx context.Context, machine string, active []byte) (health.Check, error) {
 	config, err := configloader.NewFromBytes(active)
 	if err != nil || config.K8sKubeletConfig() == nil {
-		return nodeops.Skips("its config has no kubelet settings that Ichor can read"), nil //nolint:nilerr // The error may quote the config.
+		return health.Skips("its config has no kubelet settings that Ichor can read"), nil //nolint:nilerr // The error may quote the config.
 	}
 
 	arguments := config.K8sKubeletConfig().ExtraArgs()
 
-	return n.check(ctx, machine, func(ctx context.Context, s *session) (nodeops.Check, error) {
+	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		if _, explicit := arguments["node-ip"]; !explicit {
 			if result, err := s.checkNodeIP(ctx); result.Problem != "" || err != nil {
 				return result, err
@@ -49,22 +49,22 @@ func (n *Nodes) CheckKubeletSpec(ctx context.Context, machine string, active []b
 
 		spec, err := s.kubeletSpec(ctx)
 		if spec == nil {
-			return nodeops.Fails("Talos has not built the kubelet's spec"), err
+			return health.Fails("Talos has not built the kubelet's spec"), err
 		}
 
 		for _, name := range slices.Sorted(maps.Keys(arguments)) {
 			missing := func(value string) bool { return !slices.Contains(spec.Args, "--"+name+"="+value) }
 			if slices.ContainsFunc(arguments[name], missing) {
-				return nodeops.Fails("Talos does not pass --%s to the kubelet, so no kubelet would start after a reboot", name), nil
+				return health.Fails("Talos does not pass --%s to the kubelet, so no kubelet would start after a reboot", name), nil
 			}
 		}
 
-		return nodeops.Check{}, nil
+		return health.Check{}, nil
 	})
 }
 
 // checkNodeIP repeats Talos' selection, because Talos keeps its previous result if no address matches.
-func (s *session) checkNodeIP(ctx context.Context) (nodeops.Check, error) {
+func (s *session) checkNodeIP(ctx context.Context) (health.Check, error) {
 	var (
 		filters   []string
 		addresses []netip.Addr
@@ -76,19 +76,19 @@ func (s *session) checkNodeIP(ctx context.Context) (nodeops.Check, error) {
 			filters = append(filters, "!"+subnet)
 		}
 	}); err != nil || len(filters) == 0 {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	routed := network.NewNodeAddress(network.NamespaceName, network.FilteredNodeAddressID(network.NodeAddressRoutedID, k8s.NodeAddressFilterNoK8s))
 	if err := read(ctx, s, routed, func(r *network.NodeAddress) { addresses = r.TypedSpec().IPs() }); err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if matching, _ := sideronet.FilterIPs(addresses, filters); len(matching) == 0 {
-		return nodeops.Fails("none of its addresses %v matches the kubelet's node IP subnets, so no kubelet would start after a reboot", addresses), nil
+		return health.Fails("none of its addresses %v matches the kubelet's node IP subnets, so no kubelet would start after a reboot", addresses), nil
 	}
 
-	return nodeops.Check{}, nil
+	return health.Check{}, nil
 }
 
 // protectedSysctls are the values without which a kubelet with protectKernelDefaults exits at start.
@@ -103,26 +103,26 @@ var protectedSysctls = []struct{ name, value string }{
 }
 
 // CheckSysctls tests whether the kubelet could start with the kernel's current parameters.
-func (n *Nodes) CheckSysctls(ctx context.Context, machine string) (nodeops.Check, error) {
-	return n.check(ctx, machine, func(ctx context.Context, s *session) (nodeops.Check, error) {
+func (n *Nodes) CheckSysctls(ctx context.Context, machine string) (health.Check, error) {
+	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		// Talos turns the protection off in a container.
 		spec, err := s.kubeletSpec(ctx)
 		if spec == nil || spec.Config["protectKernelDefaults"] != true {
-			return nodeops.Skips("its kubelet does not check kernel parameters"), err
+			return health.Skips("its kubelet does not check kernel parameters"), err
 		}
 
 		for _, sysctl := range protectedSysctls {
 			value, err := s.readFile(ctx, "/proc/sys/"+strings.ReplaceAll(sysctl.name, ".", "/"))
 			if err != nil {
-				return nodeops.Check{}, err
+				return health.Check{}, err
 			}
 
 			if value != sysctl.value {
-				return nodeops.Fails("sysctl %s is %s, and the kubelet starts only if it is %s", sysctl.name, value, sysctl.value), nil
+				return health.Fails("sysctl %s is %s, and the kubelet starts only if it is %s", sysctl.name, value, sysctl.value), nil
 			}
 		}
 
-		return nodeops.Check{}, nil
+		return health.Check{}, nil
 	})
 }
 

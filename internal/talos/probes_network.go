@@ -12,7 +12,7 @@ import (
 	timeres "github.com/siderolabs/talos/pkg/machinery/resources/time"
 	"google.golang.org/grpc/codes"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -29,17 +29,17 @@ func (s *session) queryTime(ctx context.Context, server string) error {
 
 // CheckTimeServers tests whether one of a node's time servers responds to it before ctx expires. Talos' own status stays
 // synchronized until the next boot.
-func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (nodeops.Check, error) {
-	return n.check(ctx, machine, func(ctx context.Context, s *session) (nodeops.Check, error) {
+func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Check, error) {
+	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		disabled, servers := false, &network.TimeServerStatusSpec{}
 
 		if err := read(ctx, s, timeres.NewStatus(), func(r *timeres.Status) { disabled = r.TypedSpec().SyncDisabled }); err != nil || disabled {
-			return nodeops.Skips("time synchronization is disabled"), err
+			return health.Skips("time synchronization is disabled"), err
 		}
 
 		status := network.NewTimeServerStatus(network.NamespaceName, network.TimeServerID)
 		if err := read(ctx, s, status, func(r *network.TimeServerStatus) { servers = r.TypedSpec() }); err != nil || len(servers.NTPServers) == 0 {
-			return nodeops.Skips("it has no time server"), err
+			return health.Skips("it has no time server"), err
 		}
 
 		results := make(chan error, len(servers.NTPServers))
@@ -52,30 +52,30 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (nodeops.C
 		for range servers.NTPServers {
 			err := <-results
 			if err == nil {
-				return nodeops.Check{}, nil
+				return health.Check{}, nil
 			}
 
 			anyExists = anyExists || !strings.Contains(err.Error(), noSuchHost)
 		}
 
 		if servers.UseNTS && anyExists {
-			return nodeops.Skips("its time servers use NTS, which the Talos API cannot query"), nil
+			return health.Skips("its time servers use NTS, which the Talos API cannot query"), nil
 		}
 
-		return nodeops.Fails("no time server responds (%s), so etcd and the kubelet would not start after a reboot", prose.Names(servers.NTPServers)), nil
+		return health.Fails("no time server responds (%s), so etcd and the kubelet would not start after a reboot", prose.Names(servers.NTPServers)), nil
 	})
 }
 
 // CheckResolver tests whether a DNS server responds to a node before ctx expires. The name does not exist, and is new to every cache.
-func (n *Nodes) CheckResolver(ctx context.Context, machine string) (nodeops.Check, error) {
-	return n.check(ctx, machine, func(ctx context.Context, s *session) (nodeops.Check, error) {
+func (n *Nodes) CheckResolver(ctx context.Context, machine string) (health.Check, error) {
+	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		switch err := s.queryTime(ctx, "ichor-"+strings.ToLower(rand.Text())+".invalid."); {
 		case err == nil || strings.Contains(err.Error(), noSuchHost):
-			return nodeops.Check{}, nil
+			return health.Check{}, nil
 		case codeOf(err) == codes.Unimplemented:
-			return nodeops.Check{}, err
+			return health.Check{}, err
 		default:
-			return nodeops.Fails("no DNS server responds to the node"), nil
+			return health.Fails("no DNS server responds to the node"), nil
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -38,22 +38,22 @@ func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
 	w.grow(1)
 	w.nodes[0].SetFaults(talossim.Faults{DeadServer: "192.0.2.53"})
 
-	timeServers := func() (nodeops.Check, error) { return w.open().CheckTimeServers(w.ctx, "cp1") }
-	resolver := func() (nodeops.Check, error) { return w.open().CheckResolver(w.ctx, "cp1") }
-	sysctls := func() (nodeops.Check, error) { return w.open().CheckSysctls(w.ctx, "cp1") }
-	kubeletSpec := func() (nodeops.Check, error) { return w.open().CheckKubeletSpec(w.ctx, "cp1", w.nodes[0].Config()) }
+	timeServers := func() (health.Check, error) { return w.open().CheckTimeServers(w.ctx, "cp1") }
+	resolver := func() (health.Check, error) { return w.open().CheckResolver(w.ctx, "cp1") }
+	sysctls := func() (health.Check, error) { return w.open().CheckSysctls(w.ctx, "cp1") }
+	kubeletSpec := func() (health.Check, error) { return w.open().CheckKubeletSpec(w.ctx, "cp1", w.nodes[0].Config()) }
 
 	passes := BeZero()
 	fails := func(text string) OmegaMatcher { return HaveField("Problem", ContainSubstring(text)) }
 
 	for _, c := range []struct {
 		patch string
-		probe func() (nodeops.Check, error)
+		probe func() (health.Check, error)
 		want  OmegaMatcher
 	}{
 		{document("TimeSyncConfig", "ntp: {servers: [ntp.typo.invalid, 192.0.2.53]}"), timeServers, fails("no time server responds")},
 		{document("TimeSyncConfig", "ntp: {servers: [ntp.typo.invalid, ntp.example.com]}"), timeServers, passes},
-		{document("TimeSyncConfig", "enabled: false"), timeServers, Equal(nodeops.Skips("time synchronization is disabled"))},
+		{document("TimeSyncConfig", "enabled: false"), timeServers, Equal(health.Skips("time synchronization is disabled"))},
 		{document("ResolverConfig", "nameservers: [{address: 192.0.2.53}]"), resolver, fails("no DNS server responds")},
 		{document("ResolverConfig", "nameservers: [{address: 192.0.2.54}]"), resolver, passes},
 		{`{machine: {sysctls: {kernel/panic: "0"}}}`, sysctls, fails("sysctl kernel.panic is 0")},

@@ -18,7 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // StaticPod is a pod that the kubelet runs from the node's own configuration. Talos refreshes its status every 15 seconds.
@@ -151,7 +151,7 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 			return err
 		}
 
-		node.WantedPods = map[string]nodeops.StaticPod{}
+		node.WantedPods = map[string]health.StaticPod{}
 
 		for wanted := range list.All() {
 			name, pod := wanted.Metadata().ID(), corev1.Pod{}
@@ -163,7 +163,7 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 				return status.Errorf(codes.Internal, "static pod %s cannot be read", name)
 			}
 
-			node.WantedPods[name] = nodeops.StaticPod{Versions: pod.Annotations, Image: pod.Spec.Containers[0].Image}
+			node.WantedPods[name] = health.StaticPod{Versions: pod.Annotations, Image: pod.Spec.Containers[0].Image}
 
 			if name == k8s.APIServerID {
 				node.APIServerPort = cmp.Or(securePort(pod.Spec.Containers[0].Command), node.APIServerPort)

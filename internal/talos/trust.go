@@ -9,16 +9,16 @@ import (
 	secretsres "github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // Trust reads the CAs that the Talos API of each node works with, over new connections. They may differ from those in the node's config:
 // a worker gets its certificate and its accepted CAs from trustd on a control-plane node, and keeps the old ones until trustd responds.
 // Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
-func (n *Nodes) Trust(ctx context.Context) map[string]nodeops.Trust {
+func (n *Nodes) Trust(ctx context.Context) map[string]carotation.Trust {
 	names := n.Machines()
-	results := make([]nodeops.Trust, len(names))
+	results := make([]carotation.Trust, len(names))
 
 	var reads errgroup.Group
 
@@ -30,7 +30,7 @@ func (n *Nodes) Trust(ctx context.Context) map[string]nodeops.Trust {
 
 	_ = reads.Wait() // errors are part of the results
 
-	all := make(map[string]nodeops.Trust, len(names))
+	all := make(map[string]carotation.Trust, len(names))
 	for i, name := range names {
 		all[name] = results[i]
 	}
@@ -39,8 +39,8 @@ func (n *Nodes) Trust(ctx context.Context) map[string]nodeops.Trust {
 }
 
 // trustOf needs the admin role, because the resource also holds the node's keys.
-func (n *Nodes) trustOf(ctx context.Context, machine string) nodeops.Trust {
-	var trust nodeops.Trust
+func (n *Nodes) trustOf(ctx context.Context, machine string) carotation.Trust {
+	var trust carotation.Trust
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {
@@ -57,7 +57,7 @@ func (n *Nodes) trustOf(ctx context.Context, machine string) nodeops.Trust {
 		})
 	})
 	if err != nil {
-		return nodeops.Trust{Unreachable: Message(err)}
+		return carotation.Trust{Unreachable: Message(err)}
 	}
 
 	return trust

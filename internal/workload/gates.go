@@ -12,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // CheckGates returns the first gate that is closed. A gate whose objects cannot be read is closed.
@@ -22,7 +23,7 @@ func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev
 			return nodeops.Blocked(controlplanev1.GateClosedReason, "gate %s is closed because it is unreadable; correct or remove it: %v", gate.Name, err)
 		}
 
-		if blocker := nodeops.CheckGate(gate, objects); blocker.Blocks() {
+		if blocker := schedule.CheckGate(gate, objects); blocker.Blocks() {
 			return blocker
 		}
 	}

@@ -20,15 +20,15 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // ReadNode reads a Node and the mirror pods of some control-plane components. What does not exist is left out.
-func ReadNode(ctx context.Context, reader client.Reader, name string, components []string) (nodeops.Kubernetes, error) {
-	found := nodeops.Kubernetes{Node: &corev1.Node{}, MirrorPods: map[string]*corev1.Pod{}}
+func ReadNode(ctx context.Context, reader client.Reader, name string, components []string) (health.Kubernetes, error) {
+	found := health.Kubernetes{Node: &corev1.Node{}, MirrorPods: map[string]*corev1.Pod{}}
 
 	if err := reader.Get(ctx, client.ObjectKey{Name: name}, found.Node); err != nil {
-		return nodeops.Kubernetes{}, client.IgnoreNotFound(err)
+		return health.Kubernetes{}, client.IgnoreNotFound(err)
 	}
 
 	for _, component := range components {
@@ -38,7 +38,7 @@ func ReadNode(ctx context.Context, reader client.Reader, name string, components
 		case err == nil:
 			found.MirrorPods[component] = pod
 		case !apierrors.IsNotFound(err):
-			return nodeops.Kubernetes{}, err
+			return health.Kubernetes{}, err
 		}
 	}
 

@@ -9,18 +9,19 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
-// measureAdmit times nodeops.Admit for a cluster in which every worker needs an upgrade. It alternates between a small and a large cluster,
+// measureAdmit times schedule.Admit for a cluster in which every worker needs an upgrade. It alternates between a small and a large cluster,
 // so that other load on the host affects both alike.
 func measureAdmit(_ context.Context, s sizes) ([]result, error) {
-	clusters := [2]nodeops.Cluster{outdatedCluster(s.planMachines), outdatedCluster(planGrowth * s.planMachines)}
+	clusters := [2]schedule.Input{outdatedCluster(s.planMachines), outdatedCluster(planGrowth * s.planMachines)}
 
 	var took [2][]time.Duration
 
 	for i := range 2 * s.planRounds {
 		begin := time.Now()
-		admissions := nodeops.Admit(clusters[i%2])
+		admissions := schedule.Admit(clusters[i%2])
 		took[i%2] = append(took[i%2], time.Since(begin))
 
 		if !admissions[0].Granted || admissions[1].Granted {
@@ -36,14 +37,14 @@ func measureAdmit(_ context.Context, s sizes) ([]result, error) {
 	}, nil
 }
 
-func outdatedCluster(workers int) nodeops.Cluster {
-	cluster := nodeops.Cluster{Now: time.Now()}
+func outdatedCluster(workers int) schedule.Input {
+	cluster := schedule.Input{Cluster: nodeops.Cluster{Now: time.Now()}}
 
 	for i := range workers {
 		name := nodeops.Digest(planName(i)) // unsorted, as in a cache
 		cluster.Machines = append(cluster.Machines, nodeops.Machine{Name: name, NodeName: name, Assessment: nodeops.Assessment{
 			Current: nodeops.System{Version: "v1.13.9"}, Target: nodeops.System{Version: "v1.14.1"},
-			Work: nodeops.Work{Kind: nodeops.KindUpgrade, Reboot: true},
+			Work: nodeops.Work{Kind: nodeops.KindUpgrade, Impact: nodeops.ImpactReboot},
 		}})
 	}
 

@@ -20,7 +20,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -183,7 +183,7 @@ func (o *operations) bareRollout(ctx context.Context) (time.Duration, error) {
 	}
 
 	start := time.Now()
-	err := scale.Each(ctx, len(o.workers), nodeops.MaxLightOperations, func(ctx context.Context, i int) error {
+	err := scale.Each(ctx, len(o.workers), schedule.MaxLightOperations, func(ctx context.Context, i int) error {
 		node := o.workers[i]
 		machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: o.key.Namespace, Name: node.Name()}}
 

@@ -10,7 +10,7 @@ import (
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -42,7 +42,7 @@ func measureFleet(ctx context.Context, s sizes) ([]result, error) {
 			return nil, err
 		}
 
-		waitErr := o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == 2 })
+		waitErr := o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == 2 })
 		memory, err := scale.MemoryOf(o.ControlPlane.PID())
 
 		return append(results, limited(fmt.Sprintf("%d nodes: peak memory", s.fleet), float64(memory.Peak)/megabyte, mega, maxFleetMegabytes, "")),

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -42,7 +42,7 @@ func (o *operations) addLightWorkers(ctx context.Context, world *talossim.World,
 
 	added := make([]*talossim.Node, count)
 
-	err = scale.Each(ctx, count, nodeops.MaxLightOperations, func(ctx context.Context, i int) (err error) {
+	err = scale.Each(ctx, count, schedule.MaxLightOperations, func(ctx context.Context, i int) (err error) {
 		name := fmt.Sprint("light", i)
 		config := bytes.Replace(o.workers[0].Config(), []byte("hostname: "+o.workers[0].Name()), []byte("hostname: "+name), 1)
 
@@ -61,7 +61,7 @@ func (o *operations) addLightWorkers(ctx context.Context, world *talossim.World,
 	o.workers = append(o.workers, added...)
 	progress("%d light workers exist", count)
 
-	return o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == len(o.workers)+1 })
+	return o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == len(o.workers)+1 })
 }
 
 // createMachine creates a Machine and its TalosConfig with the status of a worker that has joined.

@@ -17,7 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -67,7 +67,7 @@ func withOperations(ctx context.Context, workers int, measure func(*operations) 
 		return nil, err
 	}
 
-	if err := o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == workers+1 }); err != nil {
+	if err := o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == workers+1 }); err != nil {
 		return nil, err
 	}
 
@@ -93,8 +93,8 @@ func (o *operations) meta() metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: o.key.Namespace, Name: o.key.Name}
 }
 
-func (o *operations) awaitPlan(ctx context.Context, done func(nodeops.Summary) bool) error {
-	var summary nodeops.Summary
+func (o *operations) awaitPlan(ctx context.Context, done func(schedule.Summary) bool) error {
+	var summary schedule.Summary
 
 	err := wait.PollUntilContextTimeout(ctx, clusterPoll, operationsTimeout, true, func(ctx context.Context) (bool, error) {
 		latest, err := disruption.ReadSummary(ctx, o.Client, &clusterv1.Cluster{ObjectMeta: o.meta()})
@@ -122,7 +122,7 @@ func (o *operations) awaitWorkers(ctx context.Context, reached func(*talossim.No
 	})
 	took := time.Since(begin)
 
-	return took, errors.Join(err, o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == s.Total }))
+	return took, errors.Join(err, o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == s.Total }))
 }
 
 func (o *operations) sysctlPatch() []client.Object {

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -123,7 +123,7 @@ func (r *rollouts) measurePatch(ctx context.Context, m *meter) error {
 	}
 
 	r.patchUsage, err = m.measure(ctx, "patch", func() error {
-		return m.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == s.Total })
+		return m.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == s.Total })
 	})
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
@@ -76,7 +76,7 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 		return err
 	}
 
-	if err := b.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == storageReplicas }); err != nil {
+	if err := b.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == storageReplicas }); err != nil {
 		return err
 	}
 
@@ -172,7 +172,7 @@ func (b *storageBench) block(ctx context.Context) error {
 		return err
 	}
 
-	if err := b.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.Reason == controlplanev1.StorageUnsafeReason }); err != nil {
+	if err := b.awaitPlan(ctx, func(s schedule.Summary) bool { return s.Reason == controlplanev1.StorageUnsafeReason }); err != nil {
 		return err
 	}
 

@@ -24,6 +24,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -104,11 +105,11 @@ func (f *uiFleet) addNode(ctx context.Context, i int) error {
 	}))
 }
 
-func (f *uiFleet) plan() nodeops.Plan {
-	plan := nodeops.Plan{Summary: nodeops.Summary{Reason: controlplanev1.OperationQueuedReason, Total: f.nodes, TalosVersion: "v1.14.0"}}
+func (f *uiFleet) plan() schedule.Plan {
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.OperationQueuedReason, Total: f.nodes, TalosVersion: "v1.14.0"}}
 
 	for i := range f.nodes {
-		plan.Nodes = append(plan.Nodes, nodeops.Row{
+		plan.Nodes = append(plan.Nodes, schedule.Row{
 			Machine: scale.MachineName(i), Node: scale.MachineName(i), ControlPlane: i < uiControlPlanes,
 			Current: nodeops.System{Version: "v1.14.0"}, Target: nodeops.System{Version: "v1.14.1"}, Description: "upgrade Talos from v1.14.0 to v1.14.1",
 			Blocker: nodeops.Blocker{Reason: controlplanev1.OperationQueuedReason, Message: "waiting for the nodes before it"},

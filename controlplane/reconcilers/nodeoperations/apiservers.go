@@ -11,13 +11,13 @@ import (
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // readControlPlane reads etcd, and queries the API server of each control-plane node.
-func (s *scope) readControlPlane(ctx context.Context, into *safety, machines []clusterv1.Machine) {
+func (s *scope) readControlPlane(ctx context.Context, into *safetyReading, machines []clusterv1.Machine) {
 	s.readEtcd(ctx, into, machines)
 
 	into.apiServers = nil
@@ -30,7 +30,7 @@ func (s *scope) readControlPlane(ctx context.Context, into *safety, machines []c
 		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
 
 		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
-			into.apiServers = append(into.apiServers, nodeops.APIServer{Machine: m.Name})
+			into.apiServers = append(into.apiServers, health.APIServer{Machine: m.Name})
 		}
 	}
 
@@ -43,9 +43,9 @@ func (s *scope) readControlPlane(ctx context.Context, into *safety, machines []c
 	queries.Wait()
 }
 
-func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) nodeops.APIServer {
-	pod, _ := node.StaticPod(nodeops.CheckAPIServer)
-	server := nodeops.APIServer{
+func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) health.APIServer {
+	pod, _ := node.StaticPod(health.CheckAPIServer)
+	server := health.APIServer{
 		Machine: node.Machine, PodReady: pod.Ready || node.KubeletCSRPending, NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
 	}
 

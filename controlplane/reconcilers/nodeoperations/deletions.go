@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // holdDeletions keeps a pre-drain hook on all Machines while any gate holds deletions. It releases deleted Machines one at a time, so
@@ -23,7 +24,7 @@ func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
 	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
 	wanted := len(gates) > 0 && !s.deleting()
 
-	var deletions []nodeops.Deletion
+	var deletions []schedule.Deletion
 
 	for i := range v.all {
 		m := &v.all[i]
@@ -40,8 +41,8 @@ func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
 	return s.releaseDeletion(ctx, v, gates, deletions)
 }
 
-func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) nodeops.Deletion {
-	return nodeops.Deletion{
+func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
+	return schedule.Deletion{
 		Machine: m.Name, Held: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
 		Leased:     lease.Entries[m.Name].Operation == disruption.Deletion,
 		NeedsLease: util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
@@ -49,16 +50,16 @@ func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) nodeops.Deletion 
 	}
 }
 
-func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, deletions []nodeops.Deletion) error {
+func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, deletions []schedule.Deletion) error {
 	var rebooting string
 
 	for i := range v.Machines {
-		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboot {
+		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboots() {
 			rebooting = max(rebooting, m.Name)
 		}
 	}
 
-	next, awaited := nodeops.NextDeletion(deletions, rebooting)
+	next, awaited := schedule.NextDeletion(deletions, rebooting)
 	if next == "" {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -24,14 +25,14 @@ const shortestInterval = 250 * time.Millisecond
 // operation is one Machine during one reconcile of the executor.
 type operation struct {
 	*scope
-	nodeops.Operation
+	steps.Operation
 
 	machine *clusterv1.Machine
 	config  *bootstrapv1.TalosConfig
 	lease   *disruption.Lease
 
 	result  result
-	safety  safety
+	safety  safetyReading
 	drain   *workload.Drain
 	pending workload.Pending
 
@@ -90,10 +91,10 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 // hasLightWork reports whether the operation that runs, or else the one that is granted, interrupts nothing on the node.
 func (o *operation) hasLightWork() bool {
 	if o.State.Running() {
-		return o.State.Record.Work.Light
+		return o.State.Record.Work.Light()
 	}
 
-	return o.Granted != "" && o.shared.result(o.machine.Name).Work.Light
+	return o.Granted != "" && o.shared.result(o.machine.Name).Work.Light()
 }
 
 // operationOf returns nil if node operations do not apply to the Machine.
@@ -121,7 +122,7 @@ func (r *Reconciler) operationOf(ctx context.Context, key client.ObjectKey) (_ *
 	}
 
 	// A stale cache must neither drain a node, nor cancel an operation, nor repeat a run of the canary.
-	lightAndGranted := o.State.Record.Work.Light && o.Granted == o.State.Record.ID && !o.Reads().Has(nodeops.ReadsCanary)
+	lightAndGranted := o.State.Record.Work.Light() && o.Granted == o.State.Record.ID && !o.Reads().Has(steps.ReadsCanary)
 	if !o.State.Running() || lightAndGranted {
 		return o, nil
 	}

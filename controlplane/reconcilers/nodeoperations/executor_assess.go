@@ -17,6 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -108,7 +110,7 @@ func (o *operation) assess(ctx context.Context) error {
 	}
 
 	o.result = result{key: key}
-	subject := nodeops.Subject{
+	subject := assess.Subject{
 		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations, Path: o.path,
 		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig, TakeBack: o.TakesBack(),
 	}
@@ -139,7 +141,7 @@ func (o *operation) assess(ctx context.Context) error {
 		subject.Kept = configsIn(secret)
 	}
 
-	o.result.Assessment = nodeops.Assess(subject)
+	o.result.Assessment = assess.Assess(subject)
 	o.result.fingerprint = subject.Fingerprint
 
 	return nil
@@ -150,7 +152,7 @@ func (o *operation) assessedNode() nodeops.Node {
 	node := o.Node
 	record := &o.State.Record
 
-	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light && nodeops.Hash(node.Active) == record.Work.ConfigHash
+	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
 		node.Active = node.Persistent
 	}
@@ -164,11 +166,11 @@ func unknownResult(why string) result {
 }
 
 // resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.
-func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error {
+func (o *operation) resolve(ctx context.Context, subject *assess.Subject) error {
 	config := o.config
 	machine := machineconfig.NewMachine(o.machine)
 	machine.KubernetesVersion = o.ownKubernetesVersion()
-	stopsOnTheWay := machine.KubernetesVersion != nodeops.KubernetesOf(o.tcp, o.machine)
+	stopsOnTheWay := machine.KubernetesVersion != upgradepath.KubernetesOf(o.tcp, o.machine)
 
 	if o.updatesInPlace() {
 		config = o.config.DeepCopy()

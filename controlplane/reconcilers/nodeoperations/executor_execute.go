@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -27,7 +28,7 @@ import (
 )
 
 // execute carries out a decision.
-func (o *operation) execute(ctx context.Context, decision nodeops.Decision) error {
+func (o *operation) execute(ctx context.Context, decision steps.Decision) error {
 	switch decision.Action.(type) {
 	case nil:
 		wasRunning := o.State.Running()
@@ -45,20 +46,20 @@ func (o *operation) execute(ctx context.Context, decision nodeops.Decision) erro
 		}
 
 		return errors.Join(o.completeUpdate(ctx), o.releaseNode(ctx))
-	case nodeops.Pull, nodeops.Install, nodeops.Reboot:
+	case steps.Pull, steps.Install, steps.Reboot:
 		o.inBackground(ctx, decision)
 
 		return nil
-	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo, nodeops.Revert,
-		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook,
-		nodeops.StartCanary, nodeops.StopCanary:
+	case steps.Rollback, steps.MoveVIP, steps.Try, steps.Confirm, steps.Undo, steps.Revert,
+		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
+		steps.StartCanary, steps.StopCanary:
 	}
 
 	return o.act(ctx, decision)
 }
 
 // inBackground hands the operation over to a task. The caller must not use it afterwards.
-func (o *operation) inBackground(ctx context.Context, decision nodeops.Decision) {
+func (o *operation) inBackground(ctx context.Context, decision steps.Decision) {
 	key := client.ObjectKeyFromObject(o.machine)
 
 	o.tasks.run(ctx, key, func(ctx context.Context) error { return o.act(ctx, decision) }, func(err error) {
@@ -73,7 +74,7 @@ func (o *operation) inBackground(ctx context.Context, decision nodeops.Decision)
 }
 
 // act performs a decision's action, and stores the state that follows its result.
-func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
+func (o *operation) act(ctx context.Context, decision steps.Decision) error {
 	err := o.perform(ctx, decision)
 
 	// The task was canceled, or the call could not be recorded. The state is then not this reconcile's to write.
@@ -81,14 +82,14 @@ func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
 		return err
 	}
 
-	var result nodeops.Result
+	var result steps.Result
 	if err != nil {
-		result = nodeops.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
+		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
 	}
 
 	o.Now = o.Clock.Now()
 
-	if saveErr := o.save(ctx, nodeops.After(o.Operation, decision, result)); saveErr != nil {
+	if saveErr := o.save(ctx, steps.After(o.Operation, decision, result)); saveErr != nil {
 		return saveErr
 	}
 
@@ -100,7 +101,7 @@ func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
 	return nil
 }
 
-func (o *operation) perform(ctx context.Context, decision nodeops.Decision) error {
+func (o *operation) perform(ctx context.Context, decision steps.Decision) error {
 	if o.Keeps(decision) {
 		if err := o.keep(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
@@ -113,40 +114,40 @@ func (o *operation) perform(ctx context.Context, decision nodeops.Decision) erro
 }
 
 // dispatch calls the adapter for the decision's action.
-func (o *operation) dispatch(ctx context.Context, decision nodeops.Decision) error {
+func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error {
 	name := o.machine.Name
 	next := decision.State
 
 	switch action := decision.Action.(type) {
-	case nodeops.Pull:
+	case steps.Pull:
 		return o.pull(ctx)
-	case nodeops.Install:
+	case steps.Install:
 		return o.nodes.Install(ctx, name, next.Record.Work.Installer, o.once(next))
-	case nodeops.Reboot:
+	case steps.Reboot:
 		return o.reboot(ctx, next)
-	case nodeops.Rollback:
+	case steps.Rollback:
 		return o.rollback(ctx, next)
-	case nodeops.MoveVIP:
+	case steps.MoveVIP:
 		return o.moveVIP(ctx, action)
-	case nodeops.Try:
+	case steps.Try:
 		return o.try(ctx, next, action.Timeout)
-	case nodeops.Confirm:
+	case steps.Confirm:
 		return o.confirm(ctx)
-	case nodeops.Undo:
+	case steps.Undo:
 		return o.nodes.Apply(ctx, name, o.Node.Persistent)
-	case nodeops.Revert:
+	case steps.Revert:
 		return o.nodes.Apply(ctx, name, o.Assessment.Config)
-	case nodeops.EvictReplicas:
+	case steps.EvictReplicas:
 		return o.inWorkload(ctx, o.evictReplicas)
-	case nodeops.Drain:
+	case steps.Drain:
 		return o.inWorkload(ctx, o.evictPods)
-	case nodeops.SyncManifests:
+	case steps.SyncManifests:
 		return o.inWorkload(ctx, o.syncManifests)
-	case nodeops.Restore:
+	case steps.Restore:
 		return o.inWorkload(ctx, o.restore)
-	case nodeops.StartHook, nodeops.StopHook:
+	case steps.StartHook, steps.StopHook:
 		return o.changeJob(ctx, action)
-	case nodeops.StartCanary, nodeops.StopCanary:
+	case steps.StartCanary, steps.StopCanary:
 		return o.changeCanary(ctx, action)
 	}
 
@@ -167,7 +168,7 @@ func (o *operation) inWorkload(ctx context.Context, change func(context.Context,
 	return change(ctx, live)
 }
 
-func (o *operation) moveVIP(ctx context.Context, action nodeops.MoveVIP) error {
+func (o *operation) moveVIP(ctx context.Context, action steps.MoveVIP) error {
 	if action.WithLeadership {
 		o.forwardLeadership(ctx)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -22,7 +23,7 @@ const kubernetesTimeout = 5 * time.Second
 // observeHealth checks the node's services, its etcd member, its static pods and its Node.
 func (o *operation) observeHealth(ctx context.Context) {
 	record := &o.State.Record
-	probeSuffices := o.NeedsOnlyProbe(record.Work)
+	probeSuffices := o.NeedsOnlyPoll(record.Work)
 	lostReadiness := record.Before.Ready && o.Node.NotReady != ""
 	needsDetails := !probeSuffices || lostReadiness
 
@@ -52,7 +53,7 @@ func (o *operation) observeHealth(ctx context.Context) {
 	}
 
 	var (
-		probed  nodeops.Health
+		probed  health.Checks
 		probing sync.WaitGroup
 	)
 
@@ -60,11 +61,11 @@ func (o *operation) observeHealth(ctx context.Context) {
 	kubernetes := o.readKubernetes(ctx, node)
 	probing.Wait()
 
-	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work), probed)
+	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work.Component, work.Images[work.Component]), probed)
 }
 
-func (o *operation) etcdCheck() nodeops.Check {
-	check := nodeops.Check{Name: "etcd member"}
+func (o *operation) etcdCheck() health.Check {
+	check := health.Check{Name: "etcd member"}
 	if !slices.ContainsFunc(o.safety.etcd.MembersOf(o.machine.Name), etcd.MemberState.Healthy) {
 		check.Problem = "its etcd member is not healthy or has not caught up"
 	}
@@ -73,7 +74,7 @@ func (o *operation) etcdCheck() nodeops.Check {
 }
 
 // readKubernetes goes through the control-plane endpoint, so a change that breaks the endpoint does not pass.
-func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops.Kubernetes {
+func (o *operation) readKubernetes(ctx context.Context, node talos.Node) health.Kubernetes {
 	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
 	defer cancel()
 
@@ -81,7 +82,7 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops
 
 	live, err := workload.Connect(ctx, o.Client, o.ClusterCache, o.key)
 	if err != nil {
-		return nodeops.Kubernetes{Unreadable: unreadable}
+		return health.Kubernetes{Unreadable: unreadable}
 	}
 
 	found, err := workload.ReadNode(ctx, live, o.nodeName(o.machine), slices.Collect(maps.Keys(node.WantedPods)))
@@ -99,7 +100,7 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops
 
 // holdsVIP errs on the side of true, because the next attempt only costs a kubelet restart.
 func (o *operation) holdsVIP(ctx context.Context) bool {
-	if !o.Disruption.ControlPlane || o.State.Record.Work.Light || o.Unreachable != "" {
+	if !o.Disruption.ControlPlane || o.State.Record.Work.Light() || o.Unreachable != "" {
 		return false
 	}
 

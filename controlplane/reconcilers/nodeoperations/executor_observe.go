@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -46,12 +47,12 @@ func (o *operation) observe(ctx context.Context) error {
 
 	reads := o.Reads()
 
-	if reads.Has(nodeops.ReadsHooks) {
+	if reads.Has(steps.ReadsHooks) {
 		o.observeHooks(ctx)
 	}
 
-	if o.NeedsOnlyProbe(o.State.Record.Work) {
-		reads &= nodeops.ReadsHealth | nodeops.ReadsCanary
+	if o.NeedsOnlyPoll(o.State.Record.Work) {
+		reads &= steps.ReadsHealth | steps.ReadsCanary
 	} else if err := o.observeDisruption(ctx, reads); err != nil {
 		return err
 	}
@@ -63,33 +64,33 @@ func (o *operation) observe(ctx context.Context) error {
 	return nil
 }
 
-func (o *operation) observeStep(ctx context.Context, reads nodeops.Reads) {
-	if reads.Has(nodeops.ReadsDrain) && !o.Disruption.Unused {
+func (o *operation) observeStep(ctx context.Context, reads steps.Reads) {
+	if reads.Has(steps.ReadsDrain) && !o.Disruption.Unused {
 		if err := o.observeDrain(ctx); err != nil {
 			o.drain = nil
 			o.Undrained = err.Error()
 		}
 	}
 
-	if reads.Has(nodeops.ReadsCanary) && o.Settings.Canary.Image != "" {
+	if reads.Has(steps.ReadsCanary) && o.Settings.Canary.Image != "" {
 		if err := o.observeCanary(ctx); err != nil {
 			o.Canary = nodeops.Canary{Obstacle: err.Error()}
 		}
 	}
 
-	if reads.Has(nodeops.ReadsWorkloads) {
+	if reads.Has(steps.ReadsWorkloads) {
 		o.observeWorkloads(ctx)
 	}
 
-	if reads.Has(nodeops.ReadsInstaller) {
+	if reads.Has(steps.ReadsInstaller) {
 		o.observeInstaller(ctx)
 	}
 
-	if reads.Has(nodeops.ReadsHealth) {
+	if reads.Has(steps.ReadsHealth) {
 		o.observeHealth(ctx)
 	}
 
-	if reads.Has(nodeops.ReadsVIP) {
+	if reads.Has(steps.ReadsVIP) {
 		o.HoldsVIP = o.holdsVIP(ctx)
 	}
 }
@@ -107,7 +108,7 @@ func (o *operation) observeInstaller(ctx context.Context) {
 	}
 }
 
-func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) error {
+func (o *operation) observeDisruption(ctx context.Context, reads steps.Reads) error {
 	record := &o.State.Record
 
 	machines, err := o.relevantMachines(ctx, reads)
@@ -133,14 +134,14 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 
 	o.safety.unused = o.neverServed(machines)
 
-	if reads.Has(nodeops.ReadsStorage) && !o.safety.unused {
+	if reads.Has(steps.ReadsStorage) && !o.safety.unused {
 		if err := o.readWorkload(ctx, &o.safety, o.machine); err != nil {
 			return err
 		}
 	}
 
 	// etcd is read last, so that its verdict is the most recent one before a reboot.
-	if util.IsControlPlaneMachine(o.machine) && reads.Has(nodeops.ReadsControlPlane) {
+	if util.IsControlPlaneMachine(o.machine) && reads.Has(steps.ReadsControlPlane) {
 		o.readControlPlane(ctx, &o.safety, machines)
 		o.EtcdStorage = o.safety.controlPlanes[o.machine.Name].EtcdStorage
 	}
@@ -153,14 +154,14 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 
 // relevantMachines returns the Machines that the step depends on. A worker that has joined needs only the leases and deletions, for a
 // storage verdict. Any other Machine needs the etcd members, or all Nodes to know whether the cluster has served.
-func (o *operation) relevantMachines(ctx context.Context, reads nodeops.Reads) ([]clusterv1.Machine, error) {
+func (o *operation) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
 	if !joinedWorker {
 		return o.machines(ctx)
 	}
 
 	machines := []clusterv1.Machine{*o.machine}
-	if !reads.Has(nodeops.ReadsStorage) {
+	if !reads.Has(steps.ReadsStorage) {
 		return machines, nil
 	}
 
@@ -193,7 +194,7 @@ func (o *operation) interruptsNothing(holder *clusterv1.Machine, id string) bool
 	}
 
 	ended := state.History.Last == id
-	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboot
+	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()
 
 	return ended || runsWithoutReboot
 }

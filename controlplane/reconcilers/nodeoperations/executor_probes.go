@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -28,24 +29,24 @@ const (
 )
 
 // probeFuncs holds the probes by name. An error means that the probe could not run.
-var probeFuncs = map[string]func(*prober, context.Context) (nodeops.Check, error){
-	nodeops.ProbeEtcdPorts:     (*prober).etcdPorts,
-	nodeops.ProbeTrustdPort:    (*prober).trustdPort,
-	nodeops.ProbeAPIPort:       (*prober).apiPort,
-	nodeops.ProbeKubeletPort:   (*prober).kubeletPort,
-	nodeops.ProbeFlannelPort:   (*prober).flannelPort,
-	nodeops.ProbePodTraffic:    (*prober).podTraffic,
-	nodeops.ProbeVIP:           (*prober).virtualIP,
-	nodeops.ProbeEndpoint:      (*prober).endpoint,
-	nodeops.ProbeKubeletAccess: (*prober).kubeletAccess,
-	nodeops.ProbeToken:         (*prober).token,
-	nodeops.ProbeKubePrism:     (*prober).kubePrism,
-	nodeops.ProbePressure:      (*prober).pressure,
-	nodeops.ProbeImagePull:     (*prober).imagePull,
-	nodeops.ProbeTimeServer:    (*prober).timeServer,
-	nodeops.ProbeResolver:      (*prober).resolver,
-	nodeops.ProbeKubeletSpec:   (*prober).kubeletSpec,
-	nodeops.ProbeSysctls:       (*prober).sysctls,
+var probeFuncs = map[string]func(*prober, context.Context) (health.Check, error){
+	health.ProbeEtcdPorts:     (*prober).etcdPorts,
+	health.ProbeTrustdPort:    (*prober).trustdPort,
+	health.ProbeAPIPort:       (*prober).apiPort,
+	health.ProbeKubeletPort:   (*prober).kubeletPort,
+	health.ProbeFlannelPort:   (*prober).flannelPort,
+	health.ProbePodTraffic:    (*prober).podTraffic,
+	health.ProbeVIP:           (*prober).virtualIP,
+	health.ProbeEndpoint:      (*prober).endpoint,
+	health.ProbeKubeletAccess: (*prober).kubeletAccess,
+	health.ProbeToken:         (*prober).token,
+	health.ProbeKubePrism:     (*prober).kubePrism,
+	health.ProbePressure:      (*prober).pressure,
+	health.ProbeImagePull:     (*prober).imagePull,
+	health.ProbeTimeServer:    (*prober).timeServer,
+	health.ProbeResolver:      (*prober).resolver,
+	health.ProbeKubeletSpec:   (*prober).kubeletSpec,
+	health.ProbeSysctls:       (*prober).sysctls,
 }
 
 // probeBaseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it are then
@@ -97,7 +98,7 @@ type prober struct {
 }
 
 // runProbes returns a check for each probe of the work, in the steps just before and after the change.
-func (o *operation) runProbes(ctx context.Context, node talos.Node) nodeops.Health {
+func (o *operation) runProbes(ctx context.Context, node talos.Node) health.Checks {
 	record := &o.State.Record
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
 	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify
@@ -115,7 +116,7 @@ func (o *operation) runProbes(ctx context.Context, node talos.Node) nodeops.Heal
 	var running sync.WaitGroup
 
 	config := nodeops.Hash(o.Node.Active)
-	checks := make(nodeops.Health, len(record.Work.Probes))
+	checks := make(health.Checks, len(record.Work.Probes))
 
 	for i, name := range record.Work.Probes {
 		if !p.baseline.passed[probeRun{name, config}] {
@@ -129,8 +130,8 @@ func (o *operation) runProbes(ctx context.Context, node talos.Node) nodeops.Heal
 	inEffect := before || o.Now.Sub(record.Since) > probeTimeout
 
 	for i, name := range record.Work.Probes {
-		rateLimited := name == nodeops.ProbeImagePull || name == nodeops.ProbeTimeServer
-		p.baseline.passed[probeRun{name, config}] = rateLimited && inEffect && checks[i] == nodeops.Check{}
+		rateLimited := name == health.ProbeImagePull || name == health.ProbeTimeServer
+		p.baseline.passed[probeRun{name, config}] = rateLimited && inEffect && checks[i] == health.Check{}
 
 		if before {
 			p.baseline.ran[name] = checks[i].Skipped == ""
@@ -144,18 +145,18 @@ func (o *operation) runProbes(ctx context.Context, node talos.Node) nodeops.Heal
 }
 
 // run fails a probe that cannot run only if it could before the change.
-func (p *prober) run(ctx context.Context, name string) nodeops.Check {
+func (p *prober) run(ctx context.Context, name string) health.Check {
 	probe, known := probeFuncs[name]
 
 	switch {
 	case !known:
-		return nodeops.Skips("this release of Ichor does not have the probe")
+		return health.Skips("this release of Ichor does not have the probe")
 	case !p.before && slices.Contains(p.State.Record.Before.Failing, name):
-		return nodeops.Skips("it already failed before the change")
+		return health.Skips("it already failed before the change")
 	}
 
 	timeout := probeTimeout
-	if name == nodeops.ProbeImagePull || name == nodeops.ProbeTimeServer || name == nodeops.ProbeResolver {
+	if name == health.ProbeImagePull || name == health.ProbeTimeServer || name == health.ProbeResolver {
 		timeout = outboundProbeTimeout
 	}
 
@@ -166,9 +167,9 @@ func (p *prober) run(ctx context.Context, name string) nodeops.Check {
 	case err == nil:
 		return check
 	case !p.before && p.baseline.ran[name]:
-		return nodeops.Check{Problem: "the " + name + " probe can no longer run: " + talos.Message(err), Severity: nodeops.Unreadable}
+		return health.Check{Problem: "the " + name + " probe can no longer run: " + talos.Message(err), Severity: health.Unreadable}
 	default:
-		return nodeops.Skips("%s", talos.Message(err))
+		return health.Skips("%s", talos.Message(err))
 	}
 }
 
@@ -181,69 +182,69 @@ func apiAddress(node talos.Node) string {
 	return net.JoinHostPort(node.Host, strconv.Itoa(node.APIServerPort))
 }
 
-func (p *prober) kubeletSpec(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) kubeletSpec(ctx context.Context) (health.Check, error) {
 	return p.nodes.CheckKubeletSpec(ctx, p.machine.Name, p.Node.Active)
 }
 
-func (p *prober) sysctls(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) sysctls(ctx context.Context) (health.Check, error) {
 	return p.nodes.CheckSysctls(ctx, p.machine.Name)
 }
 
-func (p *prober) timeServer(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) timeServer(ctx context.Context) (health.Check, error) {
 	return p.nodes.CheckTimeServers(ctx, p.machine.Name)
 }
 
-func (p *prober) resolver(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) resolver(ctx context.Context) (health.Check, error) {
 	return p.nodes.CheckResolver(ctx, p.machine.Name)
 }
 
 // imagePull requires the images that the node could pull before the change. Others may need a pod's pull secret.
-func (p *prober) imagePull(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.nodes.SampleImages(ctx, p.machine.Name)
 		if err != nil {
-			return nodeops.Check{}, err
+			return health.Check{}, err
 		}
 
 		p.baseline.images, err = p.nodes.Pullable(ctx, p.machine.Name, samples)
 		if err != nil {
-			return nodeops.Check{}, err
+			return health.Check{}, err
 		}
 
 		if len(p.baseline.images) > 0 {
-			return nodeops.Check{}, nil
+			return health.Check{}, nil
 		}
 	}
 
 	if len(p.baseline.images) == 0 {
-		return nodeops.Skips("no image is known that the node could pull before the change"), nil
+		return health.Skips("no image is known that the node could pull before the change"), nil
 	}
 
 	pullable, err := p.nodes.Pullable(ctx, p.machine.Name, p.baseline.images)
 
 	lost := slices.DeleteFunc(slices.Clone(p.baseline.images), func(image string) bool { return slices.Contains(pullable, image) })
 	if len(lost) > 0 {
-		return nodeops.Fails("the node can no longer pull %s", prose.Names(lost)), err
+		return health.Fails("the node can no longer pull %s", prose.Names(lost)), err
 	}
 
-	return nodeops.Check{}, err
+	return health.Check{}, err
 }
 
-func (p *prober) pressure(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) pressure(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	node, err := server.Node(ctx, p.nodeName(p.machine))
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	pods, err := server.Pods(ctx, "", "spec.nodeName="+node.Name)
 
 	// A reboot explains the end of the pods that the drain has left.
-	if p.before && !p.State.Record.Work.Reboot {
+	if p.before && !p.State.Record.Work.Reboots() {
 		p.baseline.pods = sets.New[types.UID]()
 
 		for i := range pods {
@@ -253,5 +254,5 @@ func (p *prober) pressure(ctx context.Context) (nodeops.Check, error) {
 		}
 	}
 
-	return cmp.Or(nodeops.Pressure(node, pods, p.State.Record.Since), nodeops.Killed(p.baseline.pods, pods)), err
+	return cmp.Or(health.Pressure(node, pods, p.State.Record.Since), health.Killed(p.baseline.pods, pods)), err
 }

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -51,16 +51,16 @@ func (p *prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 }
 
 // virtualIP requires that the node could take over a virtual IP that is the endpoint. Its peers would hide the loss until the last one.
-func (p *prober) virtualIP(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
 	own, err := p.nodes.VIPs(ctx, p.machine.Name)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if slices.ContainsFunc(own.Campaigning, isEndpoint) {
-		return nodeops.Check{}, nil
+		return health.Check{}, nil
 	}
 
 	hasIt := func(other talos.Node) bool {
@@ -70,17 +70,17 @@ func (p *prober) virtualIP(ctx context.Context) (nodeops.Check, error) {
 	}
 
 	if slices.ContainsFunc(own.Configured, isEndpoint) || slices.ContainsFunc(p.otherControlPlanes(), hasIt) {
-		return nodeops.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", p.cluster.Spec.ControlPlaneEndpoint.Host), nil
+		return health.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", p.cluster.Spec.ControlPlaneEndpoint.Host), nil
 	}
 
-	return nodeops.Check{}, nil
+	return health.Check{}, nil
 }
 
 // endpoint requires that the node's API server could serve the endpoint: with a certificate for its name, and on the port that it leads to.
-func (p *prober) endpoint(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) endpoint(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	endpoint := p.cluster.Spec.ControlPlaneEndpoint
@@ -89,12 +89,12 @@ func (p *prober) endpoint(ctx context.Context) (nodeops.Check, error) {
 
 	// A load balancer may forward to another port than its own.
 	usualPort := port == int(endpoint.Port) || len(others) == 0 || slices.ContainsFunc(others, func(n talos.Node) bool { return n.APIServerPort == port })
-	wrongPort := nodeops.Fails("its API server listens on port %d, to which the control-plane endpoint %s does not lead", port, endpoint.String())
+	wrongPort := health.Fails("its API server listens on port %d, to which the control-plane endpoint %s does not lead", port, endpoint.String())
 
 	own, valid, err := server.Certificate(ctx, apiAddress(p.node), endpoint.Host)
 	if err != nil {
 		if usualPort {
-			return nodeops.Check{}, err
+			return health.Check{}, err
 		}
 
 		return wrongPort, nil
@@ -102,78 +102,78 @@ func (p *prober) endpoint(ctx context.Context) (nodeops.Check, error) {
 
 	switch {
 	case !valid:
-		return nodeops.Fails("its API server's certificate is not valid for the control-plane endpoint %s", endpoint.Host), nil
+		return health.Fails("its API server's certificate is not valid for the control-plane endpoint %s", endpoint.Host), nil
 	case usualPort:
-		return nodeops.Check{}, nil
+		return health.Check{}, nil
 	}
 
 	for range endpointSamples {
 		if served, _, _ := server.Certificate(ctx, net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port))), endpoint.Host); own.Equal(served) {
-			return nodeops.Check{}, nil
+			return health.Check{}, nil
 		}
 	}
 
 	return wrongPort, nil
 }
 
-func (p *prober) kubeletAccess(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if allowed, err := server.AuthorizesKubelet(ctx, p.nodeName(p.machine)); !allowed {
 		// The denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
-		return nodeops.Check{Problem: "its API server no longer authorizes kubelets", Severity: nodeops.Crashing}, err
+		return health.Check{Problem: "its API server no longer authorizes kubelets", Severity: health.Crashing}, err
 	}
 
-	return nodeops.Check{}, nil
+	return health.Check{}, nil
 }
 
 // token presents a token from before the change, as every running pod does until its token is renewed.
-func (p *prober) token(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) token(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if p.before {
 		p.baseline.token, err = server.IssueToken(ctx)
 		if err != nil {
-			return nodeops.Check{}, err
+			return health.Check{}, err
 		}
 	}
 
 	if p.baseline.token.Expires.Before(p.Now.Add(time.Minute)) {
-		return nodeops.Skips("the manager has no valid token from before the change"), nil
+		return health.Skips("the manager has no valid token from before the change"), nil
 	}
 
 	if accepted, err := server.Accepts(ctx, p.baseline.token); !accepted {
-		return nodeops.Fails("its API server rejects the service account tokens that pods already have; keep the previous issuer and audiences as accepted ones"), err
+		return health.Fails("its API server rejects the service account tokens that pods already have; keep the previous issuer and audiences as accepted ones"), err
 	}
 
-	return nodeops.Check{}, nil
+	return health.Check{}, nil
 }
 
 // kubePrism requires KubePrism on the port that DaemonSets such as kube-proxy and the CNI use. Talos does not update them.
-func (p *prober) kubePrism(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) kubePrism(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	users, err := server.LocalAPIUsers(ctx)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	port, err := p.nodes.KubePrismPort(ctx, p.machine.Name)
 
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		if users[name] != port && users[name] != p.node.APIServerPort {
-			return nodeops.Fails("DaemonSet %s reaches the Kubernetes API through KubePrism on port %d, which the node no longer serves", name, users[name]), err
+			return health.Fails("DaemonSet %s reaches the Kubernetes API through KubePrism on port %d, which the node no longer serves", name, users[name]), err
 		}
 	}
 
-	return nodeops.Check{}, err
+	return health.Check{}, err
 }

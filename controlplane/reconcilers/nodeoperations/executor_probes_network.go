@@ -15,7 +15,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -25,67 +25,67 @@ import (
 
 func anyMachine(*clusterv1.Machine) bool { return true }
 
-func (p *prober) etcdPorts(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) etcdPorts(ctx context.Context) (health.Check, error) {
 	return p.admits(ctx, "etcd", util.IsControlPlaneMachine, talos.Port{Number: constants.EtcdPeerPort}, talos.Port{Number: constants.EtcdClientPort})
 }
 
-func (p *prober) trustdPort(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) trustdPort(ctx context.Context) (health.Check, error) {
 	isWorker := func(m *clusterv1.Machine) bool { return !util.IsControlPlaneMachine(m) }
 
 	return p.admits(ctx, "trustd", isWorker, talos.Port{Number: constants.TrustdPort})
 }
 
-func (p *prober) apiPort(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) apiPort(ctx context.Context) (health.Check, error) {
 	if p.node.Err != nil {
-		return nodeops.Check{}, p.node.Err
+		return health.Check{}, p.node.Err
 	}
 
 	return p.admits(ctx, "the API server", anyMachine, talos.Port{Number: p.node.APIServerPort})
 }
 
-func (p *prober) kubeletPort(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) kubeletPort(ctx context.Context) (health.Check, error) {
 	return p.admits(ctx, "the kubelet", util.IsControlPlaneMachine, talos.Port{Number: constants.KubeletPort})
 }
 
-func (p *prober) flannelPort(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) flannelPort(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	port, err := server.FlannelPort(ctx)
 	if port == 0 {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	return p.admits(ctx, "Flannel", anyMachine, talos.Port{Number: port, UDP: true})
 }
 
 // admits requires that each peer can connect from one of its addresses.
-func (p *prober) admits(ctx context.Context, service string, isPeer func(*clusterv1.Machine) bool, ports ...talos.Port) (nodeops.Check, error) {
+func (p *prober) admits(ctx context.Context, service string, isPeer func(*clusterv1.Machine) bool, ports ...talos.Port) (health.Check, error) {
 	firewall, err := p.firewall()
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if firewall.KubeSpan {
-		return nodeops.Skips("other nodes connect through KubeSpan, which the firewall trusts"), nil
+		return health.Skips("other nodes connect through KubeSpan, which the firewall trusts"), nil
 	}
 
 	peers, err := p.peerAddresses(ctx, isPeer)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	for _, peer := range slices.Sorted(maps.Keys(peers)) {
 		for _, port := range ports {
 			if !slices.ContainsFunc(peers[peer], func(source netip.Addr) bool { return firewall.Admits(source, port) }) {
-				return nodeops.Fails("its firewall blocks new connections from Machine %s to %s at %s", peer, service, port), nil
+				return health.Fails("its firewall blocks new connections from Machine %s to %s at %s", peer, service, port), nil
 			}
 		}
 	}
 
-	return nodeops.Check{}, nil
+	return health.Check{}, nil
 }
 
 // peerAddresses returns all addresses of the other Machines whose Node or Talos API reports some. A Machine's own status may lack the
@@ -149,10 +149,10 @@ type podRoute struct {
 }
 
 // podTraffic requires that one of the routes that worked before the change still does. NetworkPolicies may block the others.
-func (p *prober) podTraffic(ctx context.Context) (nodeops.Check, error) {
+func (p *prober) podTraffic(ctx context.Context) (health.Check, error) {
 	inbound, outbound, err := p.podRoutes(ctx)
 	if err != nil {
-		return nodeops.Check{}, err
+		return health.Check{}, err
 	}
 
 	if p.before {
@@ -164,11 +164,11 @@ func (p *prober) podTraffic(ctx context.Context) (nodeops.Check, error) {
 
 	switch {
 	case len(known) == 0:
-		return nodeops.Skips("no pod with an HTTP health check is known to have responded across nodes before the change"), nil
+		return health.Skips("no pod with an HTTP health check is known to have responded across nodes before the change"), nil
 	case p.before || len(p.working(ctx, known)) > 0:
-		return nodeops.Check{}, nil
+		return health.Check{}, nil
 	default:
-		return nodeops.Fails("Pod %s/%s no longer responds to traffic between this node and another", known[0].to.Namespace, known[0].to.Name), nil
+		return health.Fails("Pod %s/%s no longer responds to traffic between this node and another", known[0].to.Namespace, known[0].to.Name), nil
 	}
 }
 

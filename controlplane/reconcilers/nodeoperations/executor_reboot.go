@@ -34,7 +34,7 @@ func (o *operation) reboot(ctx context.Context, next nodeops.State) error {
 	work := &next.Record.Work
 	options := talos.RebootOptions{PowerCycle: o.Settings.PowerCycle, Config: o.Assessment.Config}
 
-	if work.Legacy {
+	if work.Impact == nodeops.ImpactLegacyUpgrade {
 		options.Installer = work.Installer
 	}
 

@@ -84,7 +84,7 @@ func (o *operation) describeConfig(annotations map[string]string, next nodeops.S
 	switch trial := &next.History.Trial; {
 	case next.Running():
 		return nil
-	case trial.Undone && !o.State.History.Trial.Undone && !o.Assessment.InSync:
+	case trial.TakenBack && !o.State.History.Trial.TakenBack && !o.Assessment.InSync:
 		delete(annotations, bootstrapv1.RunningFingerprintAnnotation)
 		annotations[bootstrapv1.RunningInputsAnnotation] = cmp.Or(trial.Inputs, "[]")
 	case o.Assessment.Drifted && o.tcp.NodeOperationsEnabled():
@@ -151,7 +151,7 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 	}
 
 	// One event is enough for a change that passes at its first healthy probe.
-	endsAtOnce := next.Record.Work.Light && o.Proven
+	endsAtOnce := next.Record.Work.Light() && o.Proven
 
 	switch {
 	case next.Record.Step == before.Step:

@@ -10,6 +10,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -50,8 +51,8 @@ func (o *operation) observeCanary(ctx context.Context) (err error) {
 }
 
 // changeCanary performs StartCanary or StopCanary.
-func (o *operation) changeCanary(ctx context.Context, action nodeops.Action) error {
-	switch start, starts := action.(nodeops.StartCanary); {
+func (o *operation) changeCanary(ctx context.Context, action steps.Action) error {
+	switch start, starts := action.(steps.StartCanary); {
 	case !starts:
 		return o.canaryRun.Stop(ctx)
 	case start.WithoutPeer:

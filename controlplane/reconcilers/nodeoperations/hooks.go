@@ -12,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -67,13 +68,13 @@ func (o *operation) hookJob(clientset kubernetes.Interface, hook nodeops.Hook) w
 }
 
 // changeJob performs StartHook or StopHook.
-func (o *operation) changeJob(ctx context.Context, action nodeops.Action) error {
+func (o *operation) changeJob(ctx context.Context, action steps.Action) error {
 	clientset, err := o.clientset(ctx)
 	if err != nil {
 		return err
 	}
 
-	if start, starts := action.(nodeops.StartHook); starts {
+	if start, starts := action.(steps.StartHook); starts {
 		return o.hookJob(clientset, start.Hook).Start(ctx, o.nodeName(o.machine), o.State.Record.Hooks.Kind)
 	}
 

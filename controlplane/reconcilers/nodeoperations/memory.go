@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
 // memory is the cache that the scheduler and the executor share. Losing it costs one probe of each node.
@@ -31,7 +32,7 @@ type clusterMemory struct {
 	connection atomic.Pointer[connection]
 
 	// lastVerdict is nil until the scheduler has judged the rollouts.
-	lastVerdict atomic.Pointer[nodeops.Verdict]
+	lastVerdict atomic.Pointer[rolloutwatch.Verdict]
 
 	// snapshotEnded is when the last attempt at an etcd snapshot ended.
 	snapshotEnded atomic.Pointer[time.Time]
@@ -55,12 +56,12 @@ type clusterMemory struct {
 	vitals              timedVitals
 }
 
-func (c *clusterMemory) verdict() nodeops.Verdict {
+func (c *clusterMemory) verdict() rolloutwatch.Verdict {
 	if verdict := c.lastVerdict.Load(); verdict != nil {
 		return *verdict
 	}
 
-	return nodeops.Verdict{}
+	return rolloutwatch.Verdict{}
 }
 
 // decodedState is the state of one version of a Machine.

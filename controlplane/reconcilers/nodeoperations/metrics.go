@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 var (
@@ -47,7 +47,7 @@ func init() {
 	ctrlmetrics.Registry.MustRegister(nodesGauge, endpointGauge, operationsCounter, snapshotGauge, snapshotDueGauge, stepDuration)
 }
 
-func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {
+func recordPlan(cluster client.ObjectKey, plan schedule.Plan) {
 	counts := map[[2]string]float64{}
 	for _, row := range plan.Nodes {
 		counts[[2]string{row.Current.Version, row.Reason}]++

@@ -11,21 +11,22 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func (s *scope) readPath(ctx context.Context, machines []clusterv1.Machine) (nodeops.Path, error) {
+func (s *scope) readPath(ctx context.Context, machines []clusterv1.Machine) (upgradepath.Path, error) {
 	if !s.tcp.Spec.NodeOperations.UpgradePath.Enabled() {
-		return nodeops.Path{}, nil
+		return upgradepath.Path{}, nil
 	}
 
 	config, err := talos.ClusterConfig(ctx, s.Client, s.cluster)
 	if err != nil {
-		return nodeops.Path{}, err
+		return upgradepath.Path{}, err
 	}
 
-	return nodeops.PathOf(s.tcp, config, machines), nil
+	return upgradepath.Of(s.tcp, config, machines), nil
 }
 
 // basis identifies all that an assessment takes from the connection. The revision lacks the Talos hop, which no config depends on.
@@ -44,7 +45,7 @@ func (o *operation) controlPlaneSpec() *controlplanev1.TalosControlPlaneSpec {
 // ownKubernetesVersion returns the Machine's version, or the one that a worker is to get on its way there. It reads the node instead of the
 // Machine's status, which a move drops.
 func (o *operation) ownKubernetesVersion() string {
-	specified := nodeops.KubernetesOf(o.tcp, o.machine)
+	specified := upgradepath.KubernetesOf(o.tcp, o.machine)
 	if o.path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
 		return specified
 	}
@@ -53,7 +54,7 @@ func (o *operation) ownKubernetesVersion() string {
 	running, _ := version.ParseTalos(o.Node.Version)
 	active, _ := configchange.Parse(o.Node.Active)
 
-	return o.path.KubeletFor(nodeops.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
+	return o.path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
 }
 
 // recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that

@@ -13,17 +13,20 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/nodeops/safety"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// safety is a reading of what a disruption could endanger.
-type safety struct {
+// safetyReading is a reading of what a disruption could endanger.
+type safetyReading struct {
 	etcd          etcd.Cluster
 	controlPlanes map[string]talos.Node
-	apiServers    nodeops.APIServers
+	apiServers    health.APIServers
 
 	// unused is true if the cluster has never served.
 	unused bool
@@ -40,7 +43,7 @@ type safety struct {
 	singleNode  bool
 }
 
-func (s *scope) readEtcd(ctx context.Context, into *safety, machines []clusterv1.Machine) {
+func (s *scope) readEtcd(ctx context.Context, into *safetyReading, machines []clusterv1.Machine) {
 	into.controlPlanes = s.nodes.Observe(ctx)
 
 	var hosts []etcd.Host
@@ -57,7 +60,7 @@ func (s *scope) readEtcd(ctx context.Context, into *safety, machines []clusterv1
 }
 
 // readWorkload reads Longhorn and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
-func (s *scope) readWorkload(ctx context.Context, into *safety, machine *clusterv1.Machine) error {
+func (s *scope) readWorkload(ctx context.Context, into *safetyReading, machine *clusterv1.Machine) error {
 	list := &bootstrapv1.TalosStorageList{}
 	if err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace)); err != nil {
 		return err
@@ -88,8 +91,8 @@ func (s *scope) readWorkload(ctx context.Context, into *safety, machine *cluster
 }
 
 // decide returns the next decision. If the cached storage state would let the operation advance, it observes again with a fresh one.
-func (o *operation) decide(ctx context.Context) (nodeops.Decision, error) {
-	decision := nodeops.Next(o.Operation)
+func (o *operation) decide(ctx context.Context) (steps.Decision, error) {
+	decision := steps.Next(o.Operation)
 	if !o.NeedsFreshStorage(decision, o.pending.Evicts()) {
 		return decision, nil
 	}
@@ -97,10 +100,10 @@ func (o *operation) decide(ctx context.Context) (nodeops.Decision, error) {
 	o.safety.freshStorage = true
 	err := o.observe(ctx)
 
-	return nodeops.Next(o.Operation), err
+	return steps.Next(o.Operation), err
 }
 
-func (s *scope) findManager(ctx context.Context, into *safety, live client.Reader) error {
+func (s *scope) findManager(ctx context.Context, into *safetyReading, live client.Reader) error {
 	// A list of all Nodes is large, and each running operation would hold one.
 	nodes, err := s.workloadNodes(ctx, client.Limit(2))
 	if err != nil {
@@ -121,18 +124,18 @@ func (s *scope) findManager(ctx context.Context, into *safety, live client.Reade
 	return err
 }
 
-func (s *scope) policy(from *safety, machine *clusterv1.Machine) (storage.Policy, error) {
+func (s *scope) policy(from *safetyReading, machine *clusterv1.Machine) (storage.Policy, error) {
 	governing, err := storage.Select(s.cluster, from.storages, machine.Labels)
 
 	return storage.PolicyOf(governing), err
 }
 
-func (s *scope) disruptionOf(from *safety, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) nodeops.Disruption {
+func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
 	node := s.nodeName(machine)
 	policy, err := s.policy(from, machine)
 	allowDowntime := s.tcp.Spec.NodeOperations.AllowDowntime
 
-	d := nodeops.Disruption{
+	d := safety.Disruption{
 		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: from.unused, APIServers: from.apiServers,
 		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
 		EndpointDown: s.shared.verdict().EndpointDown != "",

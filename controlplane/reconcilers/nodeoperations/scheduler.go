@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -94,12 +95,12 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	case v.stale:
 		return poll, nil
 	default:
-		return poll, s.rotateAndReport(ctx, v, nodeops.NewPlan(admissions).WithHealth(&v.Cluster))
+		return poll, s.rotateAndReport(ctx, v, schedule.NewPlan(admissions).WithHealth(&v.Input))
 	}
 }
 
 // admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
-func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission, error) {
+func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
 	// Otherwise, a worker that was assessed first would overtake the control plane.
 	if v.stale || v.problem != nil {
 		return nil, nil //nolint:nilerr // The plan reports the problem.
@@ -110,12 +111,12 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 		return nil, err
 	}
 
-	v.Checks.Schematics = nodeops.CheckSchematics(config)
+	v.Checks.Schematics = schedule.CheckSchematics(config)
 
 	v.GatesOpenAt = s.gatesOpenAt()
 
-	admissions := nodeops.Admit(v.Cluster)
-	starts := slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted })
+	admissions := schedule.Admit(v.Input)
+	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 
 	if starts || v.AwaitsOpenGates() {
 		if err := s.readGates(ctx, v); err != nil {
@@ -127,14 +128,14 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 		return admissions, nil
 	}
 
-	read := &safety{unused: v.Unused}
+	read := &safetyReading{unused: v.Unused}
 
-	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light }) {
+	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light() }) {
 		s.readControlPlane(ctx, read, v.all)
 		s.markVIPHolders(ctx, v)
 	}
 
-	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboot }); i >= 0 && !v.Unused {
+	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboots() }); i >= 0 && !v.Unused {
 		if err := s.readWorkload(ctx, read, v.objects[v.Machines[i].Name]); err != nil {
 			return nil, err
 		}
@@ -147,17 +148,17 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 		return s.disruptionOf(read, v.objects[m.Name], m.Work(), disrupted).Check()
 	}
 
-	admissions = nodeops.Admit(v.Cluster)
+	admissions = schedule.Admit(v.Input)
 
-	if i := slices.IndexFunc(admissions, func(a nodeops.Admission) bool { return a.Granted && a.Machine.NeedsSnapshot() }); i >= 0 {
+	if i := slices.IndexFunc(admissions, func(a schedule.Admission) bool { return a.Granted && a.Machine.NeedsSnapshot() }); i >= 0 {
 		v.Checks.Snapshot = s.checkSnapshot(ctx, admissions[i].Machine)
-		admissions = nodeops.Admit(v.Cluster)
+		admissions = schedule.Admit(v.Input)
 	}
 
 	return admissions, nil
 }
 
-func grantsOf(admissions []nodeops.Admission) map[string]disruption.Entry {
+func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	entries := map[string]disruption.Entry{}
 
 	for _, admission := range admissions {

@@ -15,13 +15,15 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // eventCARotation reports that a rotation of the Talos CA has entered a phase or finished.
 const eventCARotation = "TalosCARotation"
 
 // rotateAndReport advances a rotation of the Talos CA if it is due, and publishes the plan.
-func (s *scope) rotateAndReport(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+func (s *scope) rotateAndReport(ctx context.Context, v *clusterView, plan schedule.Plan) error {
 	decision, err := s.rotateCA(ctx, v)
 
 	switch {
@@ -31,20 +33,20 @@ func (s *scope) rotateAndReport(ctx context.Context, v *clusterView, plan nodeop
 		decision.Blocker = nodeops.Blocked(controlplanev1.CARotationBlockedReason, "Failed to rotate the Talos CA; retrying: %v", err)
 	}
 
-	return errors.Join(err, s.report(ctx, v, plan.WithRotation(&v.Cluster, decision)))
+	return errors.Join(err, s.report(ctx, v, carotation.AddToPlan(plan, &v.Input, decision)))
 }
 
-func (s *scope) rotateCA(ctx context.Context, v *clusterView) (nodeops.RotationDecision, error) {
-	rotation := &nodeops.Rotation{State: s.caRotation, Request: s.tcp.Annotations[controlplanev1.RotateTalosCAAnnotation]}
+func (s *scope) rotateCA(ctx context.Context, v *clusterView) (carotation.Decision, error) {
+	rotation := &carotation.Rotation{State: s.caRotation, Request: s.tcp.Annotations[controlplanev1.RotateTalosCAAnnotation]}
 	if !rotation.Pending() {
-		return nodeops.RotationDecision{}, nil
+		return carotation.Decision{}, nil
 	}
 
 	if err := s.observeRotation(ctx, v, rotation); err != nil {
-		return nodeops.RotationDecision{}, err
+		return carotation.Decision{}, err
 	}
 
-	decision := nodeops.PlanRotation(&v.Cluster, rotation)
+	decision := carotation.Decide(&v.Input, rotation)
 	if !decision.Advance {
 		return decision, nil
 	}
@@ -55,7 +57,7 @@ func (s *scope) rotateCA(ctx context.Context, v *clusterView) (nodeops.RotationD
 	}
 
 	ctrl.LoggerFrom(ctx).Info("Advanced the rotation of the Talos CA", "phase", stored.Phase, "finished", !stored.Running())
-	s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, eventCARotation, "RotateCA", "%s", nodeops.DescribeRotation(stored))
+	s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, eventCARotation, "RotateCA", "%s", carotation.Describe(stored))
 
 	// The scheduler does not watch the bundle Secret.
 	s.scheduler.add(s.key, shortestInterval)
@@ -63,8 +65,8 @@ func (s *scope) rotateCA(ctx context.Context, v *clusterView) (nodeops.RotationD
 	return decision, nil
 }
 
-func (s *scope) observeRotation(ctx context.Context, v *clusterView, rotation *nodeops.Rotation) (err error) {
-	rotation.Trust = func() map[string]nodeops.Trust { return s.nodes.Trust(ctx) }
+func (s *scope) observeRotation(ctx context.Context, v *clusterView, rotation *carotation.Rotation) (err error) {
+	rotation.Trust = func() map[string]carotation.Trust { return s.nodes.Trust(ctx) }
 	rotation.OnDelete = s.tcp.Spec.Rollout.Strategy.Type == controlplanev1.OnDeleteRollout
 
 	rotation.Uncovered, err = s.uncovered(ctx, v)

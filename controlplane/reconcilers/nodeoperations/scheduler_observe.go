@@ -17,6 +17,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -24,7 +26,7 @@ import (
 
 // clusterView is what the scheduler reads from caches.
 type clusterView struct {
-	nodeops.Cluster
+	schedule.Input
 
 	all     []clusterv1.Machine
 	objects map[string]*clusterv1.Machine
@@ -44,7 +46,8 @@ type clusterView struct {
 }
 
 func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) {
-	v := &clusterView{Cluster: nodeops.Cluster{Now: s.Clock.Now(), Spec: s.tcp.Spec.NodeOperations}, objects: map[string]*clusterv1.Machine{}}
+	v := &clusterView{objects: map[string]*clusterv1.Machine{}}
+	v.Now, v.Spec = s.Clock.Now(), s.tcp.Spec.NodeOperations
 
 	v.lease, err = disruption.Read(ctx, s.Client, s.cluster)
 	if err != nil {
@@ -217,7 +220,7 @@ func (s *scope) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) 
 	versions := slices.Sorted(maps.Keys(kubelets))
 	if !util.IsControlPlaneMachine(machine) {
 		apiServer = cmp.Or(s.path.OldestAPIServer(), s.tcp.Status.Version)
-		versions = []string{s.path.KubeletFor(nodeops.ReportedVersions(machine), nodeops.KubernetesOf(s.tcp, machine))}
+		versions = []string{s.path.KubeletFor(upgradepath.ReportedVersions(machine), upgradepath.KubernetesOf(s.tcp, machine))}
 	}
 
 	for _, each := range versions {

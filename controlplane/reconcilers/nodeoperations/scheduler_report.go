@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -49,7 +50,7 @@ func (s *scope) uncovered(ctx context.Context, v *clusterView) ([]string, error)
 }
 
 // report adds what concerns the whole cluster to the plan, and publishes it.
-func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+func (s *scope) report(ctx context.Context, v *clusterView, plan schedule.Plan) error {
 	uncovered, err := s.uncovered(ctx, v)
 	if err != nil {
 		return err
@@ -72,7 +73,7 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) e
 	return s.publish(ctx, plan)
 }
 
-func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
+func (s *scope) publish(ctx context.Context, plan schedule.Plan) error {
 	summary, err := disruption.ReadSummary(ctx, s.Client, s.cluster)
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
 
 // reportProblem publishes a plan without rows. The metric still counts the nodes, because no deadline runs and an alert has to.
 func (s *scope) reportProblem(ctx context.Context, v *clusterView) error {
-	err := s.publish(ctx, nodeops.Plan{Nodes: []nodeops.Row{}, Summary: nodeops.Summary{
+	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
 	}})
 
@@ -116,7 +117,7 @@ func (s *scope) reportProblem(ctx context.Context, v *clusterView) error {
 }
 
 // isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
-func (s *scope) isPublished(ctx context.Context, plan nodeops.Plan) bool {
+func (s *scope) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster)
 	if err != nil {
 		return false

@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -38,7 +39,7 @@ func (s *scope) watch(ctx context.Context, v *clusterView) error {
 	v.Insist = s.tcp.Annotations[controlplanev1.InsistAnnotation]
 	v.Vitals = s.readVitals(ctx, v)
 	v.Now = s.Clock.Now()
-	v.Verdict = nodeops.Watch(v.Cluster, before.Symptoms)
+	v.Verdict = rolloutwatch.Watch(v.Cluster, before.Symptoms)
 
 	verdict := v.Verdict
 	s.shared.lastVerdict.Store(&verdict)
@@ -64,7 +65,7 @@ func (s *scope) watch(ctx context.Context, v *clusterView) error {
 func (s *scope) watchInterval() time.Duration {
 	verdict := s.shared.verdict()
 	tolerance := s.OperationTiming.Tolerance
-	undecided := slices.ContainsFunc(slices.Collect(maps.Values(verdict.Symptoms)), func(symptom nodeops.Symptom) bool { return !symptom.Lasting })
+	undecided := slices.ContainsFunc(slices.Collect(maps.Values(verdict.Symptoms)), func(symptom rolloutwatch.Symptom) bool { return !symptom.Lasting })
 
 	if verdict.Watching || undecided {
 		tolerance /= samplesPerTolerance
@@ -80,7 +81,7 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	}
 
 	last := s.shared.vitals
-	controlPlane := v.NeedsControlPlane()
+	controlPlane := rolloutwatch.NeedsControlPlane(&v.Cluster)
 
 	recent := v.Now.Sub(last.time) < s.OperationTiming.Tolerance/samplesPerTolerance/2
 	if recent && (last.controlPlane || !controlPlane) {
@@ -95,7 +96,7 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	query.Go(func() { vitals.Endpoint = workload.Endpoint(ctx, s.Client, s.key) })
 
 	if controlPlane {
-		read := &safety{}
+		read := &safetyReading{}
 		s.readControlPlane(ctx, read, v.all)
 		vitals.Etcd = read.etcd
 		vitals.APIServers = read.apiServers
@@ -103,7 +104,7 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 
 	query.Wait()
 
-	vitals.Silent = s.RunsOutside && s.silent(ctx, v, vitals.Endpoint != "")
+	vitals.NoResponse = s.RunsOutside && s.silent(ctx, v, vitals.Endpoint != "")
 	s.shared.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals
@@ -141,7 +142,7 @@ func (s *scope) markVIPHolders(ctx context.Context, v *clusterView) {
 	for i := range v.Machines {
 		m := &v.Machines[i]
 		work := m.Work()
-		interruptsLive := work.Pending() && !work.Light && !work.Reboot
+		interruptsLive := work.Pending() && !work.Light() && !work.Reboots()
 
 		if m.ControlPlane && !m.Unavailable && interruptsLive {
 			vips, _ := s.nodes.VIPs(ctx, m.Name) // only the order depends on it

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -47,7 +48,7 @@ type connection struct {
 	referenced []machineconfig.ObjectKey
 
 	// path limits the versions that nodes may get now.
-	path nodeops.Path
+	path upgradepath.Path
 
 	// verified holds the signatures of the changes that some node is healthy with.
 	verified map[string]bool

@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/snapshot"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -28,7 +29,7 @@ const (
 
 // checkSnapshot blocks the upgrade of a control-plane Machine that has passed all other gates, until its etcd snapshot is stored.
 func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
-	record := nodeops.SnapshotRecordOf(s.tcp)
+	record := schedule.SnapshotRecordOf(s.tcp)
 
 	upgrade := s.controlPlaneVersion()
 	if m.Work().Kind == nodeops.KindUpgrade {
@@ -50,7 +51,7 @@ func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.B
 
 // snapshotOnSchedule starts a scheduled snapshot when one is due.
 func (s *scope) snapshotOnSchedule(ctx context.Context) {
-	record := nodeops.SnapshotRecordOf(s.tcp)
+	record := schedule.SnapshotRecordOf(s.tcp)
 	if !record.LastSuccessTime.IsZero() || s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule != "" {
 		snapshotGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
 	}
@@ -88,7 +89,7 @@ func (s *scope) startSnapshot(ctx context.Context, upgrade string) {
 }
 
 func (s *scope) takeSnapshot(ctx context.Context, upgrade string) error {
-	record := nodeops.SnapshotRecordOf(s.tcp)
+	record := schedule.SnapshotRecordOf(s.tcp)
 	now := s.Clock.Now()
 	next := record.With(snapshot.Name(now), now, upgrade)
 
@@ -114,7 +115,7 @@ func (s *scope) takeSnapshot(ctx context.Context, upgrade string) error {
 	return s.Client.Patch(ctx, changed, client.MergeFrom(s.tcp))
 }
 
-func (s *scope) saveSnapshot(ctx context.Context, record nodeops.SnapshotRecord) (bool, error) {
+func (s *scope) saveSnapshot(ctx context.Context, record schedule.SnapshotRecord) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 

@@ -13,7 +13,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -91,7 +91,7 @@ func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.
 
 	say(tcp, condition, maxMessage)
 
-	tcp.Status.Nodes, tcp.Status.EtcdSnapshot = controlplanev1.NodesStatus{}, nodeops.SnapshotRecordOf(tcp).EtcdSnapshotStatus
+	tcp.Status.Nodes, tcp.Status.EtcdSnapshot = controlplanev1.NodesStatus{}, schedule.SnapshotRecordOf(tcp).EtcdSnapshotStatus
 	if summary.Total > 0 {
 		tcp.Status.Nodes = controlplanev1.NodesStatus{TalosVersion: summary.TalosVersion, Progress: fmt.Sprintf("%d/%d", summary.UpToDate, summary.Total)}
 	}

@@ -28,7 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
 	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -86,10 +87,10 @@ type observation struct {
 	lease *disruption.Lease
 
 	// operations is the summary of the node operations plan.
-	operations nodeops.Summary
+	operations schedule.Summary
 
 	// path limits the Kubernetes version that Machines may get now.
-	path nodeops.Path
+	path upgradepath.Path
 
 	plane    *plane
 	snapshot rollout.Snapshot

@@ -10,7 +10,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -23,7 +23,7 @@ func (r *Reconciler) observePath(ctx context.Context, seen *observation) {
 	// The same error keeps the controller from connecting to the nodes, which is reported and stops the rollout.
 	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
 
-	seen.path = nodeops.PathOf(seen.controlPlane, config, seen.all)
+	seen.path = upgradepath.Of(seen.controlPlane, config, seen.all)
 }
 
 // withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it is not replaced.

@@ -9,7 +9,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -30,7 +30,7 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 		return err
 	}
 
-	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, nodeops.CheckSchematics(clusterConfig).Message
+	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, schedule.CheckSchematics(clusterConfig).Message
 	s.Install.Config, s.Install.Disks = talos.DescribeConfig(s.config()), talos.SelectedDisks(s.config(), s.Node)
 
 	if clusterConfig != nil {

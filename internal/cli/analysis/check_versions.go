@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -26,7 +28,7 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 		return
 	}
 
-	for _, conflict := range installerConflicts(nodeops.PinnedInstallerOf(config, settings), settings) {
+	for _, conflict := range installerConflicts(assess.PinnedInstallerOf(config, settings), settings) {
 		ref, path := installerOrigin(subject, rendered.Provenance.Leaves)
 		fs.warn(ref, path, subject.Machine.Name, "%s", conflict)
 	}
@@ -36,7 +38,7 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 		fs.warn(ref, "spec.talos", subject.Machine.Name, "cannot upgrade Talos: %v", err)
 	}
 
-	if nodeops.UsesISCSI(settings, rendered.Bytes) {
+	if assess.UsesISCSI(settings, rendered.Bytes) {
 		fs.checkISCSI(subject, rendered, settings.Version)
 	}
 
@@ -71,7 +73,7 @@ func (fs *Findings) checkISCSI(subject *inventory.Subject, rendered inventory.Re
 }
 
 // installerConflicts describes where a pinned installer image contradicts spec.talos.
-func installerConflicts(pinned nodeops.PinnedInstaller, settings machineconfig.Talos) []string {
+func installerConflicts(pinned assess.PinnedInstaller, settings machineconfig.Talos) []string {
 	if pinned.Image == "" {
 		return nil
 	}
@@ -110,7 +112,7 @@ func checkTalosStep(set *manifest.Set, subject *inventory.Subject, settings mach
 		return nil
 	}
 
-	running := nodeops.ReportedVersions(machine).Talos
+	running := upgradepath.ReportedVersions(machine).Talos
 	target, _ := version.ParseTalos(settings.Version)
 
 	followsPath := HasUpgradePath(subject) && target.Compare(running) > 0

@@ -9,6 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -27,7 +28,7 @@ type MachineDiff struct {
 	Target  nodeops.System `json:"target,omitzero"`
 
 	// Path is the Cluster's upgrade path, if the machine takes part in it.
-	Path nodeops.Route `json:"path,omitzero"`
+	Path upgradepath.Route `json:"path,omitzero"`
 
 	Changes []FieldDiff `json:"changes,omitempty"`
 	Notes   []string    `json:"notes,omitempty"`

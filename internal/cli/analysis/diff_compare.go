@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
 
 // diffSide is the desired state of a machine in one set of manifests.
@@ -20,7 +22,7 @@ type diffSide struct {
 	input       machineconfig.Input
 	fingerprint string
 	talos       machineconfig.Talos
-	pinned      nodeops.PinnedInstaller
+	pinned      assess.PinnedInstaller
 
 	// renderErr is set if the config does not render. input then has only what determines the target version.
 	renderErr error
@@ -30,7 +32,7 @@ type diffSide struct {
 	masked configchange.Config
 
 	// stops are the machine's versions after each hop of its upgrade path.
-	stops []nodeops.Versions
+	stops []upgradepath.Versions
 
 	result inventory.Result
 	notes  []string
@@ -54,17 +56,17 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	}
 
 	side.masked, err = configchange.Parse(masked)
-	side.pinned = nodeops.PinnedInstallerOf(side.masked, settings)
+	side.pinned = assess.PinnedInstallerOf(side.masked, settings)
 
 	return side, errors.Join(maskErr, fingerprintErr, settingsErr, err)
 }
 
 // diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
-func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previous configchange.Config) MachineDiff {
+func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
 	running.Input, running.InputErr, running.Fingerprint = s.input, s.renderErr, s.fingerprint
 	running.Stops = s.stops
 
-	forecast := nodeops.ForecastOf(running)
+	forecast := assess.ForecastOf(running)
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
 		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), forecast.Remarks),
@@ -102,7 +104,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previou
 }
 
 // neverInstalled reports whether the changes only set an installer image that no operation runs on the node.
-func (s diffSide) neverInstalled(changes configchange.Changes, node nodeops.Node, forecast nodeops.Forecast) bool {
+func (s diffSide) neverInstalled(changes configchange.Changes, node nodeops.Node, forecast assess.Forecast) bool {
 	onlyImage := changes.Effect() != configchange.None && changes.OnlyInstallerImage()
 
 	// An upgrade keeps the node's platform and, unless another is specified, its schematic.

@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -207,7 +208,7 @@ func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDif
 		node.Schematic = cmp.Or(specified.Schematic, machineconfig.VanillaSchematic)
 	}
 
-	diff := s.diffFrom(object, nodeops.Subject{Node: node, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
+	diff := s.diffFrom(object, assess.Subject{Node: node, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
 
 	// The output reports what the files specify, not what was assumed.
 	if diff.Target == diff.Current {

@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -60,7 +61,7 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 			continue
 		}
 
-		running := nodeops.Subject{Node: node, History: state.History, Annotations: machine.Annotations}
+		running := assess.Subject{Node: node, History: state.History, Annotations: machine.Annotations}
 		if info := machine.Status.NodeInfo; info != nil {
 			running.KubeletVersion = info.KubeletVersion
 		}

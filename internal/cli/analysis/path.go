@@ -14,12 +14,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Paths are the upgrade paths of the Clusters that have opted in.
-type Paths map[*clusterv1.Cluster]*nodeops.Path
+type Paths map[*clusterv1.Cluster]*upgradepath.Path
 
 // HasUpgradePath reports whether a machine's Cluster has opted in.
 func HasUpgradePath(subject *inventory.Subject) bool {
@@ -44,7 +44,7 @@ func PathsOfMachines(set *manifest.Set) Paths {
 			}
 		}
 
-		paths[cluster] = new(nodeops.PathOf(tcp, clusterConfigOf(set, cluster), machines))
+		paths[cluster] = new(upgradepath.Of(tcp, clusterConfigOf(set, cluster), machines))
 	}
 
 	return paths
@@ -57,7 +57,7 @@ func PathsBetween(before, after *manifest.Set) Paths {
 	for _, tcp := range after.TalosControlPlanes {
 		if cluster := inventory.ClusterOf(after, tcp); cluster != nil && tcp.Spec.NodeOperations.UpgradePath.Enabled() {
 			nodes, late := pathNodes(before, after, cluster)
-			paths[cluster] = new(nodeops.NewPath(&tcp.Spec, nodes))
+			paths[cluster] = new(upgradepath.New(&tcp.Spec, nodes))
 			paths[cluster].CheckLateWorkers(&tcp.Spec, nodes, late)
 		}
 	}
@@ -66,19 +66,19 @@ func PathsBetween(before, after *manifest.Set) Paths {
 }
 
 // pathNodes also names the nodes that do not follow the Kubernetes hops.
-func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) (nodes []nodeops.PathNode, late []string) {
+func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) (nodes []upgradepath.Node, late []string) {
 	// Unresolved references are reported when the machines are selected.
 	earlier, _, _ := inventory.Subjects(before)
 	later, _, _ := inventory.Subjects(after)
 
-	runs := map[manifest.Ref]nodeops.Versions{}
+	runs := map[manifest.Ref]upgradepath.Versions{}
 	for _, subject := range earlier {
 		runs[subject.Ref] = specifiedVersions(before, subject)
 	}
 
 	for _, subject := range later {
 		if versions, exists := runs[subject.Ref]; exists && subject.Cluster == cluster {
-			nodes = append(nodes, nodeops.PathNode{
+			nodes = append(nodes, upgradepath.Node{
 				Name: pathName(subject), ControlPlane: subject.Machine.ControlPlane, Runs: versions, Wants: specifiedVersions(after, subject),
 			})
 
@@ -108,7 +108,7 @@ func followsHops(set *manifest.Set, subject *inventory.Subject) bool {
 }
 
 // specifiedVersions leaves out what is invalid, which rendering reports.
-func specifiedVersions(set *manifest.Set, subject *inventory.Subject) nodeops.Versions {
+func specifiedVersions(set *manifest.Set, subject *inventory.Subject) upgradepath.Versions {
 	settings, _ := machineconfig.TalosFor(clusterConfigOf(set, subject.Cluster), subject.Machine.Labels)
 	talos, _ := version.ParseTalos(settings.Version)
 	kubernetes, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
@@ -117,7 +117,7 @@ func specifiedVersions(set *manifest.Set, subject *inventory.Subject) nodeops.Ve
 		kubernetes, _ = version.ParseKubernetes(subject.ControlPlane.Spec.Version)
 	}
 
-	return nodeops.Versions{Talos: talos, Kubernetes: kubernetes}
+	return upgradepath.Versions{Talos: talos, Kubernetes: kubernetes}
 }
 
 func clusterConfigOf(set *manifest.Set, cluster *clusterv1.Cluster) *bootstrapv1.TalosClusterConfig {
@@ -142,16 +142,16 @@ func pathName(subject *inventory.Subject) string {
 	return subject.Ref.Kind + " " + subject.Ref.Name
 }
 
-func (p Paths) of(subject *inventory.Subject) *nodeops.Path {
+func (p Paths) of(subject *inventory.Subject) *upgradepath.Path {
 	if path := p[subject.Cluster]; path != nil {
 		return path
 	}
 
-	return &nodeops.Path{}
+	return &upgradepath.Path{}
 }
 
 // Stops returns a machine's versions after each hop that changes them.
-func (p Paths) Stops(subject *inventory.Subject) []nodeops.Versions {
+func (p Paths) Stops(subject *inventory.Subject) []upgradepath.Versions {
 	return p.of(subject).Stops(pathName(subject))
 }
 
@@ -180,7 +180,7 @@ func (p Paths) earlyRollout(subject *inventory.Subject) string {
 	wanted, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
 	reached, _ := version.ParseKubernetes(path.OldestAPIServer())
 
-	arrival := slices.IndexFunc(path.Hops, func(hop nodeops.Hop) bool {
+	arrival := slices.IndexFunc(path.Hops, func(hop upgradepath.Hop) bool {
 		kubernetes, _ := version.ParseKubernetes(hop.Kubernetes)
 
 		return kubernetes.Minor() >= wanted.Minor()

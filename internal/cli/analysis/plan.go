@@ -13,6 +13,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // ClusterPlan is the output of the plan command.
@@ -21,7 +22,7 @@ type ClusterPlan struct {
 	Namespace string `json:"namespace"`
 	Paused    bool   `json:"paused"`
 
-	nodeops.Plan
+	schedule.Plan
 
 	// ControlPlane is the TalosControlPlane's status.plan, which also covers scaling, rollouts and remediation.
 	ControlPlane nodeops.Blocker `json:"controlPlane"`

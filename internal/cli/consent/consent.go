@@ -186,7 +186,7 @@ func (s Set) AddOperation(m *clusterv1.Machine) {
 		return
 	}
 
-	if state.Record.Work.Reboot {
+	if state.Record.Work.Reboots() {
 		s.Add(Reboots, HostOf(m))
 	}
 

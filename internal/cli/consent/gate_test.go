@@ -35,13 +35,13 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	gate := consent.NewGate("lab")
 	disruptive := func() []bool {
 		return []bool{
-			gate.Admits(idle, nil), gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Reboot: true})),
+			gate.Admits(idle, nil), gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
 			gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})), gate.Admits(&corev1.Secret{}, rotating),
 		}
 	}
 
 	g.Expect(gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{}))).To(BeTrue(), "a live change")
-	g.Expect(gate.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Reboot: true}))).To(BeTrue(), "the end of a reboot")
+	g.Expect(gate.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Impact: nodeops.ImpactReboot}))).To(BeTrue(), "the end of a reboot")
 	g.Expect(gate.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
 
 	gate.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})

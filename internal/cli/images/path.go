@@ -6,11 +6,11 @@ import (
 	"cmp"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
 
 // AddStop adds the images that a machine needs at one stop of an upgrade path. input renders its final config.
-func (l List) AddStop(input machineconfig.Input, stop nodeops.Versions) error {
+func (l List) AddStop(input machineconfig.Input, stop upgradepath.Versions) error {
 	input.Talos = stop.Talos
 	input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), input.Machine.KubernetesVersion)
 

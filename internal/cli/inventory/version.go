@@ -7,7 +7,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
 
 // versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it has none of its
@@ -26,5 +26,5 @@ func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
 		return controlPlane.Spec.Version
 	}
 
-	return nodeops.KubernetesOf(controlPlane, machine)
+	return upgradepath.KubernetesOf(controlPlane, machine)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -144,7 +145,7 @@ func RebootRequested(m *clusterv1.Machine) bool {
 // CancelRotation withdraws the request to rotate the Talos CA.
 func (c *Cluster) CancelRotation(ctx context.Context, _ string) (string, error) {
 	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
-	rotation := nodeops.Rotation{State: state, Request: c.ControlPlane.Annotations[controlplanev1.RotateTalosCAAnnotation]}
+	rotation := carotation.Rotation{State: state, Request: c.ControlPlane.Annotations[controlplanev1.RotateTalosCAAnnotation]}
 
 	switch {
 	case err != nil:

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -92,7 +94,7 @@ func (s *server) clusterPage(r *request) page {
 	return page{Template: "cluster", Title: r.cluster.Name, Tab: "nodes", View: view}
 }
 
-func plannedRow(cluster *clusterv1.Cluster, index int, planned nodeops.Row) nodeRow {
+func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nodeRow {
 	row := nodeRow{
 		Order: index + 1, Machine: planned.Machine, Node: planned.Node, URL: machineURL(cluster, planned.Machine),
 		Talos: newChange(planned.Current.String(), planned.Target.String()), Status: planStatus(planned.Reason),
@@ -111,7 +113,7 @@ func plannedRow(cluster *clusterv1.Cluster, index int, planned nodeops.Row) node
 }
 
 // nodeRows returns the nodes of the plan in its order, then the other Machines, then the machines that templates would create.
-func nodeRows(r *request, plan nodeops.Plan) []nodeRow {
+func nodeRows(r *request, plan schedule.Plan) []nodeRow {
 	rows, index := make([]nodeRow, 0, len(plan.Nodes)), map[string]int{}
 
 	for i, planned := range plan.Nodes {
@@ -129,7 +131,7 @@ func nodeRows(r *request, plan nodeops.Plan) []nodeRow {
 			})
 		}
 
-		rows[i].Kubernetes, rows[i].pool = nodeops.KubernetesOf(tcp, machine), poolOf(tcp, machine)
+		rows[i].Kubernetes, rows[i].pool = upgradepath.KubernetesOf(tcp, machine), poolOf(tcp, machine)
 
 		if !machine.DeletionTimestamp.IsZero() {
 			rows[i].Status, rows[i].Message = status{toneBusy, "Deleting"}, conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)

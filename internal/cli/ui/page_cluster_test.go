@@ -19,6 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
 
 // requestFor returns a page request for the first of the Clusters. Each Cluster has one Machine of the same name.
@@ -75,9 +77,9 @@ func TestPaginatedNodeListStaysGroupedByPool(t *testing.T) {
 
 func TestClusterPageReportsAFailedNodeThatIsNeitherRunningNorNext(t *testing.T) {
 	overshadows := func(summary string, reasons ...string) bool {
-		s := clusterSummary{Plan: nodeops.Plan{Summary: nodeops.Summary{Reason: summary}}}
+		s := clusterSummary{Plan: schedule.Plan{Summary: schedule.Summary{Reason: summary}}}
 		for _, reason := range reasons {
-			s.Plan.Nodes = append(s.Plan.Nodes, nodeops.Row{Blocker: nodeops.Blocker{Reason: reason}})
+			s.Plan.Nodes = append(s.Plan.Nodes, schedule.Row{Blocker: nodeops.Blocker{Reason: reason}})
 		}
 
 		s.Moving, s.Next = movingAndNext(&clusterv1.Cluster{}, s.Plan.Nodes)
@@ -97,7 +99,7 @@ func TestClusterPageShowsTheRemainingHopsOfAnUpgradePath(t *testing.T) {
 	templates := template.Must(template.New("").Funcs(templateFuncs).ParseFS(templateFiles, "templates/*.html"))
 	g := NewWithT(t)
 
-	render := func(hops ...nodeops.Hop) string {
+	render := func(hops ...upgradepath.Hop) string {
 		var (
 			view clusterView
 			body strings.Builder
@@ -109,6 +111,6 @@ func TestClusterPageShowsTheRemainingHopsOfAnUpgradePath(t *testing.T) {
 		return body.String()
 	}
 
-	g.Expect(render(nodeops.Hop{Talos: "v1.13.9"}, nodeops.Hop{Kubernetes: "v1.36.3"})).To(ContainSubstring("Talos v1.13.9 -&gt; Kubernetes v1.36.3"))
+	g.Expect(render(upgradepath.Hop{Talos: "v1.13.9"}, upgradepath.Hop{Kubernetes: "v1.36.3"})).To(ContainSubstring("Talos v1.13.9 -&gt; Kubernetes v1.36.3"))
 	g.Expect(render()).NotTo(ContainSubstring("Upgrade path"))
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -56,7 +56,7 @@ type clusterSummary struct {
 
 	// Snapshot is nil without a TalosControlPlane.
 	Snapshot *controlplanev1.EtcdSnapshotStatus
-	Plan     nodeops.Plan
+	Plan     schedule.Plan
 	Notices  []fleet.Notice
 }
 
@@ -175,7 +175,7 @@ func summarize(r *request, cluster *clusterv1.Cluster) clusterSummary {
 	return summary
 }
 
-func movingAndNext(cluster *clusterv1.Cluster, rows []nodeops.Row) (moving []nodeRow, next *nodeRow) {
+func movingAndNext(cluster *clusterv1.Cluster, rows []schedule.Row) (moving []nodeRow, next *nodeRow) {
 	for i, planned := range rows {
 		switch {
 		case planned.Step != "" || planned.Reason == controlplanev1.PlanOperationRunningReason:
@@ -202,7 +202,7 @@ func clusterStatus(cluster *clusterv1.Cluster, plan *analysis.ClusterPlan) statu
 }
 
 // talosChange returns the oldest version that a node runs and the versions that nodes are going to. Without a plan, it has the spec's.
-func talosChange(r *request, cluster *clusterv1.Cluster, plan nodeops.Plan) change {
+func talosChange(r *request, cluster *clusterv1.Cluster, plan schedule.Plan) change {
 	var targets []string
 
 	for _, row := range plan.Nodes {

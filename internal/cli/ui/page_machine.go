@@ -16,7 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
@@ -89,7 +90,7 @@ func (s *server) machinePage(r *request) page {
 	}
 
 	plan, _ := r.Plan(r.Context(), r.cluster) // The Cluster page reports an unreadable plan.
-	if i := slices.IndexFunc(plan.Nodes, func(row nodeops.Row) bool { return row.Machine == view.Name }); i >= 0 {
+	if i := slices.IndexFunc(plan.Nodes, func(row schedule.Row) bool { return row.Machine == view.Name }); i >= 0 {
 		view.Plan = new(plannedRow(r.cluster, i, plan.Nodes[i]))
 	}
 
@@ -133,7 +134,7 @@ func (m machine) facts(r *request, explained explanation) []fact {
 		}
 
 		facts = append(facts, fact{Label: "Node", Value: m.object.Status.NodeRef.Name}, fact{Label: "Address", Value: address},
-			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: nodeops.KubernetesOf(r.ControlPlane(r.cluster), m.object)})
+			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: upgradepath.KubernetesOf(r.ControlPlane(r.cluster), m.object)})
 	} else {
 		facts = append(facts, fact{Label: "Template of", Value: m.subject.Owner().String()}, fact{Label: "Kubernetes", Value: m.subject.Machine.KubernetesVersion})
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -141,7 +141,7 @@ func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
 		p.disruptions.Add(consent.Reboots, consent.HostOf(m))
 	}
 
-	if slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return nodeops.WritesDisk(change.Type, change.Path) }) {
+	if slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return assess.WritesDisk(change.Type, change.Path) }) {
 		p.disruptions.Add(consent.Formats, consent.HostOf(m))
 	}
 }

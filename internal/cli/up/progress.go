@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -193,7 +194,7 @@ func deletionStatus(m *clusterv1.Machine) line {
 	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
 }
 
-func operationStatus(row nodeops.Row) line {
+func operationStatus(row schedule.Row) line {
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
 		return line{step: "Recovering", detail: row.Message, factual: true, activity: working}
@@ -237,7 +238,7 @@ func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	return !m.Status.NodeRef.IsDefined() && (record.Adopted || record.Phase == infrastructurev1.HostAvailable)
 }
 
-func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row nodeops.Row) line {
+func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row schedule.Row) line {
 	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
 	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
 	pending := assessed && row.Reason != controlplanev1.PlanUpToDateReason

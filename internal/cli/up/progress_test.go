@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 const cp, worker = 0, 1
@@ -30,7 +31,7 @@ func healthy() snapshot {
 	}
 
 	s := snapshot{cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, lease: map[string]disruption.Entry{}}
-	s.plan.Summary = nodeops.Summary{Reason: upToDate.Reason, UpToDate: 2, Total: 2}
+	s.plan.Summary = schedule.Summary{Reason: upToDate.Reason, UpToDate: 2, Total: 2}
 	s.controlPlane.Name, s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = "control-plane", upToDate.Reason, new(int32(1))
 
 	for _, name := range []string{"cp", "worker"} {
@@ -44,7 +45,7 @@ func healthy() snapshot {
 		machine.Status.Conditions = []metav1.Condition{holds(clusterv1.MachineNodeReadyCondition), holds(clusterv1.MachineUpToDateCondition)}
 
 		s.hosts, s.machines = append(s.hosts, host), append(s.machines, machine)
-		s.plan.Nodes = append(s.plan.Nodes, nodeops.Row{Machine: machine.Name, Blocker: upToDate})
+		s.plan.Nodes = append(s.plan.Nodes, schedule.Row{Machine: machine.Name, Blocker: upToDate})
 	}
 
 	s.machines[cp].Labels[clusterv1.MachineControlPlaneLabel] = ""
@@ -67,7 +68,7 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 		want   string
 	}{
 		"nothing is pending":                 {func(*snapshot) {}, finishes},
-		"no plan is published":               {func(s *snapshot) { s.plan = nodeops.Plan{} }, continues},
+		"no plan is published":               {func(s *snapshot) { s.plan = schedule.Plan{} }, continues},
 		"the control plane has a new spec":   {func(s *snapshot) { s.controlPlane.Generation++ }, continues},
 		"the workers have a new version":     {func(s *snapshot) { s.deployments[0].Spec.Template.Spec.Version = "v1.36.1" }, continues},
 		"a worker is missing":                {func(s *snapshot) { s.deployments[0].Spec.Replicas = new(int32(2)) }, continues},

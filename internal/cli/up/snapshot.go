@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
 
 // snapshot is what the management cluster reports at one time.
@@ -32,7 +32,7 @@ type snapshot struct {
 	machines    []clusterv1.Machine
 	hosts       []infrastructurev1.TalosHost
 
-	plan  nodeops.Plan
+	plan  schedule.Plan
 	lease map[string]disruption.Entry
 }
 
@@ -105,12 +105,12 @@ func (s snapshot) machineOf(object manifest.Ref) *clusterv1.Machine {
 	return nil
 }
 
-func (s snapshot) row(m *clusterv1.Machine) nodeops.Row {
-	if i := slices.IndexFunc(s.plan.Nodes, func(row nodeops.Row) bool { return row.Machine == m.Name }); i >= 0 {
+func (s snapshot) row(m *clusterv1.Machine) schedule.Row {
+	if i := slices.IndexFunc(s.plan.Nodes, func(row schedule.Row) bool { return row.Machine == m.Name }); i >= 0 {
 		return s.plan.Nodes[i]
 	}
 
-	return nodeops.Row{}
+	return schedule.Row{}
 }
 
 func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }

@@ -33,6 +33,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -226,9 +228,9 @@ func inNamespace(name string) metav1.ObjectMeta {
 func (w *world) publish(ctx context.Context, s snapshot) {
 	const upToDate = controlplanev1.PlanUpToDateReason
 
-	plan := nodeops.Plan{Summary: nodeops.Summary{Reason: upToDate, UpToDate: len(s.machines), Total: len(s.machines)}}
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: upToDate, UpToDate: len(s.machines), Total: len(s.machines)}}
 	for _, m := range s.machines {
-		plan.Nodes = append(plan.Nodes, nodeops.Row{Machine: m.Name, Blocker: nodeops.Blocker{Reason: upToDate}})
+		plan.Nodes = append(plan.Nodes, schedule.Row{Machine: m.Name, Blocker: nodeops.Blocker{Reason: upToDate}})
 	}
 
 	s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = upToDate, s.controlPlane.Spec.Replicas
@@ -236,7 +238,7 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 }
 
 func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {
-	rotation := nodeops.Rotation{Request: tcp.Annotations[controlplanev1.RotateTalosCAAnnotation], State: secrets.CARotation{Request: w.rotation}}
+	rotation := carotation.Rotation{Request: tcp.Annotations[controlplanev1.RotateTalosCAAnnotation], State: secrets.CARotation{Request: w.rotation}}
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
 	// The rotate-ca command may request one at any time.
@@ -277,7 +279,7 @@ func (w *world) reconcilePool(ctx context.Context, s snapshot, role string, repl
 
 func (w *world) upgrade(ctx context.Context, m *clusterv1.Machine, kubernetes, talos string) {
 	rebooting := m.DeepCopy()
-	w.must(nodeops.State{Record: nodeops.Record{ID: "id", Step: nodeops.StepPull, Work: nodeops.Work{Reboot: true}}}.Store(rebooting.Annotations))
+	w.must(nodeops.State{Record: nodeops.Record{ID: "id", Step: nodeops.StepPull, Work: nodeops.Work{Impact: nodeops.ImpactReboot}}}.Store(rebooting.Annotations))
 
 	if m.Annotations[talosAnnotation] != talos && w.gate.Admits(m, rebooting) {
 		w.disrupts("rebooted", `Reboots (.*, )?%s(, .*)?`, consent.HostOf(m))

@@ -9,10 +9,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 )
 
-const introduction = `<!-- Generated from internal/nodeops/steps.go by make generate-steps. Do not edit. -->
+const introduction = `<!-- Generated from internal/nodeops/steps/steps.go by make generate-steps. Do not edit. -->
 
 # Steps of a node operation
 
@@ -33,11 +33,11 @@ func main() {
 func diagram() string {
 	lines := []string{"```mermaid", "stateDiagram-v2"}
 
-	for _, first := range nodeops.FirstSteps {
+	for _, first := range steps.First {
 		lines = append(lines, fmt.Sprintf("  [*] --> %s", first))
 	}
 
-	for _, rules := range nodeops.Steps {
+	for _, rules := range steps.All {
 		for _, next := range rules.Next {
 			lines = append(lines, fmt.Sprintf("  %s --> %s", rules.Step, cmp.Or(next, "[*]")))
 		}
@@ -49,7 +49,7 @@ func diagram() string {
 func table() string {
 	lines := []string{"| Step | Action | Cancelable | Deadline | After the deadline |", "|---|---|---|---|---|"}
 
-	for _, rules := range nodeops.Steps {
+	for _, rules := range steps.All {
 		cancelable := "No"
 		if rules.Cancelable {
 			cancelable = "Yes"

@@ -26,6 +26,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -236,7 +237,7 @@ func (c *cluster) lease(g Gomega) map[string]disruption.Entry {
 	return lease.Entries
 }
 
-func (c *cluster) plan(g Gomega) nodeops.Plan {
+func (c *cluster) plan(g Gomega) schedule.Plan {
 	plan, err := disruption.ReadPlan(c.t.Context(), c.client, c.object)
 	g.Expect(err).NotTo(HaveOccurred())
 

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -215,7 +216,7 @@ func (c *cluster) cordoned(machine string) bool {
 	return node.Spec.Unschedulable
 }
 
-func (c *cluster) plan() nodeops.Plan {
+func (c *cluster) plan() schedule.Plan {
 	plan, err := disruption.ReadPlan(c.Ctx, c.Client, c.object())
 	c.Expect(err).NotTo(HaveOccurred())
 

@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -66,7 +67,7 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.Plans(controlplanev1.NodeOperationsDisabledReason)
 	c.Steady()
 
-	var plan nodeops.Plan
+	var plan schedule.Plan
 
 	c.Expect(json.Unmarshal([]byte(c.run("plan", "-o", "json")), &plan)).To(Succeed())
 	c.Expect(plan).To(Equal(c.plan()))

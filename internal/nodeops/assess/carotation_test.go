@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+// subjectAt returns a node that runs the config of a bundle Secret.
+func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
+	bundle, rotation := nodeopstest.OpenBundle(secret)
+
+	s := upToDate(bundle)
+	s.Input.CARotation, s.Input.Machine.ControlPlane = rotation, controlPlane
+	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+
+	return s
+}
+
+func TestEachCAPhaseIsOneLightOperationThatIsNeverAReturn(t *testing.T) {
+	for _, controlPlane := range []bool{true, false} {
+		secret := nodeopstest.NewBundleSecret()
+		s := subjectAt(secret, controlPlane)
+
+		for phase := range 3 {
+			secret = nodeopstest.NextCAPhase(secret, "1")
+			s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(secret)
+
+			got := assess.Assess(*s)
+			if work := got.Work; work.Purpose != nodeops.PurposeRotateCA || !work.Light() || work.Reverts() {
+				t.Fatalf("control plane %t, phase %d: work %+v, problem %v", controlPlane, phase+1, work, got.Problem)
+			}
+
+			s.Kept, s.Node.Active = append(s.Kept, s.Node.Active), got.Config
+
+			if !assess.Assess(*s).InSync {
+				t.Fatalf("control plane %t, phase %d: one operation is not enough", controlPlane, phase+1)
+			}
+		}
+	}
+}
+
+func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
+	secret := nodeopstest.NewBundleSecret()
+	s := subjectAt(secret, true)
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, "1"), "1"))
+
+	if got := assess.Assess(*s); got.Work.Pending() || got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
+		t.Errorf("work %q, problem %v", got.Work.Summary, got.Problem)
+	}
+}
+
+func withDebug(config []byte) []byte {
+	return bytes.Replace(config, []byte("debug: false"), []byte("debug: true"), 1)
+}
+
+func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
+	secret := nodeopstest.NewBundleSecret()
+	s := subjectAt(secret, false)
+	s.Node.Active = withDebug(s.Node.Active)
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, "1"))
+
+	first := assess.Assess(*s)
+	if first.Work.Purpose == nodeops.PurposeRotateCA || first.Work.Summary != "apply config changes at Config:/debug" {
+		t.Fatalf("first work: %q", first.Work.Summary)
+	}
+
+	s.Node.Active = first.Config
+
+	if second := assess.Assess(*s); second.Work.Purpose != nodeops.PurposeRotateCA {
+		t.Errorf("second work: %q", second.Work.Summary)
+	}
+}
+
+func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
+	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), "1")
+	lastGood := withDebug(subjectAt(accepting, true).Node.Active)
+
+	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), true)
+	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
+	s.Kept, s.TakeBack = [][]byte{lastGood}, true
+
+	got := assess.Assess(*s)
+	newKey := base64.StdEncoding.EncodeToString(s.Input.Bundle.Certs.OS.Key)
+
+	if got.Work.Summary != "take back the config changes at Config:/debug" || !bytes.Contains(got.Config, []byte(newKey)) {
+		t.Errorf("work %q, irreversible %q", got.Work.Summary, got.Irreversible)
+	}
+}

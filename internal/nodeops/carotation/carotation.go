@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package carotation
+
+import (
+	"cmp"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// Rotation is what Decide needs besides the Cluster.
+type Rotation struct {
+	State secrets.CARotation
+
+	// Request is the value of the annotation that requests a rotation.
+	Request string
+
+	// BundleObstacle is why the bundle Secret must not get a new CA, with the remedy.
+	BundleObstacle string
+
+	// OnDelete is true if the control plane has that rollout strategy.
+	OnDelete bool
+
+	// Uncovered names the Machines and MachinePools that node operations do not cover.
+	Uncovered []string
+
+	// Unmanaged names the Talos Nodes that have no Machine.
+	Unmanaged []string
+
+	// TalosconfigDue is true until the talosconfig Secret has the credentials of the current phase.
+	TalosconfigDue bool
+
+	// Trust queries all nodes, by Machine. It is called only if nothing else holds the phase.
+	Trust func() map[string]Trust
+}
+
+// Trust is what the Talos API of a node works with. CAs are identified by their fingerprints.
+type Trust struct {
+	// Unreachable is why the node could not be queried.
+	Unreachable string
+
+	// Issuer has signed the node's certificate. Accepted are the CAs whose client certificates it accepts.
+	Issuer   string
+	Accepted []string
+}
+
+// Pending reports whether a rotation is running or requested.
+func (r *Rotation) Pending() bool {
+	return r.State.Running() || r.Request != "" && r.Request != r.State.Request
+}
+
+// Decision is the next step of a rotation. The zero value means that none is pending.
+type Decision struct {
+	// Advance is true if the rotation starts, enters its next phase or finishes now.
+	Advance bool
+
+	// Blocker reports the phase, and what it waits for.
+	nodeops.Blocker
+}
+
+var phaseDescriptions = map[secrets.CAPhase]string{
+	"":               "The rotation of the Talos CA has not started",
+	secrets.CAAccept: "The rotation of the Talos CA is in phase 1 of 3 (accept the new CA)",
+	secrets.CAIssue:  "The rotation of the Talos CA is in phase 2 of 3 (issue from the new CA)",
+	secrets.CADrop:   "The rotation of the Talos CA is in phase 3 of 3 (drop the old CA)",
+}
+
+// Describe reports the phase of a stored rotation.
+func Describe(state secrets.CARotation) string {
+	if !state.Running() {
+		return "The rotation of the Talos CA has finished. Download the talosconfig, and back up the secrets bundle again"
+	}
+
+	return phaseDescriptions[state.Phase]
+}
+
+// barrier must pass before a rotation starts and before each phase ends. Each check returns what it waits for, or "".
+var barrier = []func(*schedule.Input, *Rotation) string{
+	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
+	unsettledMachines,
+	unmanagedNodes,
+	// The next phase changes every desired config, which would end the watch of another change.
+	watchedChange,
+	// The talosconfig Secret never stops working.
+	dueTalosconfig,
+	// A node that has the config may not have the certificates yet.
+	laggingNodes,
+}
+
+// Decide decides whether a rotation of the Talos CA advances. Ordinary operations bring each phase to the nodes. The Cluster must
+// have its Verdict, and assessments for the stored phase.
+func Decide(c *schedule.Input, r *Rotation) Decision {
+	if !r.Pending() {
+		return Decision{}
+	}
+
+	phase := phaseDescriptions[r.State.Phase]
+
+	if obstacle := rotationObstacle(c, r); obstacle != "" {
+		return Decision{Blocker: nodeops.Blocked(controlplanev1.CARotationBlockedReason, "%s: %s", phase, obstacle)}
+	}
+
+	for _, check := range barrier {
+		if awaited := check(c, r); awaited != "" {
+			return Decision{Blocker: nodeops.Blocked(controlplanev1.CARotationInProgressReason, "%s: waiting for %s", phase, awaited)}
+		}
+	}
+
+	return Decision{Advance: true, Blocker: nodeops.Blocked(controlplanev1.CARotationInProgressReason, "%s: all nodes are ready", phase)}
+}
+
+// rotationObstacle returns why the rotation could never finish, with the remedy.
+func rotationObstacle(c *schedule.Input, r *Rotation) string {
+	if len(r.Uncovered) > 0 {
+		return "it cannot reach the nodes of " + prose.Names(r.Uncovered) + "; delete them, or replace them with MachineDeployments"
+	}
+
+	if r.OnDelete {
+		return "spec.rollout.strategy.type is OnDelete, so no control-plane node is changed in place; choose another type until it has finished"
+	}
+
+	var obstacles []string
+
+	for i := range c.Machines {
+		if obstacle := inPlaceObstacle(&c.Machines[i].Settings); obstacle != "" {
+			obstacles = append(obstacles, "Machine "+c.Machines[i].Name+" is not changed in place: "+obstacle)
+		}
+	}
+
+	if len(obstacles) > 0 {
+		return slices.Min(obstacles)
+	}
+
+	return r.BundleObstacle
+}
+
+// inPlaceObstacle leaves out locks and pauses, which only delay a change.
+func inPlaceObstacle(settings *nodeops.Settings) string {
+	switch hold := settings.Hold; {
+	case settings.Replace:
+		return "pool " + settings.Pool + " has strategy Replace; remove that setting until the rotation has finished"
+	case hold.Reason == controlplanev1.PlanOnlyReason, hold.Reason == controlplanev1.NodeOperationsDisabledReason:
+		return hold.Message
+	case settings.ReportConfig:
+		return "configChanges is Report; set it to Apply"
+	default:
+		return ""
+	}
+}
+
+// unsettledMachines names the Machines with a problem before those that only have work left. A Machine without a Node is not in sync.
+func unsettledMachines(c *schedule.Input, _ *Rotation) string {
+	var problems, working []string
+
+	for i := range c.Machines {
+		switch m := &c.Machines[i]; {
+		case m.Deleting:
+			problems = append(problems, "Machine "+m.Name+": it is being deleted")
+		case m.State.Failure.Kind == nodeops.KindConfig:
+			problems = append(problems, "Machine "+m.Name+": a config change has failed")
+		case !m.Assessment.InSync && m.Assessment.Problem.Blocks():
+			problems = append(problems, "Machine "+m.Name+": "+m.Assessment.Problem.Message)
+		case !m.Assessment.InSync, m.Leased, m.Work().Pending():
+			working = append(working, m.Name)
+		}
+	}
+
+	switch {
+	case len(c.Machines) == 0:
+		return "the Cluster to have Machines"
+	case len(problems) > 0:
+		return prose.Named(problems)
+	case len(working) > 0:
+		return "operations on " + prose.Names(working)
+	default:
+		return ""
+	}
+}
+
+func watchedChange(c *schedule.Input, _ *Rotation) string {
+	if c.Verdict.Watching {
+		return "the watch of the last config change to end"
+	}
+
+	return ""
+}
+
+// unmanagedNodes blocks only the start, because a rotation cannot be canceled.
+func unmanagedNodes(c *schedule.Input, r *Rotation) string {
+	switch {
+	case r.State.Running():
+		return ""
+	case c.Disconnected:
+		return "the workload cluster's API server"
+	case len(r.Unmanaged) > 0:
+		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
+	default:
+		return ""
+	}
+}
+
+func dueTalosconfig(_ *schedule.Input, r *Rotation) string {
+	if r.TalosconfigDue {
+		return "the bootstrap provider to renew the talosconfig Secret"
+	}
+
+	return ""
+}
+
+func laggingNodes(c *schedule.Input, r *Rotation) string {
+	var problems []string
+
+	all := r.Trust()
+
+	for i := range c.Machines {
+		trust := all[c.Machines[i].Name]
+
+		if problem := cmp.Or(trust.Unreachable, trust.lag(r.State)); problem != "" {
+			problems = append(problems, "Machine "+c.Machines[i].Name+": "+problem)
+		}
+	}
+
+	if len(problems) == 0 {
+		return ""
+	}
+
+	return prose.Named(problems)
+}
+
+// lag returns what the node lacks for the current phase, or "".
+func (t Trust) lag(state secrets.CARotation) string {
+	const remedy = "; if that lasts, check that it reaches trustd on the control-plane nodes, or reboot it"
+
+	switch {
+	case len(t.Accepted) == 0:
+		return "its Talos API reports no certificates"
+	case state.Phase == secrets.CAAccept && !slices.Contains(t.Accepted, state.New):
+		return "its Talos API does not accept the new CA yet" + remedy
+	case state.Phase == secrets.CAIssue && t.Issuer != state.New:
+		return "its Talos API has no certificate from the new CA yet" + remedy
+	case state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted):
+		return "its Talos API still accepts the old CA, which must not be in spec.acceptedCAsSecretRef of the TalosClusterConfig" + remedy
+	default:
+		return ""
+	}
+}
+
+// AddToPlan adds the state of the Talos CA to the summary. A rotation leaves the reason to any operation or problem of a node.
+func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.Plan {
+	switch {
+	case hasOtherCA(c):
+		p.Reason = controlplanev1.TalosCAMismatchReason
+		p.Message = "All control-plane nodes have certificates from a different Talos CA than the one in the cluster's secrets bundle, as after " +
+			"talosctl rotate-ca. Do not delete any Machine: put the CA of the nodes into the bundle, as docs/secrets.md describes"
+	case !decision.Blocks():
+	case p.Reason == controlplanev1.PlanUpToDateReason:
+		p.Reason, p.Message = decision.Reason, decision.Message
+	default:
+		p.Message += ". " + decision.Message
+	}
+
+	return p
+}
+
+func hasOtherCA(c *schedule.Input) bool {
+	found := false
+
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		if !m.ControlPlane || m.Unjoined || m.Deleting {
+			continue
+		}
+
+		if !m.OtherCA {
+			return false
+		}
+
+		found = true
+	}
+
+	return found
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Names of the checks that decisions refer to. Check names are stored in annotations: never rename one.
+const (
+	CheckTalos     = "Talos"
+	CheckKubelet   = "kubelet"
+	CheckAPIServer = "kube-apiserver"
+	CheckReadyz    = "readyz"
+)
+
+// Severity ranks the problems of a node. The most severe one is the most likely cause of the others.
+type Severity int
+
+const (
+	// Unreadable means that the check could not be made.
+	Unreadable Severity = iota - 2
+
+	// Outdated means that a component still runs its previous config or image.
+	Outdated
+
+	// Failing is any problem that may pass by itself.
+	Failing
+
+	// Restarting means that a component keeps exiting, possibly because another one is not up yet.
+	Restarting
+
+	// Crashing means that a component keeps exiting, and that waiting will not help.
+	Crashing
+)
+
+// Check is the result of one health check of a node.
+type Check struct {
+	Name string
+
+	// Problem is empty if the check passes. It holds no secrets.
+	Problem  string
+	Severity Severity
+
+	// Skipped is why a check that applies could not run. Such a check has no Problem.
+	Skipped string
+
+	// Probe is true for the checks of Work.Probes.
+	Probe bool
+
+	// Run identifies the process that was checked, if there is one. It changes with every restart.
+	Run string
+
+	// Heartbeat changes whenever the kubelet renews its lease. A Node stays ready for up to 50 seconds without that.
+	Heartbeat string
+}
+
+// Checks is the result of all checks of a node, with causes before their symptoms.
+type Checks []Check
+
+// Failing returns the names of the checks that do not pass.
+func (h Checks) Failing() []string {
+	var names []string
+
+	for _, check := range h {
+		if check.Problem != "" {
+			names = append(names, check.Name)
+		}
+	}
+
+	return names
+}
+
+// Skipped lists the checks that could not run, each with the reason.
+func (h Checks) Skipped() string {
+	var skipped []string
+
+	for _, check := range h {
+		if check.Skipped != "" {
+			skipped = append(skipped, check.Name+": "+check.Skipped)
+		}
+	}
+
+	return strings.Join(skipped, "; ")
+}
+
+// Passes reports whether the named check exists and has no problem.
+func (h Checks) Passes(name string) bool {
+	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == name && check.Problem == "" })
+}
+
+// IsOutdated reports whether a component's pod still has its previous config.
+func (h Checks) IsOutdated(component string) bool {
+	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
+}
+
+// Except leaves out the named checks. An outdated component stays while the kubelet runs, because the change has yet to reach it.
+func (h Checks) Except(names []string) Checks {
+	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
+		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)
+
+		return slices.Contains(names, check.Name) && !aboutToRestart
+	})
+}
+
+// Worst returns the most severe problem, or the zero Check.
+func (h Checks) Worst() Check {
+	problems := slices.DeleteFunc(slices.Clone(h), func(check Check) bool { return check.Problem == "" })
+	if len(problems) == 0 {
+		return Check{}
+	}
+
+	return slices.MaxFunc(problems, func(a, b Check) int { return cmp.Compare(a.Severity, b.Severity) })
+}
+
+// Heartbeat returns the kubelet's heartbeat, or the empty string.
+func (h Checks) Heartbeat() string {
+	for _, check := range h {
+		if check.Heartbeat != "" {
+			return check.Heartbeat
+		}
+	}
+
+	return ""
+}
+
+// Runs identifies the current processes of all checks.
+func (h Checks) Runs() []string {
+	var runs []string
+
+	for _, check := range h {
+		if check.Run != "" {
+			runs = append(runs, check.Run)
+		}
+	}
+
+	return runs
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Plan reports the node operations of a cluster. Its JSON form is the output of the plan command.
+type Plan struct {
+	Summary
+
+	// Nodes are in the order in which they will go.
+	Nodes []Row `json:"nodes"`
+}
+
+// Summary is the part of a Plan that the TalosControlPlane's status shows.
+type Summary struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+
+	// TalosVersion is the oldest version that a node runs.
+	TalosVersion string `json:"talosVersion,omitempty"`
+
+	UpToDate int `json:"upToDate"`
+	Total    int `json:"total"`
+
+	// Path is what remains of the upgrade path.
+	Path upgradepath.Route `json:"path,omitzero"`
+
+	// Unapplied names the control-plane Machines with a config change that is impossible in place.
+	Unapplied []string `json:"unapplied,omitempty"`
+
+	// TakingBack is true while a failed change is still to be taken back on a node.
+	TakingBack bool `json:"takingBack,omitempty"`
+
+	// EndpointDown is why the control-plane endpoint does not serve.
+	EndpointDown string `json:"endpointDown,omitempty"`
+
+	// Warnings name known problems ahead, and what operations could not verify.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Row reports one node.
+type Row struct {
+	Machine      string `json:"machine"`
+	Node         string `json:"node,omitempty"`
+	ControlPlane bool   `json:"controlPlane"`
+
+	Current nodeops.System `json:"current"`
+	Target  nodeops.System `json:"target"`
+
+	// Operation is the kind of the running or next operation, and Description its summary.
+	Operation   nodeops.Kind `json:"operation,omitempty"`
+	Description string       `json:"description,omitempty"`
+	Step        nodeops.Step `json:"step,omitempty"`
+
+	nodeops.Blocker
+}
+
+// NewPlan reports the admissions of a cluster.
+func NewPlan(admissions []Admission) Plan {
+	plan := Plan{Nodes: make([]Row, 0, len(admissions))}
+
+	var oldest version.Talos
+
+	for _, admission := range admissions {
+		// A deleted Machine is listed only while it waits for its second hook.
+		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.Open() {
+			continue
+		}
+
+		row := rowOf(admission)
+		row.Message = prose.Shorten(row.Message)
+		plan.Nodes = append(plan.Nodes, row)
+
+		if row.Reason == controlplanev1.PlanUpToDateReason {
+			plan.UpToDate++
+		}
+
+		if row.ControlPlane && row.Reason == controlplanev1.ConfigNotApplicableReason {
+			plan.Unapplied = append(plan.Unapplied, row.Machine)
+		}
+
+		talos, err := version.ParseTalos(row.Current.Version)
+		if err != nil {
+			continue
+		}
+
+		if oldest.IsZero() || talos.Compare(oldest) < 0 {
+			oldest = talos
+		}
+	}
+
+	plan.Warnings = warningsOf(admissions)
+	plan.Total = len(plan.Nodes)
+	plan.TalosVersion = oldest.String()
+	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
+
+	if plan.Total == 0 {
+		plan.Reason, plan.Message = controlplanev1.NodesUnknownReason, "The Cluster has no Machines"
+	}
+
+	if plan.UpToDate < plan.Total {
+		row := slices.MinFunc(plan.Nodes, func(a, b Row) int { return cmp.Compare(urgency[a.Reason], urgency[b.Reason]) })
+		plan.Reason, plan.Message = row.Reason, row.Sentence()
+	}
+
+	return plan
+}
+
+// maxWarnings keeps the plan of a large cluster readable. The Machines' events have all warnings.
+const maxWarnings = 10
+
+// warningsOf lists each warning once, with its Machines.
+func warningsOf(admissions []Admission) []string {
+	machines := map[string][]string{}
+
+	for _, admission := range admissions {
+		if m := admission.Machine; m.State.History.Warning != "" && !m.Deleting {
+			machines[m.State.History.Warning] = append(machines[m.State.History.Warning], m.Name)
+		}
+	}
+
+	var warnings []string
+	for warning, names := range machines {
+		warnings = append(warnings, "Machine "+prose.Names(names)+": "+warning)
+	}
+
+	slices.Sort(warnings)
+
+	return warnings[:min(len(warnings), maxWarnings)]
+}
+
+// urgency selects the row that a summary reports. All other reasons have the urgency 0.
+var urgency = map[string]int{
+	controlplanev1.OperationFailedReason:      -3,
+	controlplanev1.OperationStuckReason:       -2,
+	controlplanev1.PlanOperationRunningReason: -1,
+	controlplanev1.OperationQueuedReason:      1,
+	controlplanev1.NodesUnknownReason:         2,
+	controlplanev1.PlanUpToDateReason:         3,
+}
+
+func rowOf(admission Admission) Row {
+	m := admission.Machine
+	record := &m.State.Record
+	row := Row{
+		Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Current: m.Assessment.Current, Target: m.Assessment.Target,
+		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step,
+	}
+
+	if m.State.Running() && row.Current.Version == "" {
+		row.Current, row.Target = record.Before.System, cmp.Or(record.Work.Target, record.Before.System)
+	}
+
+	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
+
+	switch {
+	case record.Stuck:
+		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
+	case m.Leased && m.State.Failed() && recovering:
+		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Waiting for the node to recover", m.State.Failure.Message)
+	case m.Leased || admission.Granted:
+		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
+	case m.State.Failed() && m.Work().TakesBack():
+		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Waiting to take it back: %s", m.State.Failure.Message, admission.Blocker.Message)
+	case m.State.Failed():
+		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason,
+			"%s. The rollout is stopped: change the target, or run %s", m.State.Failure.Message, prose.Command("retry", m.Name))
+	default:
+		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
+	}
+
+	return row
+}
+
+// Sentence describes the row for a condition or an event.
+func (r Row) Sentence() string {
+	sentence := "Machine " + r.Machine
+
+	switch {
+	case r.Reason == controlplanev1.OperationFailedReason:
+	case r.Step != "":
+		sentence = fmt.Sprintf("Machine %s: %s, step %s", r.Machine, r.Description, r.Step)
+	case r.Reason == controlplanev1.PlanOperationRunningReason:
+		sentence = fmt.Sprintf("Machine %s: %s", r.Machine, cmp.Or(r.Description, "finishing its operation"))
+	case r.Description != "":
+		sentence = fmt.Sprintf("Waiting to %s on Machine %s", r.Description, r.Machine)
+	}
+
+	if r.Message != "" {
+		sentence += ": " + r.Message
+	}
+
+	return sentence
+}
+
+// WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would replace.
+func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan {
+	p.Path = path.Route
+
+	var (
+		problems []string
+		lost     []string
+	)
+
+	for i := range machines {
+		m := &machines[i]
+		if !m.ControlPlane && m.Unavailable && !m.Leased {
+			lost = append(lost, m.Name)
+		}
+
+		if !m.Assessment.UsesISCSI || !m.Assessment.Outdated() && len(path.Hops) == 0 {
+			continue
+		}
+
+		for _, release := range upgradepath.ReleasesAhead(m.Assessment.Current, m.Assessment.Target, path.Stops(m.Name)) {
+			if problem := version.ISCSIProblem(release); problem != "" && !slices.Contains(problems, problem) {
+				problems = append(problems, problem)
+			}
+		}
+	}
+
+	slices.Sort(problems)
+
+	if warning := path.LostWorkersWarning(lost); warning != "" {
+		problems = append(problems, warning)
+	}
+
+	p.Warnings = append(problems, p.Warnings...)
+
+	return p
+}

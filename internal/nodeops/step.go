@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+// Step is the part of an operation that is running. Steps are stored in annotations: never rename one.
+type Step string
+
+// The steps of an operation. Install, Reboot, Try and Rollback are recorded before their call, so the call may or may not have
+// reached the node.
+const (
+	StepPull         Step = "Pull"
+	StepCanaryBefore Step = "CanaryBefore"
+	StepBeforeHook   Step = "BeforeDrainHook"
+	StepPrepare      Step = "Prepare"
+	StepEvict        Step = "EvictReplicas"
+	StepDrain        Step = "Drain"
+	StepStopStorage  Step = "StopStorage"
+	StepInstall      Step = "Install"
+	StepRecheck      Step = "Recheck"
+	StepReboot       Step = "Reboot"
+	StepApply        Step = "Apply"
+	StepMoveVIP      Step = "MoveVIP"
+	StepTry          Step = "Try"
+	StepUndo         Step = "Undo"
+	StepRevert       Step = "Revert"
+	StepVerify       Step = "Verify"
+	StepRollback     Step = "Rollback"
+	StepRecover      Step = "Recover"
+	StepSync         Step = "SyncManifests"
+	StepRestore      Step = "Restore"
+	StepAfterHook    Step = "AfterRebootHook"
+	StepHeal         Step = "Heal"
+	StepCanaryAfter  Step = "CanaryAfter"
+	StepWorkloads    Step = "AwaitWorkloads"
+
+	// StepEnd stands for the end of the operation in a list of steps.
+	StepEnd Step = ""
+)
+
+// InService reports whether the step only observes a node that is back in service.
+func (s Step) InService() bool { return s == StepHeal || s == StepCanaryAfter || s == StepWorkloads }

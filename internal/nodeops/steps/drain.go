@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+// prepare repeats the checks, because the pull may have taken long.
+func (o *Operation) prepare() Decision {
+	if o.Node.Platform == "container" {
+		return store(o.fail(o.State, "cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
+	}
+
+	if unsafe := o.unsafe(); unsafe != "" {
+		return o.wait("%s", unsafe)
+	}
+
+	s := o.withBaseline()
+	s.Record.Workloads = o.Workloads
+	d := o.Disruption
+
+	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
+	if checksStorage && d.Storage.Installed() {
+		s.Record.Storage = new(d.Storage.Baseline(d.Request.Node))
+		s.Record.StorageNamespace = d.Storage.Namespace()
+	}
+
+	if d.Evicts() {
+		s.Record.Evicting = true
+
+		return store(s.At(nodeops.StepEvict, o.Now))
+	}
+
+	return store(s.At(nodeops.StepDrain, o.Now))
+}
+
+func (o *Operation) evict() Decision {
+	if !o.Disruption.Evicts() {
+		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
+	}
+
+	switch verdict := o.Disruption.Storage.Evacuation(o.Disruption.Request); {
+	case verdict.OK():
+		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}
+	case verdict.Eviction == storage.EvictionInfeasible:
+		return store(o.postpone("%s", verdict.Message()))
+	default:
+		return Decision{o.tracking(verdict).WithMessage("%s", verdict.Message()), EvictReplicas{}}
+	}
+}
+
+func (o *Operation) drain() Decision {
+	switch {
+	case o.Uncordoned:
+		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
+	case o.Undrained != "":
+		return o.evictPods()
+	default:
+		return store(o.State.At(nodeops.StepStopStorage, o.Now))
+	}
+}
+
+// evictPods keeps the last message once the drain is overdue, because only a rejected eviction names the PodDisruptionBudget.
+func (o *Operation) evictPods() Decision {
+	if o.elapsed() > o.Settings.DrainTimeout && o.State.Record.Message != "" {
+		return store(o.State)
+	}
+
+	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
+}
+
+// stopStorage evicts Longhorn's pods only while the node's replicas can be spared.
+func (o *Operation) stopStorage() Decision {
+	switch {
+	case o.Uncordoned:
+		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
+	case o.unsafe() != "":
+		return o.awaitSafety()
+	case o.Undrained != "":
+		return o.evictPods()
+	}
+
+	s := o.State
+	s.Record.Before.BootID = o.Node.BootID
+	s.Record.Before.EtcdStorage = o.EtcdStorage
+
+	if work := s.Record.Work; work.Installer == "" || work.Impact == nodeops.ImpactLegacyUpgrade || o.armed() {
+		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+	}
+
+	return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
+}
+
+func (o *Operation) awaitSafety() Decision {
+	if o.armed() {
+		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.unsafe(), o.State.Record.Work.Target)
+	}
+
+	return o.wait("the reboot is not safe: %s", o.unsafe())
+}

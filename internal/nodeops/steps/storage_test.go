@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
+	cached, fresh := storage.NewState(&storage.Objects{Cached: true}), storage.NewState(&storage.Objects{})
+
+	for name, test := range map[string]struct {
+		state      *storage.State
+		from, to   nodeops.Step
+		action     steps.Action
+		evictsPods bool
+		want       bool
+	}{
+		"cordon":                       {cached, "Prepare", "Drain", nil, false, true},
+		"replicas are moving":          {cached, "EvictReplicas", "EvictReplicas", steps.EvictReplicas{}, false, false},
+		"evict workloads":              {cached, "Drain", "Drain", steps.Drain{}, true, false},
+		"workloads are gone":           {cached, "Drain", "StopStorage", nil, false, false},
+		"storage blocks":               {cached, "StopStorage", "StopStorage", nil, true, false},
+		"evict storage pods":           {cached, "StopStorage", "StopStorage", steps.Drain{}, true, true},
+		"storage pods are terminating": {cached, "StopStorage", "StopStorage", steps.Drain{}, false, false},
+		"install":                      {cached, "StopStorage", "Install", steps.Install{}, false, true},
+		"reboot":                       {cached, "Recheck", "Reboot", steps.Reboot{}, false, true},
+		"healing":                      {cached, "Heal", "Heal", nil, false, false},
+		"healed":                       {cached, "Heal", "", nil, false, true},
+		"already fresh":                {fresh, "Recheck", "Reboot", steps.Reboot{}, false, false},
+		"storage is not checked":       {nil, "Recheck", "Reboot", steps.Reboot{}, false, false},
+	} {
+		var o steps.Operation
+
+		decision := steps.Decision{Action: test.action}
+		o.Disruption.Storage, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
+
+		if got := o.NeedsFreshStorage(decision, test.evictsPods); got != test.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

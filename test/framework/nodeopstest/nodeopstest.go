@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package nodeopstest has the fixtures that the tests of several packages in internal/nodeops share.
+package nodeopstest
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Now is the time at which the tests start.
+var Now = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
+
+// Must returns the value, and panics if there is an error.
+func Must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+
+	return value
+}
+
+// Before and Target are the Talos images of Upgrade.
+var Before, Target = nodeops.System{Version: "v1.13.9"}, nodeops.System{Version: "v1.14.1"}
+
+// Upgrade is the work that upgrades Talos from Before to Target.
+var Upgrade = nodeops.Work{
+	Kind: nodeops.KindUpgrade, Goal: "goal", Key: "key", Signature: "upgrade", Impact: nodeops.ImpactReboot, Installer: "image", Target: Target,
+}
+
+// Etcd returns the members of the Machines cp0, cp1 and so on, one for each character of states: "+" is healthy and "-" is down.
+func Etcd(states string) etcd.Cluster {
+	list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))
+
+	for i, state := range states {
+		list[i] = etcd.Member{ID: etcd.MemberID(i + 1), Name: fmt.Sprint("cp", i)}
+		hosts[i] = etcd.Host{Name: list[i].Name, Recorded: []etcd.MemberID{list[i].ID}}
+
+		if state == '+' {
+			hosts[i].View = etcd.View{Answered: true, Data: etcd.DataPresent, Self: list[i].ID, Members: list, Leader: etcd.MemberID(strings.Index(states, "+") + 1)}
+		}
+	}
+
+	return etcd.Assess(hosts)
+}
+
+// Versions parses the versions of a node.
+func Versions(talos, kubernetes string) upgradepath.Versions {
+	return upgradepath.Versions{Talos: Must(version.ParseTalos(talos)), Kubernetes: Must(version.ParseKubernetes(kubernetes))}
+}
+
+// Journey is the input of a path, with one control-plane node and one worker.
+type Journey struct {
+	Spec                 controlplanev1.TalosControlPlaneSpec
+	ControlPlane, Worker upgradepath.Node
+}
+
+// NewJourney returns a Journey on which both nodes have the same versions.
+func NewJourney(runs, wants upgradepath.Versions) *Journey {
+	j := &Journey{
+		ControlPlane: upgradepath.Node{Name: "cp", ControlPlane: true, Runs: runs, Wants: wants},
+		Worker:       upgradepath.Node{Name: "w", Runs: runs, Wants: wants},
+	}
+	j.Spec.Version, j.Spec.Rollout.Strategy.Type = wants.Kubernetes.String(), controlplanev1.InPlaceRollout
+	j.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
+
+	return j
+}
+
+// Path computes the upgrade path.
+func (j *Journey) Path() *upgradepath.Path {
+	return new(upgradepath.New(&j.Spec, []upgradepath.Node{j.ControlPlane, j.Worker}))
+}
+
+// NewBundleSecret returns the Secret of a new secrets bundle.
+func NewBundleSecret() *corev1.Secret {
+	bundle := Must(secrets.New(machinerysecrets.NewFixedClock(Now), version.Newest(), secrets.WithECDSAServiceAccountKey()))
+
+	return Must(secrets.BundleSecret(&clusterv1.Cluster{}, bundle, version.Contract{}))
+}
+
+// NextCAPhase returns a bundle Secret in the next phase of a CA rotation.
+func NextCAPhase(secret *corev1.Secret, request string) *corev1.Secret {
+	return Must(secrets.AdvanceCARotation(secret, request, machinerysecrets.NewFixedClock(Now)))
+}
+
+// OpenBundle decodes a bundle Secret.
+func OpenBundle(secret *corev1.Secret) (*secrets.Bundle, secrets.CARotation) {
+	return Must(secrets.Decode(secret.Data[secrets.BundleKey], machinerysecrets.NewFixedClock(Now))), Must(secrets.CARotationOf(secret))
+}
