@@ -120,7 +120,29 @@ func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []str
 
 	maps.Copy(next, acquire)
 
-	return l.write(ctx, writer, next)
+	if maps.Equal(next, l.Entries) {
+		return nil
+	}
+
+	object := l.object.DeepCopy()
+	object.Data = make(map[string]string, len(next))
+
+	for machine, entry := range next {
+		value, err := json.Marshal(entry)
+		if err != nil {
+			return err
+		}
+
+		object.Data[machine] = string(value)
+	}
+
+	if err := Save(ctx, writer, object); err != nil {
+		return fmt.Errorf("update disruption lease %s: %w", object.Name, err)
+	}
+
+	l.object, l.Entries = object, next
+
+	return nil
 }
 
 // Prune releases the entries of Machines that no longer exist. It confirms each absence from the cache with a live read. Do not
@@ -145,32 +167,6 @@ func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Rea
 	}
 
 	return l.Release(ctx, cached, gone...)
-}
-
-func (l *Lease) write(ctx context.Context, writer client.Writer, entries map[string]Entry) error {
-	if maps.Equal(entries, l.Entries) {
-		return nil
-	}
-
-	object := l.object.DeepCopy()
-	object.Data = make(map[string]string, len(entries))
-
-	for machine, entry := range entries {
-		value, err := json.Marshal(entry)
-		if err != nil {
-			return err
-		}
-
-		object.Data[machine] = string(value)
-	}
-
-	if err := Save(ctx, writer, object); err != nil {
-		return fmt.Errorf("update disruption lease %s: %w", object.Name, err)
-	}
-
-	l.object, l.Entries = object, entries
-
-	return nil
 }
 
 // Save creates a new ConfigMap or updates one that was read. It returns a conflict error if another writer was first.

@@ -42,7 +42,7 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 
 	if hostPort != "" {
 		server.name, config.Host = "the API server at "+hostPort, "https://"+hostPort
-		config.ServerName = "kubernetes" // A node's address behind NAT is not in the certificate.
+		config.ServerName = apiServerName
 	}
 
 	if server.tls, err = rest.TLSConfigFor(config); err != nil {

@@ -17,12 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-const (
-	kindDeployment  = "Deployment"
-	kindReplicaSet  = "ReplicaSet"
-	kindStatefulSet = "StatefulSet"
-)
-
 // AvailableOn returns the workloads that have a pod on a Node, and available replicas.
 func AvailableOn(ctx context.Context, c kubernetes.Interface, node string) ([]nodeops.Workload, error) {
 	pods, err := c.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
@@ -35,10 +29,8 @@ func AvailableOn(ctx context.Context, c kubernetes.Interface, node string) ([]no
 	seen := map[nodeops.Workload]bool{}
 
 	for i := range pods.Items {
-		pod := &pods.Items[i]
-
 		// A ReplicaSet stands for its Deployment, if it has one.
-		for w := ownerOf(pod); w.Kind != "" && !seen[w]; {
+		for w := ownerOf(&pods.Items[i]); w.Kind != "" && !seen[w]; {
 			seen[w] = true
 
 			found, err := readReplicas(ctx, c, w)
@@ -87,17 +79,17 @@ type replicas struct {
 // readReplicas returns the zero value for a workload that no longer exists.
 func readReplicas(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found replicas, err error) {
 	switch apps := c.AppsV1(); w.Kind {
-	case kindDeployment:
+	case "Deployment":
 		var d *appsv1.Deployment
 		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = replicas{desired: ptr.Deref(d.Spec.Replicas, 1), available: d.Status.AvailableReplicas}
 		}
-	case kindStatefulSet:
+	case "StatefulSet":
 		var s *appsv1.StatefulSet
 		if s, err = apps.StatefulSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = replicas{desired: ptr.Deref(s.Spec.Replicas, 1), available: s.Status.AvailableReplicas}
 		}
-	case kindReplicaSet:
+	case "ReplicaSet":
 		var r *appsv1.ReplicaSet
 		if r, err = apps.ReplicaSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = replicas{desired: ptr.Deref(r.Spec.Replicas, 1), available: r.Status.AvailableReplicas, owner: ownerOf(r)}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,6 +23,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 // CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing stops them.
@@ -38,7 +40,7 @@ type CanaryRun struct {
 
 // The Jobs of a run. The volume has its own, so that one that never attaches does not hide the other checks.
 const (
-	roleProbe  = "probe"
+	roleMain   = "probe"
 	rolePeer   = "peer"
 	roleVolume = "volume"
 )
@@ -50,7 +52,7 @@ func CheckCanaryCanRun(ctx context.Context, c kubernetes.Interface, name string)
 	switch node, err := c.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
 	case err != nil:
 		return fmt.Errorf("failed to read Node %s: %w", name, err)
-	case !NodeReady(node):
+	case !health.NodeReady(node):
 		return fmt.Errorf("its Node %s is not ready", name)
 	}
 
@@ -102,7 +104,7 @@ func PeerNode(nodes []corev1.Node, own string) string {
 
 	for i := range nodes {
 		node := &nodes[i]
-		usable := node.Name != own && !node.Spec.Unschedulable && NodeProblem(node) == ""
+		usable := node.Name != own && !node.Spec.Unschedulable && health.NodeProblem(node) == ""
 
 		if usable && (peer == "" || node.Name < peer) {
 			peer = node.Name
@@ -112,7 +114,7 @@ func PeerNode(nodes []corev1.Node, own string) string {
 	return peer
 }
 
-// Start creates the Jobs that are missing. With a peer Node, it creates the probe's only once the peer is ready, so call it again until
+// Start creates the Jobs that are missing. With a peer Node, it creates the main Job only once the peer is ready, so call it again until
 // the run is complete.
 func (r CanaryRun) Start(ctx context.Context, peerNode string) error {
 	if r.StorageClass != "" {
@@ -122,7 +124,7 @@ func (r CanaryRun) Start(ctx context.Context, peerNode string) error {
 	}
 
 	if peerNode == "" {
-		return r.create(ctx, roleProbe, r.probePod(""))
+		return r.create(ctx, roleMain, r.mainPod(""))
 	}
 
 	if err := r.create(ctx, rolePeer, r.peerPod(peerNode)); err != nil {
@@ -131,7 +133,7 @@ func (r CanaryRun) Start(ctx context.Context, peerNode string) error {
 
 	pods, err := r.pods(ctx)
 	if peer := pods[rolePeer]; peer != nil && peer.Status.Phase == corev1.PodRunning {
-		return r.create(ctx, roleProbe, r.probePod(peer.Status.PodIP))
+		return r.create(ctx, roleMain, r.mainPod(peer.Status.PodIP))
 	}
 
 	return err
@@ -150,7 +152,7 @@ func (r CanaryRun) create(ctx context.Context, role string, pod corev1.PodSpec) 
 func (r CanaryRun) Stop(ctx context.Context) error {
 	options := metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}
 
-	for _, role := range []string{roleProbe, rolePeer, roleVolume} {
+	for _, role := range []string{roleMain, rolePeer, roleVolume} {
 		if err := r.Client.BatchV1().Jobs(r.Namespace).Delete(ctx, r.jobName(role), options); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("failed to delete Job %s/%s: %w", r.Namespace, r.jobName(role), err)
 		}
@@ -185,15 +187,13 @@ func (r CanaryRun) Observe(ctx context.Context) (nodeops.Canary, error) {
 		return nodeops.Canary{}, fmt.Errorf("failed to list the Jobs in namespace %s: %w", r.Namespace, err)
 	}
 
-	seen := nodeops.Canary{Exists: len(jobs.Items) > 0, Incomplete: true, StorageClass: r.StorageClass}
+	hasMainJob := slices.ContainsFunc(jobs.Items, func(job batchv1.Job) bool { return job.Name == r.jobName(roleMain) })
+
+	seen := nodeops.Canary{Exists: len(jobs.Items) > 0, Incomplete: !hasMainJob, StorageClass: r.StorageClass}
 	if !seen.Exists {
 		seen.Unreleased, err = r.unreleased(ctx)
 
 		return seen, err
-	}
-
-	for i := range jobs.Items {
-		seen.Incomplete = seen.Incomplete && jobs.Items[i].Name != r.jobName(roleProbe)
 	}
 
 	pods, err := r.pods(ctx)
@@ -201,8 +201,8 @@ func (r CanaryRun) Observe(ctx context.Context) (nodeops.Canary, error) {
 		return nodeops.Canary{}, err
 	}
 
-	seen.Done = settled(pods[roleProbe])
-	seen.Checks = r.probeChecks(ctx, pods[roleProbe])
+	seen.Done = settled(pods[roleMain])
+	seen.Checks = r.mainChecks(ctx, pods[roleMain])
 
 	if r.StorageClass != "" {
 		seen.Done = seen.Done && settled(pods[roleVolume])
@@ -241,8 +241,8 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// probeChecks takes the results from the termination message, which arrives even if the log is unreadable.
-func (r CanaryRun) probeChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
+// mainChecks takes the results from the termination message, which arrives even if the log is unreadable.
+func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
 	checks := []nodeops.CanaryCheck{checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(pod))}
 	if checks[0].Problem != "" {
 		return checks
@@ -266,7 +266,7 @@ func (r CanaryRun) probeChecks(ctx context.Context, pod *corev1.Pod) []nodeops.C
 	defer cancel()
 
 	log := nodeops.CanaryCheck{Name: nodeops.CanaryLog}
-	if _, err := r.Client.CoreV1().Pods(r.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: roleProbe}).DoRaw(ctx); err != nil {
+	if _, err := r.Client.CoreV1().Pods(r.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: roleMain}).DoRaw(ctx); err != nil {
 		log.Problem = "the API server cannot read a pod's log from the kubelet; check the kubelet's serving certificate and port"
 	}
 

@@ -121,7 +121,7 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 			g, run := NewWithT(t), newCanaryRun()
 
 			g.Expect(run.Start(t.Context(), "")).To(Succeed())
-			run.addPod(t, roleProbe, test.node, test.status)
+			run.addPod(t, roleMain, test.node, test.status)
 			g.Expect(run.Observe(t.Context())).To(And(HaveField("Done", test.done), HaveField("Checks", HaveExactElements(test.want...))))
 		})
 	}

@@ -19,9 +19,9 @@ const (
 	peerPort = "8080"
 )
 
-// probeScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is svc.CLUSTER_DOMAIN. The
+// checkScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is svc.CLUSTER_DOMAIN. The
 // request to the peer and its response are each larger than a jumbo frame, so both directions carry full-size packets.
-const probeScript = `check() {
+const checkScript = `check() {
   name=$1; shift
   if timeout 4 "$@" || timeout 4 "$@"; then result=ok; else result=failed; fi
   echo "$name=$result" | tee -a "$RESULTS"
@@ -32,7 +32,7 @@ pad="X-Padding: $(printf %04000d 0)"
 [ -z "$PEER" ] || check peer wget -q -Y off -O /dev/null --header "$pad" --header "$pad" --header "$pad" "http://$PEER/sh"
 `
 
-// scriptChecks are those of probeScript, each with the message of its failure.
+// scriptChecks are those of checkScript, each with the message of its failure.
 var scriptChecks = []nodeops.CanaryCheck{
 	{Name: nodeops.CanaryService, Problem: "a new pod cannot connect to the Service default/kubernetes"},
 	{Name: nodeops.CanaryDNS, Problem: "a new pod cannot resolve kubernetes.default through the cluster DNS"},
@@ -79,13 +79,13 @@ func (r CanaryRun) onNode() *corev1.Affinity {
 	}}}
 }
 
-func (r CanaryRun) probePod(peerIP string) corev1.PodSpec {
+func (r CanaryRun) mainPod(peerIP string) corev1.PodSpec {
 	env := []corev1.EnvVar{{Name: "RESULTS", Value: corev1.TerminationMessagePathDefault}}
 	if peerIP != "" {
 		env = append(env, corev1.EnvVar{Name: "PEER", Value: net.JoinHostPort(peerIP, peerPort)})
 	}
 
-	return corev1.PodSpec{Affinity: r.onNode(), Containers: []corev1.Container{{Command: []string{"sh", "-c", probeScript}, Env: env}}}
+	return corev1.PodSpec{Affinity: r.onNode(), Containers: []corev1.Container{{Command: []string{"sh", "-c", checkScript}, Env: env}}}
 }
 
 // peerPod serves the image's own binaries, which are large enough and need no writable directory.

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
 const (
@@ -26,16 +27,9 @@ const (
 	changeScaleDown = "scale-down"
 )
 
-// NodeReady reports whether a Node's Ready condition is true.
-func NodeReady(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-}
-
 // NodeAvailable reports whether a Node is ready and the cluster autoscaler is not about to delete it.
 func NodeAvailable(node *corev1.Node) bool {
-	return NodeReady(node) && !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == autoscalerTaint })
+	return health.NodeReady(node) && !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == autoscalerTaint })
 }
 
 // Cordoned reports whether Cordon has nothing left to change.

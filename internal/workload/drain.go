@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/kubectl/pkg/drain"
 
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -73,7 +74,7 @@ func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 		return Pending{}, err
 	case len(pods) > 0:
 		return pendingPods(firstBatch(pods)), nil
-	case d.Storage, !NodeReady(d.Node): // without a kubelet, nothing unmounts
+	case d.Storage, !health.NodeReady(d.Node): // without a kubelet, nothing unmounts
 		return Pending{}, nil
 	default:
 		return d.pendingVolumes(ctx)
@@ -113,7 +114,7 @@ func pendingPods(batch []drainedPod) Pending {
 
 // Evict requests the eviction of the pending pods. The error names those that were rejected.
 func (d *Drain) Evict(ctx context.Context, pending Pending) error {
-	var refused []string
+	var rejected []string
 
 	for _, pod := range pending.pods {
 		if pod.DeletionTimestamp != nil {
@@ -123,14 +124,14 @@ func (d *Drain) Evict(ctx context.Context, pending Pending) error {
 		err := d.helper(ctx).EvictPod(pod, policyv1.SchemeGroupVersion)
 
 		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
-			refused = append(refused, fmt.Sprintf("a PodDisruptionBudget blocks the eviction of pod %s/%s (%s)", pod.Namespace, pod.Name, cause.Message))
+			rejected = append(rejected, fmt.Sprintf("a PodDisruptionBudget blocks the eviction of pod %s/%s (%s)", pod.Namespace, pod.Name, cause.Message))
 		} else if err != nil && !apierrors.IsNotFound(err) {
-			refused = append(refused, fmt.Sprintf("failed to evict pod %s/%s: %v", pod.Namespace, pod.Name, err))
+			rejected = append(rejected, fmt.Sprintf("failed to evict pod %s/%s: %v", pod.Namespace, pod.Name, err))
 		}
 	}
 
-	if len(refused) > 0 {
-		return errors.New(prose.Named(refused))
+	if len(rejected) > 0 {
+		return errors.New(prose.Named(rejected))
 	}
 
 	return nil
@@ -143,7 +144,7 @@ func (d *Drain) helper(ctx context.Context) *drain.Helper {
 		Force: true, IgnoreAllDaemonSets: true, DeleteEmptyDirData: true, GracePeriodSeconds: -1,
 	}
 
-	if !NodeReady(d.Node) {
+	if !health.NodeReady(d.Node) {
 		helper.SkipWaitForDeleteTimeoutSeconds = 1
 	}
 

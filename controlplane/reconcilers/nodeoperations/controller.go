@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -152,11 +153,7 @@ func machineChanged(e event.UpdateEvent) bool {
 	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
 
-	if !beforeOK || !afterOK {
-		return true
-	}
-
-	return !sameSpecAndMetadata(before, after) || !sameNode(before, after)
+	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after)
 }
 
 func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {
@@ -172,11 +169,7 @@ func sameNode(a, b *clusterv1.Machine) bool {
 }
 
 func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
-	if machine.Status.NodeInfo == nil {
-		return corev1.NodeSystemInfo{}
-	}
-
-	return *machine.Status.NodeInfo
+	return ptr.Deref(machine.Status.NodeInfo, corev1.NodeSystemInfo{})
 }
 
 func clusterOf(_ context.Context, object client.Object) []reconcile.Request {

@@ -33,7 +33,7 @@ func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
 
 		if wanted && deleted && provisioned {
 			deletions = append(deletions, deletionOf(m, v.lease))
-		} else if err := s.setGatesHook(ctx, m, wanted && !deleted); err != nil {
+		} else if err := s.setDeletionHook(ctx, m, controlplanev1.GatesHookAnnotation, wanted && !deleted); err != nil {
 			return err
 		}
 	}
@@ -70,7 +70,7 @@ func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []con
 	}
 
 	if !blocker.Blocks() {
-		return s.setGatesHook(ctx, v.objects[next], false)
+		return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
 	}
 
 	v.heldDeletion = nodeops.Blocked(blocker.Reason, "Waiting to delete Machine %s: %s. To delete it anyway, remove its annotation %s",
@@ -79,17 +79,29 @@ func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []con
 	return nil
 }
 
-func (s *scope) setGatesHook(ctx context.Context, machine *clusterv1.Machine, wanted bool) error {
-	if metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.GatesHookAnnotation) == wanted {
+// setDeletionHook adds or removes the annotation of a deletion hook.
+func (s *scope) setDeletionHook(ctx context.Context, machine *clusterv1.Machine, hook string, wanted bool) error {
+	if metav1.HasAnnotation(machine.ObjectMeta, hook) == wanted {
 		return nil
 	}
 
 	changed := machine.DeepCopy()
-	delete(changed.Annotations, controlplanev1.GatesHookAnnotation)
+	delete(changed.Annotations, hook)
 
 	if wanted {
-		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, controlplanev1.GatesHookAnnotation, "")
+		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, hook, "")
 	}
 
 	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, client.MergeFromWithOptions(machine, client.MergeFromWithOptimisticLock{})))
+}
+
+// dropAfterRebootHooks releases the Machines of a Cluster that is being deleted, because no executor finishes their operations.
+func (s *scope) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
+	for i := range machines {
+		if err := s.setDeletionHook(ctx, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }

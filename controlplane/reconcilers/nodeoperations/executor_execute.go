@@ -147,8 +147,10 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 		return o.inWorkload(ctx, o.restore)
 	case steps.StartHook, steps.StopHook:
 		return o.changeJob(ctx, action)
-	case steps.StartCanary, steps.StopCanary:
-		return o.changeCanary(ctx, action)
+	case steps.StartCanary:
+		return o.startCanary(ctx, action)
+	case steps.StopCanary:
+		return o.canaryRun.Stop(ctx)
 	}
 
 	return nil
@@ -293,8 +295,7 @@ func beforeDrain(machine *clusterv1.Machine) bool {
 
 // releaseNode uncordons a Node whose record was removed by hand, or that a second manager cordoned late.
 func (o *operation) releaseNode(ctx context.Context) error {
-	node := o.nodeName(o.machine)
-	if o.Deleting || !o.hasNodeChanges(ctx, node) {
+	if o.Deleting || !o.hasNodeChanges(ctx) {
 		return nil
 	}
 
@@ -306,26 +307,28 @@ func (o *operation) releaseNode(ctx context.Context) error {
 		return nil
 	}
 
+	return o.uncordon(ctx)
+}
+
+func (o *operation) uncordon(ctx context.Context) error {
 	live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
 	if err != nil {
 		return err
 	}
 
-	return workload.Uncordon(ctx, live, node)
+	return workload.Uncordon(ctx, live, o.nodeName(o.machine))
 }
 
 // hasNodeChanges reports whether the cached Node has changes that an operation made. It is false if the read fails, because the next
 // probe checks again.
-func (o *operation) hasNodeChanges(ctx context.Context, name string) bool {
+func (o *operation) hasNodeChanges(ctx context.Context) bool {
 	cached, err := o.ClusterCache.GetReader(ctx, o.key)
 	if err != nil {
 		return false
 	}
 
 	node := &corev1.Node{}
-	if err := cached.Get(ctx, client.ObjectKey{Name: name}, node); err != nil {
-		return false
-	}
+	err = cached.Get(ctx, client.ObjectKey{Name: o.nodeName(o.machine)}, node)
 
-	return node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
+	return err == nil && node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
 }

@@ -73,10 +73,6 @@ func (c *clusterMemory) baseline(machine, operation string) *probeBaseline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.baselines == nil {
-		c.baselines = map[string]*probeBaseline{}
-	}
-
 	if known := c.baselines[machine]; known == nil || known.operation != operation {
 		c.baselines[machine] = &probeBaseline{operation: operation, ran: map[string]bool{}, passed: map[probeRun]bool{}}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // once makes storing the next state the precondition of a call. It checks the pause live, because a move copies the Machines right
@@ -42,12 +41,7 @@ func (o *operation) reboot(ctx context.Context, next nodeops.State) error {
 
 	// Neither the manager nor Cluster API's webhooks could start on a cordoned node, so nothing would uncordon it.
 	if o.Disruption.SoleHost {
-		live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
-		if err != nil {
-			return err
-		}
-
-		if err := workload.Uncordon(ctx, live, o.nodeName(o.machine)); err != nil {
+		if err := o.uncordon(ctx); err != nil {
 			return err
 		}
 	}

@@ -50,12 +50,8 @@ func (o *operation) observeCanary(ctx context.Context) (err error) {
 	return err
 }
 
-// changeCanary performs StartCanary or StopCanary.
-func (o *operation) changeCanary(ctx context.Context, action steps.Action) error {
-	switch start, starts := action.(steps.StartCanary); {
-	case !starts:
-		return o.canaryRun.Stop(ctx)
-	case start.WithoutPeer:
+func (o *operation) startCanary(ctx context.Context, action steps.StartCanary) error {
+	if action.WithoutPeer {
 		return o.canaryRun.Start(ctx, "")
 	}
 

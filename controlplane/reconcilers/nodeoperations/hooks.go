@@ -5,10 +5,7 @@ package nodeoperations
 import (
 	"context"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -79,24 +76,4 @@ func (o *operation) changeJob(ctx context.Context, action steps.Action) error {
 	}
 
 	return o.hookJob(clientset, nodeops.HookBeforeDrain).Stop(ctx)
-}
-
-// dropAfterRebootHooks releases the Machines of a Cluster that is being deleted, because no executor finishes their operations.
-func (s *scope) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
-	for i := range machines {
-		machine := &machines[i]
-		if !metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.AfterRebootHookAnnotation) {
-			continue
-		}
-
-		changed := machine.DeepCopy()
-		delete(changed.Annotations, controlplanev1.AfterRebootHookAnnotation)
-
-		patch := client.MergeFromWithOptions(machine, client.MergeFromWithOptimisticLock{})
-		if err := s.Client.Patch(ctx, changed, patch); client.IgnoreNotFound(err) != nil {
-			return err
-		}
-	}
-
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -31,7 +32,7 @@ type clusterMemory struct {
 	// connection is nil until the scheduler has run.
 	connection atomic.Pointer[connection]
 
-	// lastVerdict is nil until the scheduler has judged the rollouts.
+	// lastVerdict is nil until the scheduler has evaluated the rollouts.
 	lastVerdict atomic.Pointer[rolloutwatch.Verdict]
 
 	// snapshotEnded is when the last attempt at an etcd snapshot ended.
@@ -57,11 +58,7 @@ type clusterMemory struct {
 }
 
 func (c *clusterMemory) verdict() rolloutwatch.Verdict {
-	if verdict := c.lastVerdict.Load(); verdict != nil {
-		return *verdict
-	}
-
-	return rolloutwatch.Verdict{}
+	return ptr.Deref(c.lastVerdict.Load(), rolloutwatch.Verdict{})
 }
 
 // decodedState is the state of one version of a Machine.
@@ -115,7 +112,9 @@ func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
 	defer m.mu.Unlock()
 
 	if m.clusters[cluster] == nil {
-		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, unjoined: map[string]unjoinedNode{}, states: map[string]decodedState{}}
+		m.clusters[cluster] = &clusterMemory{
+			results: map[string]result{}, unjoined: map[string]unjoinedNode{}, states: map[string]decodedState{}, baselines: map[string]*probeBaseline{},
+		}
 	}
 
 	return m.clusters[cluster]
@@ -197,14 +196,14 @@ func (c *clusterMemory) rememberUnjoined(machine string, node unjoinedNode) {
 }
 
 // resultsOf returns the results of the named Machines and drops all others.
-func (c *clusterMemory) resultsOf(machines map[string]bool) map[string]result {
+func (c *clusterMemory) resultsOf(machines map[string]*clusterv1.Machine) map[string]result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	maps.DeleteFunc(c.results, func(name string, _ result) bool { return !machines[name] })
-	maps.DeleteFunc(c.unjoined, func(name string, _ unjoinedNode) bool { return !machines[name] })
-	maps.DeleteFunc(c.baselines, func(name string, _ *probeBaseline) bool { return !machines[name] })
-	maps.DeleteFunc(c.states, func(name string, _ decodedState) bool { return !machines[name] })
+	maps.DeleteFunc(c.results, func(name string, _ result) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.unjoined, func(name string, _ unjoinedNode) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.baselines, func(name string, _ *probeBaseline) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.states, func(name string, _ decodedState) bool { return machines[name] == nil })
 
 	return maps.Clone(c.results)
 }

@@ -3,8 +3,11 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
+	"sync"
 
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -41,22 +44,6 @@ type safetyReading struct {
 	managerNode string
 	soleHost    bool
 	singleNode  bool
-}
-
-func (s *scope) readEtcd(ctx context.Context, into *safetyReading, machines []clusterv1.Machine) {
-	into.controlPlanes = s.nodes.Observe(ctx)
-
-	var hosts []etcd.Host
-
-	for i := range machines {
-		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			// The TalosControlPlane reconciler reports an invalid annotation.
-			recorded, _ := rollout.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
-			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: into.controlPlanes[m.Name].Etcd})
-		}
-	}
-
-	into.etcd = etcd.Assess(hosts)
 }
 
 // readWorkload reads Longhorn and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
@@ -133,14 +120,13 @@ func (s *scope) policy(from *safetyReading, machine *clusterv1.Machine) (storage
 func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
 	node := s.nodeName(machine)
 	policy, err := s.policy(from, machine)
-	allowDowntime := s.tcp.Spec.NodeOperations.AllowDowntime
 
 	d := safety.Disruption{
 		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: from.unused, APIServers: from.apiServers,
 		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
 		EndpointDown: s.shared.verdict().EndpointDown != "",
 		Request: storage.Request{
-			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: allowDowntime != nil && *allowDowntime,
+			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: ptr.Deref(s.tcp.Spec.NodeOperations.AllowDowntime, false),
 		}.WithAnnotations(machine.Annotations),
 	}
 
@@ -149,4 +135,57 @@ func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, wo
 	}
 
 	return d
+}
+
+// readControlPlane reads etcd, and queries the API server of each control-plane node.
+func (s *scope) readControlPlane(ctx context.Context, into *safetyReading, machines []clusterv1.Machine) {
+	into.controlPlanes = s.nodes.Observe(ctx)
+
+	var hosts []etcd.Host
+
+	for i := range machines {
+		if m := &machines[i]; util.IsControlPlaneMachine(m) {
+			// The TalosControlPlane reconciler reports an invalid annotation.
+			recorded, _ := rollout.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
+			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: into.controlPlanes[m.Name].Etcd})
+		}
+	}
+
+	into.etcd = etcd.Assess(hosts)
+	into.apiServers = nil
+
+	for i := range machines {
+		m := &machines[i]
+		node, controlPlane := into.controlPlanes[m.Name]
+
+		// A move drops the Node reference for a while.
+		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
+
+		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
+			into.apiServers = append(into.apiServers, health.APIServer{Machine: m.Name})
+		}
+	}
+
+	var queries sync.WaitGroup
+
+	for i, server := range into.apiServers {
+		queries.Go(func() { into.apiServers[i] = s.queryAPIServer(ctx, into.controlPlanes[server.Machine]) })
+	}
+
+	queries.Wait()
+}
+
+func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) health.APIServer {
+	pod, _ := node.StaticPod(health.CheckAPIServer)
+	server := health.APIServer{
+		Machine: node.Machine, PodReady: pod.Ready || node.KubeletCSRPending, NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
+	}
+
+	if node.Err != nil {
+		server.NotReady = server.NodeProblem
+	} else {
+		server.Responded, server.NotReady = workload.Readyz(ctx, s.Client, s.key, apiAddress(node))
+	}
+
+	return server
 }

@@ -17,6 +17,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/rollout"
@@ -67,14 +68,12 @@ func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) 
 		return v, nil
 	}
 
-	names := make(map[string]bool, len(v.all))
 	for i := range v.all {
 		v.objects[v.all[i].Name] = &v.all[i]
-		names[v.all[i].Name] = true
 	}
 
 	// The results are read before the revision, so that none can be newer than the revision that it is compared with.
-	results := s.shared.resultsOf(names)
+	results := s.shared.resultsOf(v.objects)
 
 	s.connection, v.problem = s.connect(ctx, v.all)
 	if v.problem == nil {
@@ -144,8 +143,8 @@ func (v *clusterView) addHealth(m *nodeops.Machine, probed result, node *corev1.
 	m.OtherCA = probed.otherCA
 
 	if node != nil {
-		m.NodeDown = !workload.NodeReady(node)
-		m.Unhealthy = cmp.Or(m.Unhealthy, workload.NodeProblem(node))
+		m.NodeDown = !health.NodeReady(node)
+		m.Unhealthy = cmp.Or(m.Unhealthy, health.NodeProblem(node))
 	}
 }
 

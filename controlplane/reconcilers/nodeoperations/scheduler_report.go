@@ -119,11 +119,8 @@ func (s *scope) reportProblem(ctx context.Context, v *clusterView) error {
 // isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
 func (s *scope) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster)
-	if err != nil {
-		return false
-	}
 
-	return reflect.DeepEqual(stored, plan)
+	return err == nil && reflect.DeepEqual(stored, plan)
 }
 
 // eventTypeOf returns no type for states that pass by themselves. The executor reports progress on the Machines.

@@ -27,7 +27,7 @@ const (
 	snapshotTimeout  = time.Hour
 )
 
-// checkSnapshot blocks the upgrade of a control-plane Machine that has passed all other gates, until its etcd snapshot is stored.
+// checkSnapshot blocks the upgrade of a control-plane Machine that has passed all other preconditions, until its etcd snapshot is stored.
 func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.tcp)
 
@@ -51,18 +51,18 @@ func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.B
 
 // snapshotOnSchedule starts a scheduled snapshot when one is due.
 func (s *scope) snapshotOnSchedule(ctx context.Context) {
-	record := schedule.SnapshotRecordOf(s.tcp)
-	if !record.LastSuccessTime.IsZero() || s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule != "" {
+	record, cron := schedule.SnapshotRecordOf(s.tcp), s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule
+	if !record.LastSuccessTime.IsZero() || cron != "" {
 		snapshotGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
 	}
 
-	if due, scheduled := record.NextDue(s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule); scheduled {
+	if due, scheduled := record.NextDue(cron); scheduled {
 		snapshotDueGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(due.Unix(), 0)))
 	} else {
 		snapshotDueGauge.DeleteLabelValues(s.key.Namespace, s.key.Name)
 	}
 
-	if s.connection != nil && conditions.IsTrue(s.tcp, controlplanev1.InitializedCondition) && record.Due(s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule, s.Clock.Now()) {
+	if s.connection != nil && conditions.IsTrue(s.tcp, controlplanev1.InitializedCondition) && record.Due(cron, s.Clock.Now()) {
 		s.startSnapshot(ctx, "")
 	}
 }

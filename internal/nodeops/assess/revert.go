@@ -16,11 +16,8 @@ import (
 func (a *assessor) reverts(stage configchange.Changes, desired configchange.Config) bool {
 	return slices.ContainsFunc(a.Kept, func(kept []byte) bool {
 		previous, err := configchange.Parse(kept)
-		if err != nil {
-			return false
-		}
 
-		return stage.Restore(desired, previous)
+		return err == nil && stage.Restore(desired, previous)
 	})
 }
 

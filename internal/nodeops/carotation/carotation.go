@@ -79,20 +79,31 @@ func Describe(state secrets.CARotation) string {
 	return phaseDescriptions[state.Phase]
 }
 
-// barrier must pass before a rotation starts and before each phase ends. Each check returns what it waits for, or "".
-var barrier = []func(*schedule.Input, *Rotation) string{
+// awaited returns what must happen before a rotation starts or a phase ends, or "".
+func awaited(c *schedule.Input, r *Rotation) string {
 	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
-	unsettledMachines,
-	unmanagedNodes,
-	// The next phase changes every desired config, which would end the watch of another change.
-	watchedChange,
-	// The talosconfig Secret never stops working.
-	dueTalosconfig,
-	// A node that has the config may not have the certificates yet.
-	laggingNodes,
+	if unsettled := unsettledMachines(c); unsettled != "" {
+		return unsettled
+	}
+
+	// Unmanaged Nodes block only the start, because a rotation cannot be canceled.
+	starting := !r.State.Running()
+
+	switch {
+	case starting && c.Disconnected:
+		return "the workload cluster's API server"
+	case starting && len(r.Unmanaged) > 0:
+		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
+	case c.Verdict.Watching: // the next phase changes every desired config, which would end that watch
+		return "the watch of the last config change to end"
+	case r.TalosconfigDue: // the talosconfig Secret never stops working
+		return "the bootstrap provider to renew the talosconfig Secret"
+	default: // a node that has the config may not have the certificates yet
+		return laggingNodes(c, r)
+	}
 }
 
-// Decide decides whether a rotation of the Talos CA advances. Ordinary operations bring each phase to the nodes. The Cluster must
+// Decide decides whether a rotation of the Talos CA advances. Ordinary operations bring each phase to the nodes. The input must
 // have its Verdict, and assessments for the stored phase.
 func Decide(c *schedule.Input, r *Rotation) Decision {
 	if !r.Pending() {
@@ -105,10 +116,8 @@ func Decide(c *schedule.Input, r *Rotation) Decision {
 		return Decision{Blocker: nodeops.Blocked(controlplanev1.CARotationBlockedReason, "%s: %s", phase, obstacle)}
 	}
 
-	for _, check := range barrier {
-		if awaited := check(c, r); awaited != "" {
-			return Decision{Blocker: nodeops.Blocked(controlplanev1.CARotationInProgressReason, "%s: waiting for %s", phase, awaited)}
-		}
+	if what := awaited(c, r); what != "" {
+		return Decision{Blocker: nodeops.Blocked(controlplanev1.CARotationInProgressReason, "%s: waiting for %s", phase, what)}
 	}
 
 	return Decision{Advance: true, Blocker: nodeops.Blocked(controlplanev1.CARotationInProgressReason, "%s: all nodes are ready", phase)}
@@ -154,7 +163,7 @@ func inPlaceObstacle(settings *nodeops.Settings) string {
 }
 
 // unsettledMachines names the Machines with a problem before those that only have work left. A Machine without a Node is not in sync.
-func unsettledMachines(c *schedule.Input, _ *Rotation) string {
+func unsettledMachines(c *schedule.Input) string {
 	var problems, working []string
 
 	for i := range c.Machines {
@@ -182,36 +191,6 @@ func unsettledMachines(c *schedule.Input, _ *Rotation) string {
 	}
 }
 
-func watchedChange(c *schedule.Input, _ *Rotation) string {
-	if c.Verdict.Watching {
-		return "the watch of the last config change to end"
-	}
-
-	return ""
-}
-
-// unmanagedNodes blocks only the start, because a rotation cannot be canceled.
-func unmanagedNodes(c *schedule.Input, r *Rotation) string {
-	switch {
-	case r.State.Running():
-		return ""
-	case c.Disconnected:
-		return "the workload cluster's API server"
-	case len(r.Unmanaged) > 0:
-		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
-	default:
-		return ""
-	}
-}
-
-func dueTalosconfig(_ *schedule.Input, r *Rotation) string {
-	if r.TalosconfigDue {
-		return "the bootstrap provider to renew the talosconfig Secret"
-	}
-
-	return ""
-}
-
 func laggingNodes(c *schedule.Input, r *Rotation) string {
 	var problems []string
 
@@ -223,10 +202,6 @@ func laggingNodes(c *schedule.Input, r *Rotation) string {
 		if problem := cmp.Or(trust.Unreachable, trust.lag(r.State)); problem != "" {
 			problems = append(problems, "Machine "+c.Machines[i].Name+": "+problem)
 		}
-	}
-
-	if len(problems) == 0 {
-		return ""
 	}
 
 	return prose.Named(problems)

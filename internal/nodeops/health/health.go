@@ -60,14 +60,29 @@ type Check struct {
 // Checks is the result of all checks of a node, with causes before their symptoms.
 type Checks []Check
 
+// collect returns the results of field that are not empty.
+func (h Checks) collect(field func(Check) string) []string {
+	var values []string
+
+	for _, check := range h {
+		if value := field(check); value != "" {
+			values = append(values, value)
+		}
+	}
+
+	return values
+}
+
+// problems returns the checks that do not pass.
+func (h Checks) problems() Checks {
+	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool { return check.Problem == "" })
+}
+
 // Failing returns the names of the checks that do not pass.
 func (h Checks) Failing() []string {
 	var names []string
-
-	for _, check := range h {
-		if check.Problem != "" {
-			names = append(names, check.Name)
-		}
+	for _, check := range h.problems() {
+		names = append(names, check.Name)
 	}
 
 	return names
@@ -107,7 +122,7 @@ func (h Checks) Except(names []string) Checks {
 
 // Worst returns the most severe problem, or the zero Check.
 func (h Checks) Worst() Check {
-	problems := slices.DeleteFunc(slices.Clone(h), func(check Check) bool { return check.Problem == "" })
+	problems := h.problems()
 	if len(problems) == 0 {
 		return Check{}
 	}
@@ -117,24 +132,8 @@ func (h Checks) Worst() Check {
 
 // Heartbeat returns the kubelet's heartbeat, or the empty string.
 func (h Checks) Heartbeat() string {
-	for _, check := range h {
-		if check.Heartbeat != "" {
-			return check.Heartbeat
-		}
-	}
-
-	return ""
+	return cmp.Or(h.collect(func(check Check) string { return check.Heartbeat })...)
 }
 
 // Runs identifies the current processes of all checks.
-func (h Checks) Runs() []string {
-	var runs []string
-
-	for _, check := range h {
-		if check.Run != "" {
-			runs = append(runs, check.Run)
-		}
-	}
-
-	return runs
-}
+func (h Checks) Runs() []string { return h.collect(func(check Check) string { return check.Run }) }

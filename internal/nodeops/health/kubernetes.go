@@ -116,8 +116,20 @@ func isPodReady(c corev1.PodCondition) bool {
 	return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 }
 
-func isNodeReady(c corev1.NodeCondition) bool {
-	return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+// NodeReady reports whether a Node's Ready condition is true.
+func NodeReady(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// NodeProblem returns why a Node is not ready or evicts pods, or "".
+func NodeProblem(node *corev1.Node) string {
+	if !NodeReady(node) {
+		return "its Node is not ready"
+	}
+
+	return pressureOf(node)
 }
 
 func (k Kubernetes) nodeCheck(bootID string) Check {
@@ -128,7 +140,7 @@ func (k Kubernetes) nodeCheck(bootID string) Check {
 		check.Problem = "its kubelet has not registered a Node"
 	case k.Node.Status.NodeInfo.BootID != bootID:
 		check.Problem = "its kubelet has not reported since the reboot"
-	case !slices.ContainsFunc(k.Node.Status.Conditions, isNodeReady):
+	case !NodeReady(k.Node):
 		check.Problem = "its Node is not ready"
 	}
 

@@ -11,7 +11,18 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-var pressureConditions = []corev1.NodeConditionType{corev1.NodeDiskPressure, corev1.NodeMemoryPressure, corev1.NodePIDPressure}
+// pressureOf describes the first resource that a Node is short of, or returns "".
+func pressureOf(node *corev1.Node) string {
+	pressures := []corev1.NodeConditionType{corev1.NodeDiskPressure, corev1.NodeMemoryPressure, corev1.NodePIDPressure}
+
+	for _, condition := range node.Status.Conditions {
+		if slices.Contains(pressures, condition.Type) && condition.Status == corev1.ConditionTrue {
+			return "its Node reports " + string(condition.Type)
+		}
+	}
+
+	return ""
+}
 
 // Killed fails if the kubelet has ended one of the pods that ran before a live change, for example because it no longer admits it. A pod
 // whose own containers fail has no reason.
@@ -32,10 +43,8 @@ func Killed(ran sets.Set[types.UID], pods []corev1.Pod) Check {
 // Pressure fails if a Node is under pressure, or if its kubelet has evicted one of the pods for that since a time. Every further
 // second would evict more pods, so the result is conclusive.
 func Pressure(node *corev1.Node, pods []corev1.Pod, since time.Time) Check {
-	for _, condition := range node.Status.Conditions {
-		if slices.Contains(pressureConditions, condition.Type) && condition.Status == corev1.ConditionTrue {
-			return Check{Problem: "its Node reports " + string(condition.Type), Severity: Crashing}
-		}
+	if pressure := pressureOf(node); pressure != "" {
+		return Check{Problem: pressure, Severity: Crashing}
 	}
 
 	// A pod that is evicted for exceeding its own storage limit does not get this condition.

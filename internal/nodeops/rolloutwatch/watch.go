@@ -3,6 +3,7 @@
 package rolloutwatch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -53,11 +54,7 @@ type Verdict struct {
 
 // RolloutOf returns the running rollout that a change belongs to, or the empty string.
 func (v Verdict) RolloutOf(change nodeops.Change) string {
-	if rollout, found := v.rollouts[change.Revision]; found {
-		return rollout
-	}
-
-	return v.rollouts[change.Paths]
+	return cmp.Or(v.rollouts[change.Revision], v.rollouts[change.Paths])
 }
 
 // Baseline returns the names of the symptoms that a change on a Machine is not blamed for.
@@ -349,13 +346,18 @@ func (w *watcher) crashesNowAndThen(m *nodeops.Machine) bool {
 	return apiServerDown && postponed && w.returnFailed.IsZero()
 }
 
+// IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
+func (v Verdict) IsFinal(work *nodeops.Work) bool {
+	return work.TakesBack() || work.Reverts() && v.Repairing
+}
+
 // RunsCanary reports whether the first node of a pool runs the canary for some work. Work that is never undone does not wait for it.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	if settings.Image == "" || work.Kind != nodeops.KindConfig {
 		return settings.Image != "" && work.Kind == nodeops.KindUpgrade
 	}
 
-	final := work.Urgent() || work.TakesBack() || work.Reverts() && v.Repairing
+	final := work.Urgent() || v.IsFinal(work)
 
 	return !final && !v.Insisted && work.Purpose != nodeops.PurposeRotateCA && work.Purpose != nodeops.PurposeInstallerImage
 }

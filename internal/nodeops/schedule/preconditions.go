@@ -68,26 +68,42 @@ func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
 
 	switch {
 	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
-		return nodeops.Queued("control-plane Machine %s holds the disruption lease", s.controlPlaneRestarting)
+		return holdsLease(s.controlPlaneRestarting)
 	case work.Reboots() && !m.ControlPlane && s.controlPlaneReverting != "":
-		return nodeops.Queued("Machine %s goes first", s.controlPlaneReverting)
+		return goesFirst(s.controlPlaneReverting)
 	case work.Reboots() && !m.ControlPlane && s.Disconnected:
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
+		return apiUnreachable
 	default:
 		return s.withinBudget(m)
 	}
 }
 
+// blockIf returns the blocker if it applies, and else the zero value.
+func blockIf(applies bool, blocker nodeops.Blocker) nodeops.Blocker {
+	if applies {
+		return blocker
+	}
+
+	return nodeops.Blocker{}
+}
+
+var apiUnreachable = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
+
+func goesFirst(machine string) nodeops.Blocker {
+	return nodeops.Queued("Machine %s goes first", machine)
+}
+
+func holdsLease(machine string) nodeops.Blocker {
+	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
+}
+
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
-		stopped = s.returnsStopped
+		stopped = s.revertsStopped
 	}
 
-	followsRepair := m.Work().Reverts() && s.Verdict.Repairing
-	final := m.Work().TakesBack() || followsRepair
-
-	if stopped != nil && !final {
+	if stopped != nil && !s.Verdict.IsFinal(m.Work()) {
 		return nodeops.Queued("the rollout is stopped at Machine %s", stopped.Name)
 	}
 
@@ -108,11 +124,7 @@ func (s *scheduler) connected(m queued) nodeops.Blocker {
 	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
 	needsAPI := m.Work().Reboots() && !s.Unused
 
-	if s.Disconnected && (!mayRepair || needsAPI) {
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
-	}
-
-	return nodeops.Blocker{}
+	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }
 
 // notPostponed makes postponed reboots wait for each other, so that blocked drains do not evict pods in turns without a pause.
@@ -149,11 +161,7 @@ func (s *scheduler) inWindow(m queued) nodeops.Blocker {
 }
 
 func (s *scheduler) schematicRegistered(m queued) nodeops.Blocker {
-	if m.Work().Kind == nodeops.KindUpgrade {
-		return s.Checks.Schematics
-	}
-
-	return nodeops.Blocker{}
+	return blockIf(m.Work().Kind == nodeops.KindUpgrade, s.Checks.Schematics)
 }
 
 // CheckSchematics blocks until the schematics of a TalosClusterConfig's current generation are registered. The config may be nil.
@@ -209,7 +217,7 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):
 		return nodeops.Blocker{}
 	case first.tier < m.tier:
-		return nodeops.Queued("Machine %s goes first", first.Name)
+		return goesFirst(first.Name)
 	case m.tier == tierCanary && s.pools[m.Settings.Pool].holders > 0:
 		return nodeops.Queued("the pool's canary goes first")
 	default:
@@ -219,7 +227,7 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 
 func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
 	if m.Work().Kind == nodeops.KindConfig && !s.verified[m.Work().Signature] && s.configHolder != "" {
-		return nodeops.Queued("Machine %s goes first", s.configHolder)
+		return goesFirst(s.configHolder)
 	}
 
 	return nodeops.Blocker{}
@@ -227,7 +235,7 @@ func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
 
 func (s *scheduler) canaryPassed(m queued) nodeops.Blocker {
 	if tester := s.testers[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
-		return nodeops.Queued("Machine %s goes first", tester)
+		return goesFirst(tester)
 	}
 
 	return nodeops.Blocker{}
@@ -247,7 +255,7 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 
 	switch {
 	case m.ControlPlane && s.controlPlaneHolder != "":
-		return nodeops.Queued("control-plane Machine %s holds the disruption lease", s.controlPlaneHolder)
+		return holdsLease(s.controlPlaneHolder)
 	case m.Unavailable || m.Work().Light():
 		return nodeops.Blocker{}
 	case s.controlPlaneDown != "":
@@ -268,9 +276,9 @@ func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
 
 	switch {
 	case m.ControlPlane && s.configHolder != "":
-		return nodeops.Queued("Machine %s goes first", s.configHolder)
+		return goesFirst(s.configHolder)
 	case rebooting && m.Work().Kind == nodeops.KindConfig:
-		return nodeops.Queued("control-plane Machine %s holds the disruption lease", s.sole.Name)
+		return holdsLease(s.sole.Name)
 	default:
 		return nodeops.Blocker{}
 	}
@@ -322,12 +330,9 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blo
 func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	servesNothing := m.NodeDown || m.Unjoined
 	mayRepairLive := m.Unavailable && !m.Work().Reboots()
+	exempt := servesNothing || mayRepairLive || m.revertsLive() || s.mayReopenGates(m)
 
-	if servesNothing || mayRepairLive || m.returnsLive() || s.mayReopenGates(m) {
-		return nodeops.Blocker{}
-	}
-
-	return s.Checks.Gates
+	return blockIf(!exempt, s.Checks.Gates)
 }
 
 // mayReopenGates reports whether work goes back on a node since whose change the gates have stayed closed. Other nodes still wait, because
@@ -350,11 +355,7 @@ func (s *scheduler) safe(m queued) nodeops.Blocker {
 }
 
 func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
-	if m.NeedsSnapshot() {
-		return s.Checks.Snapshot
-	}
-
-	return nodeops.Blocker{}
+	return blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
 }
 
 func (m queued) returnsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }

@@ -72,6 +72,13 @@ type (
 	Rollback struct{}
 )
 
+// is reports whether an action has a type.
+func is[T Action](action Action) bool {
+	_, ok := action.(T)
+
+	return ok
+}
+
 func (Pull) isAction()          {}
 func (EvictReplicas) isAction() {}
 func (Drain) isAction()         {}

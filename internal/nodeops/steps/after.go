@@ -30,29 +30,26 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 
 func (o *Operation) failed(d Decision, result Result) nodeops.State {
 	// An attempt that timed out has restarted the kubelet all the same.
-	if _, moving := d.Action.(MoveVIP); moving {
+	if is[MoveVIP](d.Action) {
 		o.State.Record.Handovers = d.State.Record.Handovers
 	}
 
-	if _, pulling := d.Action.(Pull); pulling {
+	if is[Pull](d.Action) {
 		return o.postpone("%s", result.Error)
 	}
 
-	if _, starting := d.Action.(StartCanary); starting && o.State.Record.Step == nodeops.StepCanaryBefore {
+	if is[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore {
 		return o.skipCanary(result.Error)
 	}
 
 	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
 	// before, and gets another attempt.
-	_, confirming := d.Action.(Confirm)
-	if confirming && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
+	if is[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation: " + result.Error
 	}
 
-	if result.Rejected {
-		if state, final := o.rejected(d, result); final {
-			return state
-		}
+	if state, final := o.rejected(d, result); final {
+		return state
 	}
 
 	if !o.State.Running() {
@@ -87,29 +84,24 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 	return d.State
 }
 
-// rejected ends the operation if repeating the call at once would not help.
+// rejected ends the operation if the node has rejected the call, and repeating it at once would not help.
 func (o *Operation) rejected(d Decision, result Result) (state nodeops.State, final bool) {
 	work := &d.State.Record.Work
 	recorded := o.State.Record.Step == d.State.Record.Step
+	changesNode := is[Reboot](d.Action) || is[Try](d.Action) || is[Revert](d.Action)
 
-	switch _, installing := d.Action.(Install); {
-	case installing && !recorded:
+	switch {
+	case !result.Rejected:
+	case is[Install](d.Action) && !recorded:
 		return o.postpone("failed to pull %s: %s", work.Installer, result.Error), true
-	case installing:
-		return o.fail(o.State, "failed to install %s: %s", work.Installer, result.Error), true
-	case !recorded:
-		return nodeops.State{}, false
-	}
-
-	switch d.Action.(type) {
-	case Reboot, Try, Revert:
+	case is[Install](d.Action):
+		return o.fail("failed to install %s: %s", work.Installer, result.Error), true
+	case !recorded, !changesNode:
+	case work.Impact == nodeops.ImpactLegacyUpgrade && !result.Permanent:
 		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a passing problem.
-		if work.Impact == nodeops.ImpactLegacyUpgrade && !result.Permanent {
-			return o.postpone("Talos rejected the request: %s", result.Error), true
-		}
-
-		return o.fail(o.State, "failed to %s: %s", work.Summary, result.Error), true
-	case Pull, Install, Rollback, EvictReplicas, Drain, MoveVIP, Confirm, Undo, SyncManifests, Restore, StartHook, StopHook, StartCanary, StopCanary:
+		return o.postpone("Talos rejected the request: %s", result.Error), true
+	default:
+		return o.fail("failed to %s: %s", work.Summary, result.Error), true
 	}
 
 	return nodeops.State{}, false

@@ -11,7 +11,7 @@ import (
 // prepare repeats the checks, because the pull may have taken long.
 func (o *Operation) prepare() Decision {
 	if o.Node.Platform == "container" {
-		return store(o.fail(o.State, "cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
+		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
 	}
 
 	if unsafe := o.unsafe(); unsafe != "" {

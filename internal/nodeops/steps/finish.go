@@ -22,9 +22,9 @@ func postponement(work nodeops.Work, until time.Time, message string) *nodeops.P
 	return &nodeops.Postponed{Key: work.Key, Until: until.UTC().Truncate(time.Second), Message: prose.Shorten(message), Urgent: work.Urgent()}
 }
 
-// fail abandons an operation and stops the rollout.
-func (o *Operation) fail(s nodeops.State, format string, args ...any) nodeops.State {
-	return o.abandon(s.WithFailure(format, args...))
+// fail abandons the operation and stops the rollout.
+func (o *Operation) fail(format string, args ...any) nodeops.State {
+	return o.abandon(o.State.WithFailure(format, args...))
 }
 
 // abandon returns the node to service without waiting for storage to heal.
@@ -63,5 +63,55 @@ func (o *Operation) conclude(s nodeops.State) nodeops.State {
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	default:
 		return o.awaitWorkloads(s)
+	}
+}
+
+func (o *Operation) postpone(format string, args ...any) nodeops.State {
+	return o.postponeFor(o.State, o.Timing.Backoff, format, args...)
+}
+
+// backOff postpones work for twice as long as the last time.
+func (o *Operation) backOff(format string, args ...any) nodeops.State {
+	s := o.State.WithRetry(o.State.Record.Work)
+
+	return o.postponeFor(s, s.History.Retries.Delay(o.Timing.Backoff), format, args...)
+}
+
+// restoreGrace is how long step Restore runs before an abort skips it.
+const restoreGrace = 30 * time.Second
+
+// abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still undoes a
+// tried config and the cordon, and runs the second hook, unless that is the step that hangs.
+func (o *Operation) abort() nodeops.State {
+	s := o.State.WithFailure("the operation was aborted at step %s", o.State.Record.Step)
+	s.Abort = false
+	s.Record.Verified = false
+	s.Record.Passed = false
+
+	switch s.Record.Step {
+	case nodeops.StepTry:
+		return s.At(nodeops.StepUndo, o.Now)
+	case nodeops.StepRestore:
+		s.Record.Storage = nil
+
+		if o.elapsed() < restoreGrace {
+			return s
+		}
+
+		return o.finish(s)
+	case nodeops.StepAfterHook:
+		s.Record.Storage = nil
+
+		if !s.Record.Stuck {
+			return s
+		}
+
+		return s.End()
+	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads:
+		return s.End()
+	case nodeops.StepInstall:
+		return o.abandon(o.installed(s, false)) // the installer may still arm the next boot
+	default:
+		return o.abandon(s)
 	}
 }

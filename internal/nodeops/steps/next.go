@@ -393,45 +393,6 @@ func (o *Operation) canceled() bool {
 	return o.unknown() == "" && o.Assessment.Work.Key != record.Work.Key
 }
 
-// restoreGrace is how long step Restore runs before an abort skips it.
-const restoreGrace = 30 * time.Second
-
-// abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still takes back a
-// tried config and the cordon, and runs the second hook, unless that is the step that hangs.
-func (o *Operation) abort() nodeops.State {
-	s := o.State.WithFailure("the operation was aborted at step %s", o.State.Record.Step)
-	s.Abort = false
-	s.Record.Verified = false
-	s.Record.Passed = false
-
-	switch s.Record.Step {
-	case nodeops.StepTry:
-		return s.At(nodeops.StepUndo, o.Now)
-	case nodeops.StepRestore:
-		s.Record.Storage = nil
-
-		if o.elapsed() < restoreGrace {
-			return s
-		}
-
-		return o.finish(s)
-	case nodeops.StepAfterHook:
-		s.Record.Storage = nil
-
-		if !s.Record.Stuck {
-			return s
-		}
-
-		return s.End()
-	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads:
-		return s.End()
-	case nodeops.StepInstall:
-		return o.abandon(o.installed(s, false)) // the installer may still arm the next boot
-	default:
-		return o.abandon(s)
-	}
-}
-
 // unknown is why the node or its desired state could not be read.
 func (o *Operation) unknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
 
@@ -459,17 +420,6 @@ func (o *Operation) wait(format string, args ...any) Decision {
 	return store(o.State.WithMessage(format, args...))
 }
 
-func (o *Operation) postpone(format string, args ...any) nodeops.State {
-	return o.postponeFor(o.State, o.Timing.Backoff, format, args...)
-}
-
-// backOff postpones work for twice as long as the last time.
-func (o *Operation) backOff(format string, args ...any) nodeops.State {
-	s := o.State.WithRetry(o.State.Record.Work)
-
-	return o.postponeFor(s, s.History.Retries.Delay(o.Timing.Backoff), format, args...)
-}
-
 // NeedsFreshStorage reports whether a decision relies on a cached storage state for more than waiting. evictsPods is true if the drain
 // has pods left to evict. Draining the workloads needs no verdict, because the step before and the step after it have one.
 func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
@@ -478,7 +428,5 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 		return false
 	}
 
-	_, drains := decision.Action.(Drain)
-
-	return decision.State.Record.Step != step || drains && evictsPods
+	return decision.State.Record.Step != step || is[Drain](decision.Action) && evictsPods
 }

@@ -57,7 +57,7 @@ func (o *Operation) reboot() Decision {
 	case !callLost:
 		return store(s)
 	case s.Record.LostCalls == maxLostCalls:
-		return store(o.fail(s, "%s", joined("the node does not act on requests to reboot", ": ", s.Record.Message)))
+		return store(o.fail("%s", joined("the node does not act on requests to reboot", ": ", s.Record.Message)))
 	}
 
 	s.Record.LostCalls++

@@ -382,7 +382,7 @@ func stuck(remedy string) Consequence {
 func stuckUnlessCorrected(remedy string) Consequence {
 	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) nodeops.State {
 		if o.mayBeRepaired() {
-			return o.fail(o.State, "%s", cause)
+			return o.fail("%s", cause)
 		}
 
 		return stuck(remedy).apply(o, cause)

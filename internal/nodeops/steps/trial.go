@@ -19,7 +19,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 	trial := nodeops.Trial{
 		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
 		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
-		Final: work.Urgent() || work.Reverts() && o.Verdict.Repairing,
+		Final: work.Urgent() || o.Verdict.IsFinal(&work),
 	}
 
 	last := o.State.History.Trial
@@ -45,13 +45,10 @@ func (o *Operation) TakesBack() bool {
 
 // Keeps reports whether the active config becomes the last good one, which must be stored before the decision's action.
 func (o *Operation) Keeps(d Decision) bool {
-	switch trial := d.State.Record.Trial; d.Action.(type) {
-	case Try, Reboot:
-		return trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
-	case Pull, EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, SyncManifests, Restore, Install, Rollback, StartHook, StopHook, StartCanary, StopCanary:
-	}
+	trial := d.State.Record.Trial
+	appliesConfig := is[Try](d.Action) || is[Reboot](d.Action)
 
-	return false
+	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
 }
 
 // undoable reports whether harm that the running work does can be taken back.

@@ -179,7 +179,7 @@ func (o *Operation) notReady(cause string) nodeops.State {
 	case o.undoable() && !o.superseded():
 		return o.harmed(o.State, problem).Stuck("the node is not ready: %s. %s", problem, obstacle)
 	case o.mayBeRepaired():
-		return o.fail(o.State, "the node did not become ready: %s", problem)
+		return o.fail("the node did not become ready: %s", problem)
 	default:
 		return o.State.Stuck("the node is not ready: %s. %s", problem, obstacle)
 	}
