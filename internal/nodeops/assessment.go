@@ -57,7 +57,7 @@ func (n Node) Facts() configchange.Node {
 
 // Assessment is the comparison of one node with its desired state.
 type Assessment struct {
-	// Current is empty if the node could not be probed.
+	// Current is empty if the node could not be polled.
 	Current, Target System
 
 	// Work is the next operation.

@@ -99,7 +99,7 @@ func (m *Machine) NeedsSnapshot() bool {
 	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
 }
 
-// Busy reports whether the Machine's own operation judges its health.
+// Busy reports whether the Machine's own operation evaluates its health.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()

@@ -9,7 +9,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// Hook is one of the two Jobs around a reboot. Its value is part of the Job's name.
+// Hook is a reboot hook: one of the two Jobs around a reboot. Its value is part of the Job's name.
 type Hook string
 
 // The hooks of an operation.

@@ -318,7 +318,7 @@ func (s State) Store(annotations map[string]string) error {
 }
 
 // OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
-// gates, and differs from the IDs of all earlier operations.
+// preconditions, and differs from the IDs of all earlier operations.
 func OperationID(work Work, history History) string {
 	if work.Urgent() {
 		return "revert-" + Digest(work.Key, history.Last)
@@ -327,7 +327,7 @@ func OperationID(work Work, history History) string {
 	return strings.ToLower(string(work.Kind)) + "-" + Digest(work.Key, history.Last)
 }
 
-// Final reports whether the work must not be undone.
+// Final reports whether the work must not be reversed.
 func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }
 
 // Workload is a Deployment, StatefulSet or ReplicaSet with a pod on a node that is about to be drained.

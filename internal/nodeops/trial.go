@@ -36,7 +36,7 @@ type Trial struct {
 	Reverts  bool `json:"returns,omitempty"`
 	Repaired bool `json:"repaired,omitempty"`
 
-	// Final is true if the change is never undone, because the config before it is the harmful one.
+	// Final is true if the change is never reversed, because the config before it is the harmful one.
 	Final bool `json:"final,omitempty"`
 
 	// TakenBack is true once the change has been taken back. Stays names the parts that could not be.

@@ -75,7 +75,7 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
 	WatchFilter string
 
-	// HealthInterval is how often a healthy node is probed, and PollInterval how often anything that waits is checked.
+	// HealthInterval is how often a healthy node is polled, and PollInterval how often anything that waits is checked.
 	HealthInterval, PollInterval time.Duration
 
 	// OperationTiming holds the delays that the safety of operations depends on.

@@ -2,9 +2,10 @@
 
 // Package nodeoperations changes running nodes in place. It has two controllers:
 //
-//   - The executor, keyed by Machine, probes the node, assesses it, and runs one step of its operation per reconcile.
+//   - The executor, keyed by Machine, polls the node, assesses it, and runs one step of its operation per reconcile.
 //   - The scheduler, keyed by Cluster, collects the assessments, grants and releases lease entries, and publishes the plan.
 //
 // They share only a cache in memory. The lease and the Machines' annotations are the durable state, and both are written by
-// compare-and-swap, so a manager may be killed at any point or run twice. Package nodeops makes all decisions.
+// compare-and-swap, so a manager may be killed at any point or run twice. The packages in internal/nodeops make
+// all decisions.
 package nodeoperations

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// shortestInterval is the delay between the first probes of a step.
+// shortestInterval is the delay between the first polls of a step.
 const shortestInterval = 250 * time.Millisecond
 
 // operation is one Machine during one reconcile of the executor.
@@ -152,7 +152,7 @@ func (o *operation) readState(ctx context.Context, reader client.Reader) (err er
 	return err
 }
 
-// interval is when to probe again. A step is polled quickly at first, and less often the longer it takes.
+// interval is when to poll again. A step is polled quickly at first, and less often the longer it takes.
 func (o *operation) interval() time.Duration {
 	record := &o.State.Record
 	longest := o.PollInterval

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -22,19 +24,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 const (
 	// batchDelay lets the scheduler handle the results of many executors in one pass.
 	batchDelay = 50 * time.Millisecond
 
-	// finalProbeLifetime is how long the probe that ended an operation counts as current.
-	finalProbeLifetime = time.Second
+	// finalPollLifetime is how long the poll that ended an operation counts as current.
+	finalPollLifetime = time.Second
 )
 
-// probe reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
+// poll reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
 // waits for a result from every node.
-func (o *operation) probe(ctx context.Context) {
+func (o *operation) poll(ctx context.Context) {
 	hasNode := o.machine.Status.NodeRef.IsDefined()
 	if !hasNode {
 		o.findAddresses(ctx)
@@ -59,7 +62,7 @@ func (o *operation) probe(ctx context.Context) {
 	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
 	o.result.ready = o.result.problem == ""
 	o.result.otherCA = errors.Is(err, talos.ErrOtherCA)
-	o.result.finalProbe = nil
+	o.result.finalPoll = nil
 	o.result.revision = o.basis()
 	o.result.last = o.State.History.Last
 
@@ -68,22 +71,22 @@ func (o *operation) probe(ctx context.Context) {
 	}
 }
 
-// readNode reuses the probe that has just ended an operation, unless another operation may start.
+// readNode reuses the poll that has just ended an operation, unless another operation may start.
 func (o *operation) readNode(ctx context.Context) (nodeops.Node, error) {
-	final := o.shared.result(o.machine.Name).finalProbe
+	final := o.shared.result(o.machine.Name).finalPoll
 	idle := !o.State.Running() && (o.Granted == "" || o.Granted == o.State.History.Last)
 
-	if idle && final != nil && o.Now.Sub(final.time) < finalProbeLifetime {
+	if idle && final != nil && o.Now.Sub(final.time) < finalPollLifetime {
 		return final.node, nil
 	}
 
 	return o.nodes.Probe(ctx, o.machine.Name)
 }
 
-// keepFinalProbe stores the probe for the reconcile that the end of an operation triggers.
-func (o *operation) keepFinalProbe() {
+// keepFinalPoll stores the poll for the reconcile that the end of an operation triggers.
+func (o *operation) keepFinalPoll() {
 	if o.Unreachable == "" && !o.Deleting {
-		o.result.finalProbe = &timedProbe{node: o.Node, time: o.Now}
+		o.result.finalPoll = &timedPoll{node: o.Node, time: o.Now}
 		o.shared.remember(o.machine.Name, o.result)
 	}
 }
@@ -212,4 +215,24 @@ func (o *operation) resolve(ctx context.Context, subject *assess.Subject) error 
 // updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
 func (o *operation) updatesInPlace() bool {
 	return metav1.IsControlledBy(o.machine, o.tcp) && rollout.UpdatesInPlace(o.controlPlaneSpec(), o.machine, o.config, o.Clock.Now())
+}
+
+// controlPlaneSpec returns the spec that a control-plane Machine is to follow now.
+func (o *operation) controlPlaneSpec() *controlplanev1.TalosControlPlaneSpec {
+	return o.path.ControlPlaneSpec(&o.tcp.Spec, o.machine.Spec.Version)
+}
+
+// ownKubernetesVersion returns the Machine's version, or the one that a worker is to get on its way there. It reads the node instead of the
+// Machine's status, which a move drops.
+func (o *operation) ownKubernetesVersion() string {
+	specified := upgradepath.KubernetesOf(o.tcp, o.machine)
+	if o.path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
+		return specified
+	}
+
+	// The assessment reports a version or a config that cannot be parsed.
+	running, _ := version.ParseTalos(o.Node.Version)
+	active, _ := configchange.Parse(o.Node.Active)
+
+	return o.path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
 }

@@ -23,9 +23,9 @@ const kubernetesTimeout = 5 * time.Second
 // observeHealth checks the node's services, its etcd member, its static pods and its Node.
 func (o *operation) observeHealth(ctx context.Context) {
 	record := &o.State.Record
-	probeSuffices := o.NeedsOnlyPoll(record.Work)
+	pollSuffices := o.NeedsOnlyPoll(record.Work)
 	lostReadiness := record.Before.Ready && o.Node.NotReady != ""
-	needsDetails := !probeSuffices || lostReadiness
+	needsDetails := !pollSuffices || lostReadiness
 
 	if o.Unreachable != "" || !needsDetails {
 		return
@@ -42,7 +42,7 @@ func (o *operation) observeHealth(ctx context.Context) {
 		o.Health = append(o.Health, o.etcdCheck())
 	}
 
-	if probeSuffices {
+	if pollSuffices {
 		return
 	}
 

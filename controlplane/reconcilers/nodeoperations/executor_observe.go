@@ -33,7 +33,7 @@ func (o *operation) observe(ctx context.Context) error {
 	o.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
 
 	if !o.Deleting {
-		o.probe(ctx)
+		o.poll(ctx)
 	}
 
 	o.NoRoute = o.RunsOutside && o.Unreachable != "" && hasNoRoute(o.machine)

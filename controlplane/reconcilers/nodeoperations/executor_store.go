@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -141,8 +142,8 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 
-	judged := (before.Step == nodeops.StepTry || before.Step == nodeops.StepVerify) && next.Record.Step != before.Step
-	if skipped := o.Health.Skipped(); judged && skipped != "" {
+	checksEnded := (before.Step == nodeops.StepTry || before.Step == nodeops.StepVerify) && next.Record.Step != before.Step
+	if skipped := o.Health.Skipped(); checksEnded && skipped != "" {
 		event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
 	}
 
@@ -150,7 +151,7 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
 	}
 
-	// One event is enough for a change that passes at its first healthy probe.
+	// One event is enough for a change that passes at its first healthy poll.
 	endsAtOnce := next.Record.Work.Light() && o.Proven
 
 	switch {
@@ -172,4 +173,18 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
 	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
 	event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+}
+
+// recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that
+// until the last component is upgraded.
+func (o *operation) recordHop(annotations map[string]string, next nodeops.State) {
+	onPath := o.tcp.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(o.machine)
+	_, recorded := annotations[controlplanev1.KubernetesHopAnnotation]
+
+	switch {
+	case onPath && next.Record.Work.Component != "":
+		annotations[controlplanev1.KubernetesHopAnnotation] = o.controlPlaneSpec().Version
+	case recorded && !next.Running() && o.Assessment.InSync && !o.updatesInPlace():
+		delete(annotations, controlplanev1.KubernetesHopAnnotation)
+	}
 }

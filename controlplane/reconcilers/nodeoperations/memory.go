@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
-// memory is the cache that the scheduler and the executor share. Losing it costs one probe of each node.
+// memory is the cache that the scheduler and the executor share. Losing it costs one poll of each node.
 type memory struct {
 	mu       sync.Mutex
 	clusters map[client.ObjectKey]*clusterMemory
@@ -52,7 +52,7 @@ type clusterMemory struct {
 
 	// The rest belongs to the scheduler.
 	published, nextPass time.Time
-	lastSilent          time.Time
+	lastNoResponse      time.Time
 	managerNode         string
 	vitals              timedVitals
 }
@@ -93,11 +93,11 @@ type result struct {
 	// serviceError describes a failing service of a Machine without a Node.
 	serviceError string
 
-	// finalProbe is the probe that ended an operation. It spares the reconcile that follows another one.
-	finalProbe *timedProbe
+	// finalPoll is the poll that ended an operation. It spares the reconcile that follows another one.
+	finalPoll *timedPoll
 }
 
-type timedProbe struct {
+type timedPoll struct {
 	node nodeops.Node
 	time time.Time
 }

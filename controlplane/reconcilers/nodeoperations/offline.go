@@ -15,16 +15,16 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// workerWitnesses is how many workers are queried besides the control plane, to tell its outage from that of the manager's network.
-const workerWitnesses = 2
+// sampledWorkers is how many workers are queried besides the control plane, to tell its outage from that of the manager's network.
+const sampledWorkers = 2
 
-// silent reports whether nothing in the cluster responds. It stays true until the executors have had time to probe their nodes again.
-func (s *scope) silent(ctx context.Context, v *clusterView, endpointFails bool) bool {
+// nothingResponds reports whether nothing in the cluster responds. It stays true until the executors have had time to poll their nodes again.
+func (s *scope) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
-		s.shared.lastSilent = s.Clock.Now()
+		s.shared.lastNoResponse = s.Clock.Now()
 	}
 
-	return s.Clock.Since(s.shared.lastSilent) < s.PollInterval
+	return s.Clock.Since(s.shared.lastNoResponse) < s.PollInterval
 }
 
 func (s *scope) anyNodeResponds(ctx context.Context, v *clusterView) bool {
@@ -43,7 +43,7 @@ func (s *scope) anyNodeResponds(ctx context.Context, v *clusterView) bool {
 			workers++
 		}
 
-		if m.ControlPlane || workers <= workerWitnesses {
+		if m.ControlPlane || workers <= sampledWorkers {
 			queries.Go(func() {
 				if _, err := s.nodes.Probe(ctx, m.Name); err == nil {
 					responded.Store(true)

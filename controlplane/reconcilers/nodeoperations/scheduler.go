@@ -18,9 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// restPerMachine sets the delay between two passes of the scheduler. A pass reads all Machines, so a delay that grows with their number
+// delayPerMachine sets the delay between two passes of the scheduler. A pass reads all Machines, so a delay that grows with their number
 // keeps its share of the CPU constant, however many of them change.
-const restPerMachine = 250 * time.Microsecond
+const delayPerMachine = 250 * time.Microsecond
 
 // schedule reconciles one Cluster.
 func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -42,8 +42,8 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		return ctrl.Result{}, nil
 	}
 
-	if rest := time.Until(s.shared.nextPass); rest > 0 {
-		return ctrl.Result{RequeueAfter: rest}, nil
+	if wait := time.Until(s.shared.nextPass); wait > 0 {
+		return ctrl.Result{RequeueAfter: wait}, nil
 	}
 
 	return retry.OnConflict(s.schedule(ctx))
@@ -57,7 +57,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 		return poll, err
 	}
 
-	defer func() { s.shared.nextPass = time.Now().Add(time.Duration(len(v.all)) * restPerMachine) }()
+	defer func() { s.shared.nextPass = time.Now().Add(time.Duration(len(v.all)) * delayPerMachine) }()
 
 	if err := s.holdDeletions(ctx, v); err != nil {
 		return poll, err

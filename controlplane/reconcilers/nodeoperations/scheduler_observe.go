@@ -132,15 +132,15 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 	v.markManager(s.shared.managerNode)
 }
 
-// addHealth combines the last probe of a node with its Node, which may be nil.
-func (v *clusterView) addHealth(m *nodeops.Machine, probed result, node *corev1.Node) {
+// addHealth combines the last poll of a node with its Node, which may be nil.
+func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.Node) {
 	available := node != nil && workload.NodeAvailable(node)
-	unavailableInTalos := !probed.ready && !m.Deleting
+	unavailableInTalos := !polled.ready && !m.Deleting
 	unavailableInKubernetes := !v.Disconnected && !available
 
 	m.Unavailable = unavailableInTalos || unavailableInKubernetes
-	m.Unhealthy = probed.problem
-	m.OtherCA = probed.otherCA
+	m.Unhealthy = polled.problem
+	m.OtherCA = polled.otherCA
 
 	if node != nil {
 		m.NodeDown = !health.NodeReady(node)
@@ -180,7 +180,7 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 
 	m.Assessment.Problem = cmp.Or(m.Assessment.Problem, s.path.Waiting(m.Name))
 
-	// A Machine that is still being provisioned can take long to probe, so nothing waits for its result.
+	// A Machine that is still being provisioned can take long to poll, so nothing waits for its result.
 	switch {
 	case m.Deleting:
 	case newInputs:

@@ -30,7 +30,7 @@ type timedVitals struct {
 	controlPlane bool
 }
 
-// watch judges the config rollouts, hands the verdict to the executors, and stores a new failure.
+// watch evaluates the config rollouts, hands the verdict to the executors, and stores a new failure.
 func (s *scope) watch(ctx context.Context, v *clusterView) error {
 	before := s.shared.verdict()
 
@@ -54,7 +54,7 @@ func (s *scope) watch(ctx context.Context, v *clusterView) error {
 		}
 	}
 
-	if verdict.Culprit == "" {
+	if verdict.BlamedMachine == "" {
 		return nil
 	}
 
@@ -104,15 +104,15 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 
 	query.Wait()
 
-	vitals.NoResponse = s.RunsOutside && s.silent(ctx, v, vitals.Endpoint != "")
+	vitals.NoResponse = s.RunsOutside && s.nothingResponds(ctx, v, vitals.Endpoint != "")
 	s.shared.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals
 }
 
-// storeFailure writes to the culprit directly, so that the verdict does not wait for a probe of a node that may be unreachable.
+// storeFailure writes to the blamed Machine directly, so that the verdict does not wait for a poll of a node that may be unreachable.
 func (s *scope) storeFailure(ctx context.Context, v *clusterView) error {
-	machine := v.objects[v.Verdict.Culprit]
+	machine := v.objects[v.Verdict.BlamedMachine]
 	failure := v.Verdict.Failure
 
 	state, err := s.shared.stateOf(machine)

@@ -30,7 +30,7 @@ func newClock() *clock { return &clock{board: board{logged: map[string]line{}}, 
 
 func (c *clock) pass(s snapshot, period time.Duration) {
 	for end := c.now.Add(period); c.now.Before(end); c.now = c.now.Add(time.Second) {
-		c.update(assess(s), c.now)
+		c.update(assessProgress(s), c.now)
 		c.log.WriteString(c.news(c.now).String())
 	}
 }
@@ -89,7 +89,7 @@ func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
 
 	c.pass(s, 45*time.Second)
 	g.Expect(c.blockedFor(blockedPeriod, c.now)).To(BeTrue())
-	g.Expect(assess(s).blockers().String()).To(Equal("\n  worker: Unreachable: the node of worker does not respond"))
+	g.Expect(assessProgress(s).blockers().String()).To(Equal("\n  worker: Unreachable: the node of worker does not respond"))
 }
 
 func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {

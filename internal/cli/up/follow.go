@@ -143,7 +143,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return false, f.checkStalled()
 	}
 
-	current := assess(s)
+	current := assessProgress(s)
 	for i := range current {
 		current[i].detail = f.forFolder(current[i].detail)
 	}

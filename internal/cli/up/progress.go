@@ -97,8 +97,8 @@ func (p progress) String() string {
 	return text.String()
 }
 
-// assess needs a snapshot with a Cluster. Its lines name each Machine by its host.
-func assess(s snapshot) progress {
+// assessProgress needs a snapshot with a Cluster. Its lines name each Machine by its host.
+func assessProgress(s snapshot) progress {
 	var lines progress
 
 	add := func(name string, l line) {
@@ -326,7 +326,7 @@ func (s snapshot) lastConfigChange() time.Time {
 	for i := range s.machines {
 		state, _ := nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
 
-		if trial := state.History.Trial; !trial.Final && !trial.Undone && trial.Time.After(last) {
+		if trial := state.History.Trial; !trial.Final && !trial.TakenBack && trial.Time.After(last) {
 			last = trial.Time
 		}
 	}

@@ -92,7 +92,7 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 			s := healthy()
 			test.change(&s)
 
-			current, got := assess(s), continues
+			current, got := assessProgress(s), continues
 			if len(current.pending()) == 0 {
 				got = finishes
 			} else if len(current.blockers()) > 0 {
@@ -113,7 +113,7 @@ func TestAdviceNamesACommandOrTheWayToTheManagementCluster(t *testing.T) {
 		s, f := healthy(), &follower{run: &run{Options: Options{Folder: &Folder{Path: "lab"}}}}
 		s.plan.Nodes[worker].Reason, s.machines[worker].OwnerReferences = reason, []metav1.OwnerReference{{Controller: new(true)}}
 
-		NewWithT(t).Expect(f.forFolder(f.explain(assess(s).blockers()))).To(ContainSubstring(want))
+		NewWithT(t).Expect(f.forFolder(f.explain(assessProgress(s).blockers()))).To(ContainSubstring(want))
 	}
 }
 

@@ -27,7 +27,7 @@ func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
 	return s
 }
 
-func TestEachCAPhaseIsOneLightOperationThatIsNeverAReturn(t *testing.T) {
+func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 	for _, controlPlane := range []bool{true, false} {
 		secret := nodeopstest.NewBundleSecret()
 		s := subjectAt(secret, controlPlane)

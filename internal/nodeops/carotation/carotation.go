@@ -82,7 +82,7 @@ func Describe(state secrets.CARotation) string {
 // awaited returns what must happen before a rotation starts or a phase ends, or "".
 func awaited(c *schedule.Input, r *Rotation) string {
 	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
-	if unsettled := unsettledMachines(c); unsettled != "" {
+	if unsettled := pendingMachines(c); unsettled != "" {
 		return unsettled
 	}
 
@@ -162,8 +162,8 @@ func inPlaceObstacle(settings *nodeops.Settings) string {
 	}
 }
 
-// unsettledMachines names the Machines with a problem before those that only have work left. A Machine without a Node is not in sync.
-func unsettledMachines(c *schedule.Input) string {
+// pendingMachines names the Machines with a problem before those that only have work left. A Machine without a Node is not in sync.
+func pendingMachines(c *schedule.Input) string {
 	var problems, working []string
 
 	for i := range c.Machines {

@@ -33,7 +33,7 @@ func (n *node) assess() nodeops.Assessment {
 	case !a.InSync:
 		a.Work, a.Config = n.configWork(n.wantConfig), n.nextStage(n.wantConfig).bytes()
 
-		if slices.ContainsFunc(n.kept, n.returnsTo) {
+		if slices.ContainsFunc(n.kept, n.revertsTo) {
 			a.Work.Purpose = nodeops.PurposeRevert
 		}
 	case a.Outdated():
@@ -73,8 +73,8 @@ func (n *node) takeBack(a *nodeops.Assessment) {
 	a.Work.Summary = "take back: " + a.Work.Summary
 }
 
-// returnsTo reports whether every change in the next stage restores a value from kept, a previous config of the node.
-func (n *node) returnsTo(kept machineConfig) bool {
+// revertsTo reports whether every change in the next stage restores a value from kept, a previous config of the node.
+func (n *node) revertsTo(kept machineConfig) bool {
 	restores := func(active, desired, previous string) bool { return desired == active || desired == previous }
 
 	stage := n.nextStage(n.wantConfig)

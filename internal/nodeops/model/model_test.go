@@ -217,8 +217,8 @@ func (c *cluster) watch(view *schedule.Input) {
 	c.verdict = rolloutwatch.Watch(view.Cluster, c.verdict.Symptoms)
 	view.Verdict = c.verdict
 
-	if c.verdict.Culprit != "" {
-		culprit := c.node(c.verdict.Culprit)
+	if c.verdict.BlamedMachine != "" {
+		culprit := c.node(c.verdict.BlamedMachine)
 
 		state := culprit.state
 		state.Failure = c.verdict.Failure

@@ -103,7 +103,7 @@ func newTrip(seed uint64) *trip {
 	from := 30 + t.random.IntN(6)
 	start := nodeopstest.Versions("v1.12.3", fmt.Sprintf("v1.%d.1", from))
 
-	t.tcp.Spec = nodeopstest.NewJourney(start, nodeopstest.Versions("v1.14.1", fmt.Sprintf("v1.%d.2", from+2+t.random.IntN(36-from)))).spec
+	t.tcp.Spec = nodeopstest.NewJourney(start, nodeopstest.Versions("v1.14.1", fmt.Sprintf("v1.%d.2", from+2+t.random.IntN(36-from)))).Spec
 	t.config.Spec.Talos.Version = "v1.14.1"
 
 	for _, name := range []string{"cp1", "cp2", "cp3", "w1", "w2"} {

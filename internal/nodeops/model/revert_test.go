@@ -70,7 +70,7 @@ func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 	}
 }
 
-func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsUndoesNothing(t *testing.T) {
+func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsTakesNothingBack(t *testing.T) {
 	c := newCluster()
 	c.keepOneControlPlane()
 	c.converge()

@@ -25,7 +25,7 @@ func (c *cluster) convergesWithout(t *testing.T, words ...string) {
 	}
 }
 
-func TestFailedEtcdMemberDoesNotHurryTheReturnOfWorkers(t *testing.T) {
+func TestFailedEtcdMemberDoesNotMakeTheRevertOfWorkersUrgent(t *testing.T) {
 	c := newCluster()
 	c.setFirewall("w", "a")
 	c.converge()

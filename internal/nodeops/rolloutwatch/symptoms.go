@@ -118,7 +118,7 @@ func (w *watcher) endpointMayPause() bool {
 	servers := w.Vitals.APIServers
 
 	return slices.ContainsFunc(w.Machines, func(m nodeops.Machine) bool {
-		// Urgent work is the answer to an outage, not its cause.
+		// Urgent work is the response to an outage, not its cause.
 		if !m.ControlPlane || m.State.Record.Work.Urgent() {
 			return false
 		}

@@ -17,9 +17,9 @@ const RolloutGap = time.Hour
 
 // Verdict is what Watch has decided for a cluster. The zero value decides nothing.
 type Verdict struct {
-	// Culprit names the Machine on which Failure is to be stored. That starts taking a rollout back.
-	Culprit string
-	Failure nodeops.Failure
+	// BlamedMachine names the Machine on which Failure is to be stored. That starts taking a rollout back.
+	BlamedMachine string
+	Failure       nodeops.Failure
 
 	// Orders holds those that are not the zero value, by Machine.
 	Orders map[string]Orders
@@ -34,7 +34,7 @@ type Verdict struct {
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
-	// Repairing is true if returning to a kept config has repaired a node. The other nodes then follow it for good.
+	// Repairing is true if reverting to a kept config has repaired a node. The other nodes then follow it for good.
 	Repairing bool
 
 	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted the tolerance,
@@ -42,7 +42,7 @@ type Verdict struct {
 	EndpointFails bool
 	EndpointDown  string
 
-	// Offline is true if the cluster is silent, although it has several control-plane nodes. No change on one node explains that.
+	// Offline is true if nothing in the cluster responds, although it has several control-plane nodes. No change on one node explains that.
 	Offline bool
 
 	// FailedRollouts holds the rollouts that are to be taken back.
@@ -87,11 +87,11 @@ type watcher struct {
 	// watched holds the rollouts within the watch period.
 	watched map[string]bool
 
-	// returnFailed is when a return that began on a healthy cluster was last worked on, if it has failed.
-	returnFailed time.Time
+	// revertFailed is when a revert that began on a healthy cluster was last worked on, if it has failed.
+	revertFailed time.Time
 }
 
-// Watch judges the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
+// Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
 // period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w := &watcher{Cluster: &cluster, watched: map[string]bool{}}
@@ -111,7 +111,7 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 
 	if !w.Insisted {
 		w.inheritFailures()
-		w.judge()
+		w.evaluate()
 	}
 
 	for i := range w.Machines {
@@ -183,7 +183,7 @@ func (w *watcher) indexFailure(m *nodeops.Machine) {
 	w.FailedRollouts[failure.Rollout] = true
 
 	if trial.Reverts && len(trial.Failing) == 0 {
-		w.returnFailed = trial.Time
+		w.revertFailed = trial.Time
 	}
 }
 
@@ -203,7 +203,7 @@ func (w *watcher) inheritFailures() {
 		}
 
 		failure.Goal = w.Machines[successor].State.History.Trial.Goal
-		w.Culprit = w.Machines[successor].Name
+		w.BlamedMachine = w.Machines[successor].Name
 		w.Failure = failure
 		w.FailedRollouts[failure.Rollout] = true
 
@@ -218,8 +218,8 @@ func (w *watcher) suspected(m *nodeops.Machine) bool {
 	return onTrial(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
 }
 
-// judge finds the first symptom that a watched change is to blame for.
-func (w *watcher) judge() {
+// evaluate finds the first symptom that a watched change is to blame for.
+func (w *watcher) evaluate() {
 	var members []*nodeops.Machine
 
 	for i := range w.Machines {
@@ -229,7 +229,7 @@ func (w *watcher) judge() {
 		}
 
 		if record := &m.State.Record; changing(m) && record.Stuck && record.Step == nodeops.StepReboot {
-			w.convict(m, "the node did not return from its reboot")
+			w.failRollout(m, "the node did not return from its reboot")
 		}
 
 		if w.watched[m.State.History.Trial.Rollout] {
@@ -245,41 +245,41 @@ func (w *watcher) judge() {
 			continue
 		}
 
-		switch culprit := culpritOf(key, members); {
-		case culprit == nil:
+		switch blamed := machineToBlame(key, members); {
+		case blamed == nil:
 		case symptom.Lasting:
-			w.convict(culprit, symptom.Problem)
+			w.failRollout(blamed, symptom.Problem)
 		case w.Suspect == "":
 			w.Suspect = symptom.Problem
 		}
 	}
 }
 
-// culpritOf returns the Machine whose change may have caused a symptom, or nil. A node is held only against its own change.
-func culpritOf(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
-	var culprit *nodeops.Machine
+// machineToBlame returns the Machine whose change may have caused a symptom, or nil. A node's symptom counts only against its own change.
+func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
+	var blamed *nodeops.Machine
 
 	for _, m := range members {
 		related := key.Machine == m.Name || key.concernsCluster(m)
 
-		if related && (culprit == nil || m.State.History.Trial.Time.After(culprit.State.History.Trial.Time)) {
-			culprit = m
+		if related && (blamed == nil || m.State.History.Trial.Time.After(blamed.State.History.Trial.Time)) {
+			blamed = m
 		}
 	}
 
-	return culprit
+	return blamed
 }
 
-// convict keeps the first cause.
-func (w *watcher) convict(m *nodeops.Machine, cause string) {
-	if w.Culprit != "" {
+// failRollout has the rollout of the Machine's change taken back. It keeps the first cause.
+func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
+	if w.BlamedMachine != "" {
 		return
 	}
 
 	trial := &m.State.History.Trial
 	message := fmt.Sprintf(nodeops.HarmFormat, trial.Summary, cause)
 
-	w.Culprit = m.Name
+	w.BlamedMachine = m.Name
 	w.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: trial.Goal, Message: prose.Shorten(message), Rollout: trial.Rollout}
 
 	if m.State.Failure.Goal == trial.Goal {
@@ -299,8 +299,8 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 }
 
 // urgent reports whether work that goes back skips the ordinary steps. A reboot does only on a node that is itself unhealthy. While
-// the user's own return is watched, a new symptom does not hurry it: the return may be its cause. Once that return has failed, a later
-// symptom does not either: the cluster was healthy without the return, and not with it.
+// the user's own revert is watched, a new symptom does not hurry it: the revert may be its cause. Once that revert has failed, a later
+// symptom does not either: the cluster was healthy without the revert, and not with it.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
@@ -316,7 +316,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 		return nodeDown || controlPlaneFails
 	}
 
-	if certain || nodeFails || w.crashesNowAndThen(m) {
+	if certain || nodeFails || w.apiServerFlaps(m) {
 		return true
 	}
 
@@ -329,21 +329,21 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// established reports whether a symptom lasts, and cannot be the effect of a return.
+// established reports whether a symptom lasts, and cannot be the effect of a revert.
 func (w *watcher) established(symptom Symptom, certain bool) bool {
-	afterFailedReturn := !w.returnFailed.IsZero() && symptom.Since.Sub(w.returnFailed) > w.Timing.Watch
-	mayStemFromReturn := symptom.New || afterFailedReturn
+	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
+	mayStemFromRevert := symptom.New || afterFailedRevert
 
-	return symptom.Lasting && (certain || !mayStemFromReturn)
+	return symptom.Lasting && (certain || !mayStemFromRevert)
 }
 
-// crashesNowAndThen reports whether the node's API server is down, after an ordinary attempt had to wait for one. API servers that keep
+// apiServerFlaps reports whether the node's API server is down, after an ordinary attempt had to wait for one. API servers that keep
 // crashing never fail for long, and never all serve for long enough either.
-func (w *watcher) crashesNowAndThen(m *nodeops.Machine) bool {
+func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	postponed := !m.PostponedUntil().IsZero()
 	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)
 
-	return apiServerDown && postponed && w.returnFailed.IsZero()
+	return apiServerDown && postponed && w.revertFailed.IsZero()
 }
 
 // IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
@@ -351,7 +351,7 @@ func (v Verdict) IsFinal(work *nodeops.Work) bool {
 	return work.TakesBack() || work.Reverts() && v.Repairing
 }
 
-// RunsCanary reports whether the first node of a pool runs the canary for some work. Work that is never undone does not wait for it.
+// RunsCanary reports whether the first node of a pool runs the canary for some work. Work that is never reversed does not wait for it.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	if settings.Image == "" || work.Kind != nodeops.KindConfig {
 		return settings.Image != "" && work.Kind == nodeops.KindUpgrade

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
-func TestOutageOfTheManagersNetworkConvictsNoChange(t *testing.T) {
+func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 	for silent, culprit := range map[bool]string{false: "cp", true: ""} {
 		m := nodeops.Machine{Name: "cp", ControlPlane: true, Unhealthy: "unreachable"}
 		m.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
@@ -21,6 +21,6 @@ func TestOutageOfTheManagersNetworkConvictsNoChange(t *testing.T) {
 		before := rolloutwatch.Watch(c, nil)
 		c.Now = now.Add(time.Minute)
 
-		NewWithT(t).Expect(rolloutwatch.Watch(c, before.Symptoms).Culprit).To(Equal(culprit))
+		NewWithT(t).Expect(rolloutwatch.Watch(c, before.Symptoms).BlamedMachine).To(Equal(culprit))
 	}
 }

@@ -123,9 +123,9 @@ type scheduler struct {
 	// first is the Machine of the lowest tier with unfinished work, for each class.
 	first map[class]queued
 
-	// stopped is a Machine with a failed or stuck operation, for each kind. returnsStopped is one that also stops work that returns.
+	// stopped is a Machine with a failed or stuck operation, for each kind. revertsStopped is one that also stops reverts.
 	stopped        map[nodeops.Kind]*nodeops.Machine
-	returnsStopped *nodeops.Machine
+	revertsStopped *nodeops.Machine
 
 	// retryAt is when the last postponement of a reboot ends.
 	retryAt time.Time
@@ -134,8 +134,8 @@ type scheduler struct {
 	verified map[string]bool
 	proofs   map[nodeops.Proof]bool
 
-	// testers names the Machine whose canary pod is to give a proof.
-	testers map[nodeops.Proof]string
+	// canaryMachines names the Machine whose canary pod is to give a proof.
+	canaryMachines map[nodeops.Proof]string
 
 	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
 	slowest *nodeops.Machine
@@ -162,7 +162,7 @@ type scheduler struct {
 func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
-		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, testers: map[nodeops.Proof]string{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
+		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
 	}
 
 	s.sole = s.SoleControlPlane()
@@ -274,7 +274,7 @@ func (s *scheduler) hold(m queued) {
 	}
 
 	if s.runsCanary(m) {
-		s.testers[m.Proof(work.Signature)] = m.Name
+		s.canaryMachines[m.Proof(work.Signature)] = m.Name
 	}
 
 	lightAfterCanary := work.Light() && m.tier != tierCanary
@@ -362,12 +362,12 @@ func (s *scheduler) indexBlockers(m queued) {
 }
 
 // stop records that a Machine stops a rollout. A node that a change has cut off cannot learn that the change was withdrawn, so it does
-// not keep the others from returning.
+// not keep the others from reverting.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 
 	cutOff := m.Assessment.Current.Version == "" && !m.State.History.Trial.Reverts
 	if kind == nodeops.KindConfig && !cutOff {
-		s.returnsStopped = m.Machine
+		s.revertsStopped = m.Machine
 	}
 }

@@ -35,7 +35,7 @@ var preconditions = []precondition{
 	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
 	{"A config change waits while it may have caused a failure.", (*scheduler).notSuspected},
 	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
-	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
+	{"An operation that was postponed is not retried at once.", (*scheduler).notPostponed},
 	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
 	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
 	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
@@ -234,7 +234,7 @@ func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
 }
 
 func (s *scheduler) canaryPassed(m queued) nodeops.Blocker {
-	if tester := s.testers[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
+	if tester := s.canaryMachines[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
 		return goesFirst(tester)
 	}
 
@@ -311,7 +311,7 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blo
 	limit = max(limit, 1)
 
 	// The config that the work leaves may be why other workers are unavailable.
-	repairs := m.Work().TakesBack() || m.Work().Urgent() || m.returnsLive()
+	repairs := m.Work().TakesBack() || m.Work().Urgent() || m.revertsLive()
 
 	switch {
 	case repairs && u.holders-u.stuck < limit:
@@ -358,7 +358,7 @@ func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
 	return blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
 }
 
-func (m queued) returnsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
+func (m queued) revertsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
 
 func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work().Reboots() }
 

@@ -50,7 +50,7 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 }
 
 // The gates were open with a change on a1, and have been closed since b2 got it.
-func TestClosedGateLetsOnlyTheNodeReturnThatMayHaveClosedIt(t *testing.T) {
+func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	withReboot := nodeops.Work{Kind: nodeops.KindConfig, Signature: "module", Impact: nodeops.ImpactReboot}
 	deleted, takenBack := withReboot, withReboot
 	deleted.Purpose, takenBack.Purpose = nodeops.PurposeRevert, nodeops.PurposeTakeBack

@@ -25,7 +25,7 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 		return o.ended(&previous, o.succeeded(d))
 	}
 
-	return o.ended(&previous, o.WithFailure(d, result))
+	return o.ended(&previous, o.failed(d, result))
 }
 
 func (o *Operation) failed(d Decision, result Result) nodeops.State {

@@ -83,7 +83,7 @@ func (o *Operation) canaryAfter() Decision {
 	cannotAttach := s.Record.Work.Kind == nodeops.KindUpgrade && s.Record.Storage != nil && s.Record.Storage.Cordoned
 
 	switch {
-	case o.awaitedElsewhere(), o.superseded():
+	case o.mustYieldToRevert(), o.superseded():
 		s.Record.Verified = false
 
 		return store(s.End())
@@ -98,12 +98,12 @@ func (o *Operation) canaryAfter() Decision {
 	case pausing:
 		return o.wait("running the canary pod again: %s", canary.Cause)
 	default:
-		return o.runCanary((*Operation).judgeCanary)
+		return o.runCanary((*Operation).evaluateCanary)
 	}
 }
 
-// judgeCanary stops the rollout if something that worked before the change keeps failing.
-func (o *Operation) judgeCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+// evaluateCanary stops the rollout if something that worked before the change keeps failing.
+func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	canary := &s.Record.Canary
 
 	lost := slices.IndexFunc(result, func(check nodeops.CanaryCheck) bool {

@@ -137,7 +137,7 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 		s.Record.Harm = nodeops.Harm{Problem: s.Record.Message, Severity: problem.Severity, Probe: problem.Probe}
 	}
 
-	// A return may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
+	// A revert may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
 	mayBeOldCrash := s.Record.Work.Reverts() && problem.Severity == health.Crashing && o.elapsed() < o.Timing.TryTimeout
 
 	switch {
@@ -191,7 +191,7 @@ func (o *Operation) unconfirmed(string) nodeops.State {
 		return o.harmed(o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
-	// Work that is never undone has its own delay between attempts, and no limit.
+	// Work that is never reversed has its own delay between attempts, and no limit.
 	if o.State.Record.Final() {
 		return o.State.At(nodeops.StepUndo, o.Now)
 	}

@@ -42,7 +42,7 @@ type Operation struct {
 	// RunningInputs is the Machine's running-inputs annotation.
 	RunningInputs string
 
-	// Unreachable is why the node could not be probed. Node and Assessment are then empty.
+	// Unreachable is why the node could not be polled. Node and Assessment are then empty.
 	Unreachable string
 	Node        nodeops.Node
 
@@ -138,7 +138,7 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// ended completes the state if it ends an operation. Work that must not be undone passes a stopped rollout, so only a growing delay
+// ended completes the state if it ends an operation. Work that must not be reversed passes a stopped rollout, so only a growing delay
 // keeps it from looping if it has no effect.
 func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.State {
 	if previous.ID == "" || s.Running() {
@@ -148,7 +148,7 @@ func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.Sta
 	work := previous.Work
 	s = s.WatchedFrom(o.Now, work)
 
-	// A live return passes the gates anyway, and must not open them for a later stage with a reboot.
+	// A live revert passes the gates anyway, and must not open them for a later stage with a reboot.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
 		s.History.Changed = nodeops.Stamp(o.Now)
@@ -275,8 +275,8 @@ func (o *Operation) idle() Decision {
 	// The scheduler decides whether work is urgent, and the ID of its grant tells.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
 
-	finalReturn := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
-	if finalReturn && s.Failure.Kind == nodeops.KindConfig {
+	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
+	if finalRevert && s.Failure.Kind == nodeops.KindConfig {
 		s.Failure = nodeops.Failure{}
 	}
 

@@ -3,13 +3,15 @@
 package steps
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
-// Urgent work goes back to a config that the node has run before. It needs only the node's Talos API, and is never undone.
+// Urgent work goes back to a config that the node has run before. It needs only the node's Talos API, and is never taken back.
 
 func (o *Operation) revert() Decision {
 	work := &o.State.Record.Work
@@ -79,21 +81,87 @@ func (o *Operation) mustGoBack() bool {
 	}
 }
 
-// awaitedElsewhere reports whether a step that follows the uncordon should end, because the node has to go back.
-func (o *Operation) awaitedElsewhere() bool {
+// mustYieldToRevert reports whether a step that follows the uncordon should end, because the node has to go back.
+func (o *Operation) mustYieldToRevert() bool {
 	next := &o.Assessment.Work
-	mustReturn := next.Reverts() && (o.Orders.Urgent || o.State.Record.Stuck)
+	mustRevert := next.Reverts() && (o.Orders.Urgent || o.State.Record.Stuck)
 
-	return next.TakesBack() || mustReturn
+	return next.TakesBack() || mustRevert
 }
 
-// repaired records whether the return to a kept config has ended a failure of this node.
+// repaired records whether the revert to a kept config has ended a failure of this node.
 func (o *Operation) repaired(s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
 	if trial := &s.History.Trial; s.Record.Work.Reverts() {
 		trial.Repaired = trial.Repaired || slices.ContainsFunc(trial.Failing, func(name string) bool { return slices.Contains(own, name) })
 	}
+
+	return s
+}
+
+// trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
+func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
+	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
+		return nil
+	}
+
+	trial := nodeops.Trial{
+		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
+		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
+		Final: work.Urgent() || o.Verdict.IsFinal(&work),
+	}
+
+	last := o.State.History.Trial
+	laterStage := last.Goal == work.Goal && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
+
+	// After a final stage, the config before it is the harmful one, and no later stage may go back to it.
+	if laterStage && (!last.Final || trial.Final) {
+		trial.Rollout = last.Rollout
+		trial.Previous = last.Previous
+		trial.Inputs = last.Inputs
+		trial.Repaired = last.Repaired
+	}
+
+	return &trial
+}
+
+// TakesBack reports whether the node's change is to be taken back. The orders can be older than the state.
+func (o *Operation) TakesBack() bool {
+	trial := &o.State.History.Trial
+
+	return trial.Reversible() && o.Verdict.FailedRollouts[trial.Rollout] && o.Orders.TakeBack
+}
+
+// Keeps reports whether the active config becomes the last good one, which must be stored before the decision's action.
+func (o *Operation) Keeps(d Decision) bool {
+	trial := d.State.Record.Trial
+	appliesConfig := is[Try](d.Action) || is[Reboot](d.Action)
+
+	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
+}
+
+// canTakeBack reports whether harm that the running work does can be taken back.
+func (o *Operation) canTakeBack() bool {
+	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
+}
+
+// harmed stops the rollout of the running work, and has it taken back on all nodes.
+func (o *Operation) harmed(s nodeops.State, cause string) nodeops.State {
+	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, cause)
+	if o.canTakeBack() {
+		s.Failure.Rollout = s.Record.Trial.Rollout
+	}
+
+	return s
+}
+
+// takenBack closes the node's trial. The change no longer counts as proven by the node.
+func (o *Operation) takenBack(s nodeops.State) nodeops.State {
+	s.History.Trial.TakenBack = true
+	s.History.Trial.Stays = o.Assessment.Irreversible
+	s.History.Verified = maps.Clone(s.History.Verified)
+	delete(s.History.Verified, nodeops.KindConfig)
 
 	return s
 }

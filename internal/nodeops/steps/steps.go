@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
 
-// Reads is the set of things that a step decides from, beside the node's probe and assessment.
+// Reads is the set of things that a step decides from, beside the node's poll and assessment.
 type Reads uint
 
 const (
@@ -174,7 +174,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepRecover},
 }, {
 	Step: nodeops.StepRevert, run: (*Operation).revert,
-	Purpose:    "Return to an earlier config through the Talos API alone, unless the cluster depends on the node.",
+	Purpose:    "Revert to an earlier config through the Talos API alone, unless the cluster depends on the node.",
 	Reads:      ReadsControlPlane | ReadsStorage,
 	Cancelable: true,
 	Deadline:   tryTimeout, Overdue: postponedBriefly,
@@ -286,7 +286,7 @@ var (
 		func(o *Operation) time.Duration {
 			noAPI := o.Disruption.ControlPlane && o.Verdict.EndpointFails
 
-			if o.undoable() && (noAPI || o.problem().Severity == health.Crashing) {
+			if o.canTakeBack() && (noAPI || o.problem().Severity == health.Crashing) {
 				return min(readyUnlessWithdrawn.of(o), o.Timing.RestartTimeout)
 			}
 

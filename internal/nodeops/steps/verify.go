@@ -176,7 +176,7 @@ func (o *Operation) notReady(cause string) nodeops.State {
 		return s.At(nodeops.StepRollback, o.Now)
 	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
 		return o.goBack(o.State)
-	case o.undoable() && !o.superseded():
+	case o.canTakeBack() && !o.superseded():
 		return o.harmed(o.State, problem).Stuck("the node is not ready: %s. %s", problem, obstacle)
 	case o.mayBeRepaired():
 		return o.fail("the node did not become ready: %s", problem)
