@@ -45,12 +45,8 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 	cancelTask := r.tasks.running(req.NamespacedName)
 
 	o, err := r.operationOf(ctx, req.NamespacedName)
-	if err != nil {
+	if err != nil || o == nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
-	}
-
-	if o == nil {
-		return ctrl.Result{}, nil
 	}
 
 	if o.connection == nil || o.paused() {
@@ -109,12 +105,8 @@ func (r *Reconciler) operationOf(ctx context.Context, key client.ObjectKey) (_ *
 	}
 
 	o.scope, err = r.scopeOf(ctx, r.Client, client.ObjectKey{Namespace: key.Namespace, Name: o.machine.Spec.ClusterName})
-	if err != nil {
+	if err != nil || o.scope == nil || o.deleting() {
 		return nil, err
-	}
-
-	if o.scope == nil || o.deleting() {
-		return nil, nil
 	}
 
 	if err := o.readState(ctx, r.Client); err != nil {

@@ -126,7 +126,9 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 	case steps.Reboot:
 		return o.reboot(ctx, next)
 	case steps.Rollback:
-		return o.rollback(ctx, next)
+		o.forwardLeadership(ctx)
+
+		return o.nodes.Rollback(ctx, name, o.once(next))
 	case steps.MoveVIP:
 		return o.moveVIP(ctx, action)
 	case steps.Try:
@@ -299,12 +301,8 @@ func (o *operation) releaseNode(ctx context.Context) error {
 		return nil
 	}
 
-	if err := o.readState(ctx, o.APIReader); err != nil {
+	if err := o.readState(ctx, o.APIReader); err != nil || o.Granted != "" {
 		return err
-	}
-
-	if o.Granted != "" {
-		return nil
 	}
 
 	return o.uncordon(ctx)
@@ -368,12 +366,6 @@ func (o *operation) reboot(ctx context.Context, next nodeops.State) error {
 	}
 
 	return o.nodes.Reboot(ctx, o.machine.Name, options, o.once(next))
-}
-
-func (o *operation) rollback(ctx context.Context, next nodeops.State) error {
-	o.forwardLeadership(ctx)
-
-	return o.nodes.Rollback(ctx, o.machine.Name, o.once(next))
 }
 
 // forwardLeadership spares etcd an election. A failure does not hold up the reboot, because the other members are a healthy quorum.

@@ -119,12 +119,9 @@ func (o *operation) holdsVIP(ctx context.Context) bool {
 		}
 
 		other, err := o.nodes.VIPs(ctx, server.Machine)
-		if err != nil {
-			return true
-		}
 
 		canTakeOver := slices.ContainsFunc(own.Held, func(ip netip.Addr) bool { return slices.Contains(other.Configured, ip) })
-		if canTakeOver {
+		if err != nil || canTakeOver {
 			return true
 		}
 	}

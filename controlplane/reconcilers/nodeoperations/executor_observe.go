@@ -99,12 +99,9 @@ func (o *operation) observeStep(ctx context.Context, reads steps.Reads) {
 func (o *operation) observeInstaller(ctx context.Context) {
 	o.Installing = true
 
-	if o.Now.Sub(o.State.Record.Since) <= o.Timing.Grace {
-		return
-	}
-
-	if installing, err := o.nodes.Installing(ctx, o.machine.Name); err == nil {
-		o.Installing = installing
+	if o.Now.Sub(o.State.Record.Since) > o.Timing.Grace {
+		installing, err := o.nodes.Installing(ctx, o.machine.Name)
+		o.Installing = installing || err != nil
 	}
 }
 
@@ -189,14 +186,10 @@ func isLeaving(m *clusterv1.Machine) bool {
 // interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
 func (o *operation) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 	state, err := o.shared.stateOf(holder)
-	if err != nil {
-		return false
-	}
-
 	ended := state.History.Last == id
 	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()
 
-	return ended || runsWithoutReboot
+	return err == nil && (ended || runsWithoutReboot)
 }
 
 func (o *operation) clientset(ctx context.Context) (kubernetes.Interface, error) {

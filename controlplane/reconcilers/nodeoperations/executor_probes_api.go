@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
@@ -92,15 +91,12 @@ func (p *prober) endpoint(ctx context.Context) (health.Check, error) {
 	wrongPort := health.Fails("its API server listens on port %d, to which the control-plane endpoint %s does not lead", port, endpoint.String())
 
 	own, valid, err := server.Certificate(ctx, apiAddress(p.node), endpoint.Host)
-	if err != nil {
-		if usualPort {
-			return health.Check{}, err
-		}
-
-		return wrongPort, nil
-	}
 
 	switch {
+	case err != nil && usualPort:
+		return health.Check{}, err
+	case err != nil:
+		return wrongPort, nil
 	case !valid:
 		return health.Fails("its API server's certificate is not valid for the control-plane endpoint %s", endpoint.Host), nil
 	case usualPort:
@@ -108,7 +104,7 @@ func (p *prober) endpoint(ctx context.Context) (health.Check, error) {
 	}
 
 	for range endpointSamples {
-		if served, _, _ := server.Certificate(ctx, net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port))), endpoint.Host); own.Equal(served) {
+		if served, _, _ := server.Certificate(ctx, endpoint.String(), endpoint.Host); own.Equal(served) {
 			return health.Check{}, nil
 		}
 	}

@@ -212,29 +212,19 @@ func (p *prober) routesTo(ctx context.Context, from, namespace, fields string) (
 
 // working returns the routes on which the pod responds.
 func (p *prober) working(ctx context.Context, routes []podRoute) []podRoute {
-	var (
-		mu       sync.Mutex
-		requests sync.WaitGroup
-		working  []podRoute
-	)
+	var requests sync.WaitGroup
 
-	for _, route := range routes {
+	working := make([]podRoute, len(routes))
+
+	for i, route := range routes {
 		requests.Go(func() {
-			server, err := p.apiServer(ctx, route.from)
-			if err != nil {
-				return
-			}
-
-			if server.Reaches(ctx, route.to) {
-				mu.Lock()
-				defer mu.Unlock()
-
-				working = append(working, route)
+			if server, err := p.apiServer(ctx, route.from); err == nil && server.Reaches(ctx, route.to) {
+				working[i] = route
 			}
 		})
 	}
 
 	requests.Wait()
 
-	return working
+	return slices.DeleteFunc(working, func(route podRoute) bool { return route == podRoute{} })
 }

@@ -64,14 +64,10 @@ func (o *operation) refresh(ctx context.Context) bool {
 	}
 
 	before, _ := nodeops.StateOf(o.machine)
-
 	now, err := nodeops.StateOf(live)
-	if err != nil {
-		return false
-	}
 
 	sameSpec := live.UID == o.machine.UID && live.Generation == o.machine.Generation
-	if !sameSpec || !reflect.DeepEqual(before, now) {
+	if err != nil || !sameSpec || !reflect.DeepEqual(before, now) {
 		return false
 	}
 

@@ -53,7 +53,7 @@ func recordPlan(cluster client.ObjectKey, plan schedule.Plan) {
 		counts[[2]string{row.Current.Version, row.Reason}]++
 	}
 
-	forgetMetrics(cluster)
+	deleteSeries(cluster, nodesGauge)
 
 	for labels, count := range counts {
 		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
@@ -69,6 +69,9 @@ func recordEndpoint(cluster client.ObjectKey, up bool) {
 	endpointGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(value)
 }
 
-func forgetMetrics(cluster client.ObjectKey) {
-	nodesGauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
+// deleteSeries deletes a Cluster's series of some gauges.
+func deleteSeries(cluster client.ObjectKey, gauges ...*prometheus.GaugeVec) {
+	for _, gauge := range gauges {
+		gauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
+	}
 }

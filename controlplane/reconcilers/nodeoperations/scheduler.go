@@ -32,10 +32,7 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 	case s == nil:
 		r.memory.forget(req.NamespacedName)
 		r.Talos.Forget(req.NamespacedName)
-		forgetMetrics(req.NamespacedName)
-		endpointGauge.DeleteLabelValues(req.Namespace, req.Name)
-		snapshotGauge.DeleteLabelValues(req.Namespace, req.Name)
-		snapshotDueGauge.DeleteLabelValues(req.Namespace, req.Name)
+		deleteSeries(req.NamespacedName, nodesGauge, endpointGauge, snapshotGauge, snapshotDueGauge)
 
 		return ctrl.Result{}, nil
 	case s.paused():

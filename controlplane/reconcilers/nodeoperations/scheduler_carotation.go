@@ -5,11 +5,11 @@ package nodeoperations
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -18,9 +18,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
-
-// eventCARotation reports that a rotation of the Talos CA has entered a phase or finished.
-const eventCARotation = "TalosCARotation"
 
 // rotateAndReport advances a rotation of the Talos CA if it is due, and publishes the plan.
 func (s *scope) rotateAndReport(ctx context.Context, v *clusterView, plan schedule.Plan) error {
@@ -57,7 +54,7 @@ func (s *scope) rotateCA(ctx context.Context, v *clusterView) (carotation.Decisi
 	}
 
 	ctrl.LoggerFrom(ctx).Info("Advanced the rotation of the Talos CA", "phase", stored.Phase, "finished", !stored.Running())
-	s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, eventCARotation, "RotateCA", "%s", carotation.Describe(stored))
+	s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, "TalosCARotation", "RotateCA", "%s", carotation.Describe(stored))
 
 	// The scheduler does not watch the bundle Secret.
 	s.scheduler.add(s.key, shortestInterval)
@@ -92,20 +89,17 @@ func (s *scope) observeRotation(ctx context.Context, v *clusterView, rotation *c
 
 // unmanagedNodes names the Talos Nodes that have no Machine.
 func unmanagedNodes(nodes []corev1.Node, machines []clusterv1.Machine) []string {
-	managed := make(map[string]bool, len(machines))
-	for i := range machines {
-		managed[machines[i].Status.NodeRef.Name] = true
-	}
-
-	var names []string
+	names := sets.New[string]()
 
 	for i := range nodes {
-		if node := &nodes[i]; !managed[node.Name] && strings.HasPrefix(node.Status.NodeInfo.OSImage, "Talos") {
-			names = append(names, node.Name)
+		if strings.HasPrefix(nodes[i].Status.NodeInfo.OSImage, "Talos") {
+			names.Insert(nodes[i].Name)
 		}
 	}
 
-	slices.Sort(names)
+	for i := range machines {
+		names.Delete(machines[i].Status.NodeRef.Name)
+	}
 
-	return names
+	return sets.List(names)
 }

@@ -91,11 +91,7 @@ func NewPlan(admissions []Admission) Plan {
 		}
 
 		talos, err := version.ParseTalos(row.Current.Version)
-		if err != nil {
-			continue
-		}
-
-		if oldest.IsZero() || talos.Compare(oldest) < 0 {
+		if err == nil && (oldest.IsZero() || talos.Compare(oldest) < 0) {
 			oldest = talos
 		}
 	}
