@@ -5,7 +5,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,23 +16,20 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// proofOptions are the flags of the commands that derive objects from running nodes.
-type proofOptions struct {
+// verifyFlags are the flags of the commands that derive objects from running nodes.
+type verifyFlags struct {
 	accepted, allow []string
 }
 
-func (p *proofOptions) addFlags(command *cobra.Command) {
-	command.Flags().StringArrayVar(&p.accepted, "accept-change", nil, "path of a difference from the nodes' configs that Ichor may apply later")
-	command.Flags().StringSliceVar(&p.allow, "allow", nil, "IDs of validation rules that the nodes' configs already break")
-}
-
-func (p *proofOptions) allowed() ([]rules.ID, error) {
-	allow, err := rules.ParseAllowed(strings.Join(p.allow, ","))
+// parseAllowFlag returns the validation rules that --allow names.
+func parseAllowFlag(ids []string) ([]rules.ID, error) {
+	allow, err := rules.ParseAllowed(strings.Join(ids, ","))
 	if err != nil {
 		return nil, usagef("--allow: %w", err)
 	}
@@ -41,10 +37,15 @@ func (p *proofOptions) allowed() ([]rules.ID, error) {
 	return allow, nil
 }
 
+func (p *verifyFlags) addFlags(command *cobra.Command) {
+	command.Flags().StringArrayVar(&p.accepted, "accept-change", nil, "path of a difference from the nodes' configs that Ichor may apply later")
+	command.Flags().StringSliceVar(&p.allow, "allow", nil, "IDs of validation rules that the nodes' configs already break")
+}
+
 type adoptOptions struct {
 	genericiooptions.IOStreams
 	adopt.Options
-	proofOptions
+	verifyFlags
 
 	directory, secretsFile string
 
@@ -86,7 +87,7 @@ What a validation rule finds in a config is a note, and is recorded as allowed, 
 	flags.StringSliceVarP(&o.files, "filename", "f", nil, "machine config of a node, or a folder of them, instead of the live nodes")
 	flags.StringArrayVar(&o.addresses, "address", nil, "address of the node that runs a file, as FILE=IP; repeat it for each node of a shared file")
 	flags.StringVar(&o.TalosVersion, "talos-version", "", "Talos version that the nodes of the files run (default: the tag of their installer image)")
-	o.proofOptions.addFlags(command)
+	o.verifyFlags.addFlags(command)
 
 	return command
 }
@@ -120,15 +121,10 @@ func inFolder(file, folder string) bool {
 	return fileErr == nil && folderErr == nil && strings.HasPrefix(file, folder+string(filepath.Separator))
 }
 
-func (o *adoptOptions) run(ctx context.Context) error {
-	allow, allowErr := o.allowed()
-	schemas, schemasErr := loadRules()
-
-	if err := errors.Join(allowErr, schemasErr); err != nil {
+func (o *adoptOptions) run(ctx context.Context) (err error) {
+	if o.Allow, err = parseAllowFlag(o.allow); err != nil {
 		return err
 	}
-
-	o.Allow = allow
 
 	nodes, notes, err := o.read(ctx)
 	if err != nil {
@@ -140,47 +136,31 @@ func (o *adoptOptions) run(ctx context.Context) error {
 		return &findingError{err}
 	}
 
-	folder, err := model.ProvenFolder(o.accepted, schemas)
+	folder, err := model.VerifiedFolder(o.accepted, crdRules())
 	if err != nil {
 		return &findingError{err}
 	}
 
-	if err := o.write(folder); err != nil {
+	if err := writeSecretsFile(o.secretsFile, folder.Secrets); err != nil {
 		return err
 	}
 
-	return errors.Join(printNotes(o.IOStreams, append(notes, model.Notes...)), o.printSummary(folder, len(nodes)))
+	if err := writeFolder(o.directory, folder.Files); err != nil {
+		return err
+	}
+
+	printMessages(o.ErrOut, "note", append(notes, model.Notes...)...)
+
+	return o.printSummary(folder, len(nodes))
 }
 
-func (o *adoptOptions) write(folder *adopt.Folder) error {
-	if err := keepOther(o.secretsFile, folder.Secrets); err != nil {
-		return err
-	}
-
-	if err := writePrivate(o.secretsFile, folder.Secrets); err != nil {
-		return err
-	}
-
-	return writeFolder(o.directory, folder.Files)
-}
-
-func writeFolder(directory string, files []adopt.File) error {
+func writeFolder(directory string, files []scaffold.File) error {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err
 	}
 
 	for _, file := range files {
 		if err := os.WriteFile(filepath.Join(directory, file.Name), file.Content, 0o644); err != nil {
-			return err
-		}
-	}
-
-	return nil
-}
-
-func printNotes(streams genericiooptions.IOStreams, notes []string) error {
-	for _, note := range notes {
-		if _, err := fmt.Fprintln(streams.ErrOut, "note:", note); err != nil {
 			return err
 		}
 	}

@@ -33,10 +33,7 @@ func (a *adoption) allFiles() (all string) {
 
 // written loads the folder and the secrets file.
 func (a *adoption) written() *manifest.Set {
-	schemas, err := loadRules()
-	a.Expect(err).NotTo(HaveOccurred())
-
-	set, err := manifest.Load(manifest.Files{Names: []string{a.folder, a.secrets}}, "default", schemas)
+	set, err := manifest.Load(manifest.Files{Names: []string{a.folder, a.secrets}}, "default", crdRules())
 	a.Expect(err).NotTo(HaveOccurred())
 
 	return set

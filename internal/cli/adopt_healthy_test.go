@@ -31,7 +31,7 @@ const (
 	newerKey = "bmV3ZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="
 )
 
-func TestAdoptKeepsWhatAHealthyNodeRuns(t *testing.T) {
+func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 	t.Parallel()
 
 	otherCA := base64.StdEncoding.EncodeToString(newAdoption(t, 12).Bundle.Certs.OS.Crt)
@@ -155,7 +155,7 @@ func TestAdoptKeepsWhatAHealthyNodeRuns(t *testing.T) {
 	}
 }
 
-func TestAdoptStopsAtACredentialThatCannotLeaveGit(t *testing.T) {
+func TestAdoptRejectsACredentialThatCannotMoveToASecret(t *testing.T) {
 	t.Parallel()
 
 	for field, patch := range map[string]string{

@@ -61,7 +61,7 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	}
 }
 
-func TestFilesThatAreAboutToBeAppliedOnlyGetAWarningFromAnInstallRule(t *testing.T) {
+func TestValidateBeforeApplyReportsInstallRulesAsWarnings(t *testing.T) {
 	t.Parallel()
 
 	input := inputOptions{files: []string{caseFiles + "no-room-on-system-disk"}, namespace: "default"}

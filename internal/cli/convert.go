@@ -22,7 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -32,23 +31,25 @@ const (
 )
 
 var (
-	machineTypes = []string{machineTypeWorker, machineTypeControlPlane}
-	patchLayers  = []string{
+	objectFormats = []string{outputYAML, outputJSON}
+	machineTypes  = []string{machineTypeWorker, machineTypeControlPlane}
+	patchLayers   = []string{
 		string(bootstrapv1.PatchLayerCluster), string(bootstrapv1.PatchLayerRole), string(bootstrapv1.PatchLayerPool), string(bootstrapv1.PatchLayerMachine),
 	}
 )
 
 type convertOptions struct {
 	inputOptions
-	name        string
-	layer       string
-	contract    string
-	machineType string
-	node        string
-	secretsFile string
-	noRender    bool
-	format      string
-	allow       []string
+	name         string
+	layer        string
+	contractFlag string
+	contract     version.Contract
+	machineType  string
+	node         string
+	secretsFile  string
+	noRender     bool
+	format       string
+	allow        []string
 
 	// layerSet and contractSet record whether the user passed these flags.
 	layerSet, contractSet bool
@@ -98,7 +99,7 @@ The patch has no clusterName or clusterSelector. Until you set one, it applies o
 	flags.StringVar(&o.name, "name", "", "name of the TalosConfigPatch, and of its Secret (default: derived from the first file name)")
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "namespace of the generated objects (default: none)")
 	flags.StringVar(&o.layer, "layer", "", "layer of the patch: "+strings.Join(patchLayers, ", ")+" (default: Role with --machine-type, else Cluster)")
-	flags.StringVar(&o.contract, "contract", version.Newest().String(), "config contract to render for")
+	flags.StringVar(&o.contractFlag, "contract", version.Newest().String(), "config contract to render for")
 	flags.StringVar(&o.machineType, "machine-type", "", "machines to render for, and the role with layer Role: "+strings.Join(machineTypes, ", ")+" (default: both)")
 	flags.StringVar(&o.node, "node", "", "node to convert, if the output of talosctl get machineconfig has several")
 	flags.StringVar(&o.secretsFile, "secrets-file", "", "output file for Secrets with credentials and the secrets bundle; written with mode 0600")
@@ -106,11 +107,9 @@ The patch has no clusterName or clusterSelector. Until you set one, it applies o
 	flags.BoolVar(&o.noRender, "no-render", false, "validate the documents without rendering a machine config")
 	flags.StringVarP(&o.format, "output", "o", outputYAML, "output format: yaml, json")
 
-	for flag, values := range map[string][]string{"layer": patchLayers, "machine-type": machineTypes, "output": {outputYAML, outputJSON}} {
-		if err := command.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-			panic(err) // the flags were defined above
-		}
-	}
+	completeChoices(command, "layer", patchLayers)
+	completeChoices(command, "machine-type", machineTypes)
+	completeChoices(command, "output", objectFormats)
 
 	return command
 }
@@ -137,25 +136,19 @@ func (o *convertOptions) complete(args []string) {
 	}
 
 	if o.name == "" && len(o.files) > 0 && o.files[0] != manifest.Stdin {
-		o.name = nameOf(o.files[0])
+		o.name = objectNameOf(o.files[0])
 	}
 }
 
-// nameOf derives an object name from a file name.
-func nameOf(file string) string {
+// objectNameOf derives an object name from a file name.
+func objectNameOf(file string) string {
 	base := filepath.Base(filepath.Clean(file))
 	stem := strings.ToLower(strings.TrimSuffix(base, filepath.Ext(base)))
 
-	name := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
-			return r
-		}
-
-		return '-'
-	}, stem)
-
-	return strings.Trim(name, "-")
+	return strings.Trim(notInName.ReplaceAllString(stem, "-"), "-")
 }
+
+var notInName = regexp.MustCompile(`[^a-z0-9]`)
 
 func (o *convertOptions) validate(command *cobra.Command, args []string) error {
 	if len(o.files) == 0 {
@@ -166,10 +159,8 @@ func (o *convertOptions) validate(command *cobra.Command, args []string) error {
 		return usagef("-f is required: specify the Talos documents to convert (see '%s --help')", command.CommandPath())
 	}
 
-	for _, name := range o.files {
-		if strings.Contains(name, "\n") || strings.HasPrefix(name, "[") || strings.HasPrefix(name, "{") {
-			return usagef("-f takes the name of a file: write the patch to a file, or pass it on standard input with -f -")
-		}
+	if slices.ContainsFunc(o.files, isInlinePatch) {
+		return usagef("-f takes the name of a file: write the patch to a file, or pass it on standard input with -f -")
 	}
 
 	if o.name == "" {
@@ -188,24 +179,19 @@ func (o *convertOptions) validate(command *cobra.Command, args []string) error {
 }
 
 func (o *convertOptions) validateChoices() error {
-	for _, choice := range []struct {
-		flag, value string
-		of          []string
-	}{
-		{"layer", o.layer, patchLayers},
-		{"machine-type", o.machineType, append([]string{""}, machineTypes...)},
-		{"output", o.format, []string{outputYAML, outputJSON}},
-	} {
-		if !slices.Contains(choice.of, choice.value) {
-			return usagef("--%s is %q: must be one of %s", choice.flag, choice.value, strings.Join(slices.DeleteFunc(choice.of, isEmpty), ", "))
-		}
+	if err := cmp.Or(
+		checkChoice("layer", o.layer, patchLayers),
+		checkChoice("machine-type", cmp.Or(o.machineType, machineTypeWorker), machineTypes),
+		checkChoice("output", o.format, objectFormats),
+	); err != nil {
+		return err
 	}
 
 	if o.layer == string(bootstrapv1.PatchLayerRole) && o.machineType == "" {
 		return usagef("--machine-type is required with layer Role")
 	}
 
-	contract, err := version.ParseContract(o.contract)
+	contract, err := version.ParseContract(o.contractFlag)
 	if err != nil {
 		return usagef("--contract: %w", err)
 	}
@@ -214,10 +200,10 @@ func (o *convertOptions) validateChoices() error {
 		return usagef("--contract is %s: must be one of %s", contract, strings.Trim(fmt.Sprint(version.Supported()), "[]"))
 	}
 
+	o.contract = contract
+
 	return checkSecretsFile(o.secretsFile)
 }
-
-func isEmpty(text string) bool { return text == "" }
 
 func (o *convertOptions) role() bootstrapv1.MachineRole {
 	if o.machineType == machineTypeControlPlane {
@@ -238,22 +224,17 @@ func (o *convertOptions) run() error {
 		options.Role = o.role()
 	}
 
-	if options.Allow, err = rules.ParseAllowed(strings.Join(o.allow, ",")); err != nil {
-		return usagef("--allow: %w", err)
-	}
-
-	contract, err := version.ParseContract(o.contract)
-	if err != nil {
+	if options.Allow, err = parseAllowFlag(o.allow); err != nil {
 		return err
 	}
 
 	if o.contractSet {
-		options.Contract = contract
+		options.Contract = o.contract
 	}
 
 	result, err := convert.Convert(documents, options)
-	if refused, ok := errors.AsType[*convert.Error](err); ok {
-		return o.tellFaults(refused.Faults)
+	if rejected, ok := errors.AsType[*convert.Error](err); ok {
+		return o.printConversionErrors(rejected.Faults)
 	}
 
 	if err != nil {
@@ -261,22 +242,22 @@ func (o *convertOptions) run() error {
 	}
 
 	if result.Whole != nil {
-		contract = result.Whole.Contract
+		o.contract = result.Whole.Contract
 
-		if err = o.adoptRole(result); err != nil {
+		if err = o.applyDetectedRole(result); err != nil {
 			return err
 		}
 	}
 
-	if err = o.check(result, contract); err != nil {
+	if err = o.check(result, o.contract); err != nil {
 		return err
 	}
 
 	return o.write(result)
 }
 
-// adoptRole limits the patch to the machine type of the complete config that it came from.
-func (o *convertOptions) adoptRole(result *convert.Result) error {
+// applyDetectedRole limits the patch to the machine type of the complete config that it came from.
+func (o *convertOptions) applyDetectedRole(result *convert.Result) error {
 	role := result.Whole.Role
 	if o.machineType != "" && o.role() != role {
 		return usagef("--machine-type is %s, but the config is for role %s: remove the flag", o.machineType, role)
@@ -295,12 +276,12 @@ func (o *convertOptions) adoptRole(result *convert.Result) error {
 func (o *convertOptions) read() ([]convert.Document, error) {
 	read, err := manifest.Files{Names: o.files, Stdin: o.In, Note: o.printNote}.Read()
 
-	faults := []error{err}
+	errs := []error{err}
 	documents := make([]convert.Document, 0, len(read))
 
 	for _, each := range read {
 		if err := each.Syntax(); err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 
 			continue
 		}
@@ -308,26 +289,34 @@ func (o *convertOptions) read() ([]convert.Document, error) {
 		documents = append(documents, convert.Document{File: each.File, Index: each.Document, Data: each.Data, Commented: each.Commented})
 	}
 
-	return documents, errors.Join(faults...)
+	return documents, errors.Join(errs...)
 }
 
-// tellFaults prints the conversion errors.
-func (o *convertOptions) tellFaults(faults []convert.Fault) error {
+// printConversionErrors prints each distinct error, and returns errFindings.
+func (o *convertOptions) printConversionErrors(errs []convert.Fault) error {
 	found := analysis.NewFindings(&manifest.Set{})
 
-	for _, fault := range faults {
-		found.Add(placed(fault.Place, fault.Message), "")
+	for _, fault := range errs {
+		found.Add(errorAt(fault.Place, fault.Message), "")
 	}
 
-	return o.tellAll(found)
+	return o.printFindings(found)
 }
 
-// placed returns an error finding at an input location.
-func placed(place convert.Place, message string) analysis.Finding {
+// errorAt returns an error finding at an input location.
+func errorAt(place convert.Place, message string) analysis.Finding {
 	finding := analysis.Finding{Severity: analysis.SeverityError, Document: place.Document, Field: place.Pointer, Message: message}
 	if place.File != "" {
 		finding.Location = &manifest.Location{File: place.File, Document: place.Index, Line: place.Line}
 	}
+
+	return finding
+}
+
+// warningAt returns a warning at an input location.
+func warningAt(place convert.Place, message string) analysis.Finding {
+	finding := errorAt(place, message)
+	finding.Severity = analysis.SeverityWarning
 
 	return finding
 }
@@ -337,9 +326,7 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	found := analysis.NewFindings(&manifest.Set{})
 
 	for _, warning := range result.Warnings {
-		finding := placed(warning.Place, warning.Message)
-		finding.Severity = analysis.SeverityWarning
-		found.Add(finding, "")
+		found.Add(warningAt(warning.Place, warning.Message), "")
 	}
 
 	if err := o.admit(result, found); err != nil {
@@ -349,37 +336,36 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	switch {
 	case found.Count(analysis.SeverityError) > 0:
 	case o.noRender:
-		checkAlone(result, found)
+		checkWithoutRendering(result, found)
 	default:
-		if err := renderAlone(result, contract, o.machineType, found); err != nil {
+		if err := renderPatchAlone(result, contract, o.machineType, found); err != nil {
 			return err
 		}
 
 		if found.Count(analysis.SeverityError) == 0 {
-			defer o.tellOldForms(result, contract)
-		} else if advice, ok := o.otherFlags(result, contract); ok {
+			defer o.noteLegacySettings(result, contract)
+		} else if advice, ok := o.suggestFlags(result, contract); ok {
 			defer o.printNote(advice)
-		} else if slices.ContainsFunc(found.All(), lacksSomething) {
-			defer o.tell("note", "a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
+		} else if slices.ContainsFunc(found.All(), isMissingField) {
+			defer o.printNote("a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
 		}
 	}
 
-	return o.tellAll(found)
+	return o.printFindings(found)
 }
 
-// lacking matches Talos validation errors about missing fields.
-var lacking = regexp.MustCompile(`\b(?:is|are) required\b|\bmust (?:always )?be (?:set|specified|provided)\b|\bcannot be empty\b`)
+// missingField matches Talos validation errors about missing fields.
+var missingField = regexp.MustCompile(`\b(?:is|are) required\b|\bmust (?:always )?be (?:set|specified|provided)\b|\bcannot be empty\b`)
 
-// lacksSomething reports whether another patch could resolve the error by completing the document.
-func lacksSomething(finding *analysis.Finding) bool {
-	return finding.Reason == machineconfig.ReasonValidationFailed && lacking.MatchString(finding.Message)
+// isMissingField reports whether another patch could resolve the error by completing the document.
+func isMissingField(finding *analysis.Finding) bool {
+	return finding.Reason == machineconfig.ReasonValidationFailed && missingField.MatchString(finding.Message)
 }
 
-// tellOldForms prints a note for each legacy setting that has a replacement in the config contract.
-func (o *convertOptions) tellOldForms(result *convert.Result, contract version.Contract) {
+// noteLegacySettings prints a note for each legacy setting that has a replacement in the config contract.
+func (o *convertOptions) noteLegacySettings(result *convert.Result, contract version.Contract) {
 	for _, each := range result.OldForms(contract) {
-		finding := placed(each.Place, each.Message)
-		o.tell("note", finding.String())
+		o.printNote(each.String())
 	}
 }
 
@@ -389,27 +375,20 @@ func (o *convertOptions) admit(result *convert.Result, found *analysis.Findings)
 		return nil
 	}
 
-	schema, err := loadRules()
-	if err != nil {
-		return fmt.Errorf("load embedded CRDs: %w", err)
-	}
-
 	patch := result.Patch.DeepCopy()
-	if patch.Namespace == "" {
-		patch.Namespace = metav1.NamespaceDefault // kubectl's default
-	}
+	patch.Namespace = cmp.Or(patch.Namespace, metav1.NamespaceDefault) // kubectl's default
 
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(patch)
 	if err != nil {
 		return err
 	}
 
-	refused, err := schema.Check(content)
+	rejected, err := crdRules().Check(content)
 	if err != nil {
 		return err
 	}
 
-	for _, each := range refused {
+	for _, each := range rejected {
 		place, ok := result.Find(each.Field)
 		message := each.Message
 
@@ -417,7 +396,7 @@ func (o *convertOptions) admit(result *convert.Result, found *analysis.Findings)
 			message = strings.TrimPrefix(cmp.Or(each.Field, "the patch")+": ", ": ") + message
 		}
 
-		found.Add(placed(place, message), "")
+		found.Add(errorAt(place, message), "")
 	}
 
 	return nil

@@ -26,8 +26,8 @@ import (
 // trialCluster is the cluster name and namespace used to test-render a converted patch.
 const trialCluster = "trial"
 
-// renderAlone renders new machines with the patch and nothing else: one of the given type, or one of each if that is empty.
-func renderAlone(result *convert.Result, contract version.Contract, onlyType string, found *analysis.Findings) error {
+// renderPatchAlone renders new machines with the patch and nothing else: one of the given type, or one of each if that is empty.
+func renderPatchAlone(result *convert.Result, contract version.Contract, onlyType string, found *analysis.Findings) error {
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {
 		return err
@@ -63,20 +63,18 @@ func renderAlone(result *convert.Result, contract version.Contract, onlyType str
 
 		rendered, err := renderer.Render(subject, true)
 		if err != nil {
-			addTrial(result, found, subject, err)
+			addRenderErrors(result, found, subject, err)
 
 			continue
 		}
 
 		for _, warning := range rendered.Warnings {
-			found.Add(ofWarning(result, warning), subject.Machine.Name)
+			found.Add(findingFromWarning(result, warning), subject.Machine.Name)
 		}
 
 		for _, source := range rendered.Provenance.Ineffective {
 			if place, ok := result.Find(source.Path); ok && source.Kind == machineconfig.KindTalosConfigPatch {
-				finding := placed(place, fmt.Sprintf("changes nothing in the config of a new machine (config contract %s)", contract))
-				finding.Severity = analysis.SeverityWarning
-				found.Add(finding, subject.Machine.Name)
+				found.Add(warningAt(place, fmt.Sprintf("changes nothing in the config of a new machine (config contract %s)", contract)), subject.Machine.Name)
 			}
 		}
 	}
@@ -84,8 +82,8 @@ func renderAlone(result *convert.Result, contract version.Contract, onlyType str
 	return nil
 }
 
-// otherFlags returns advice if the patch renders with another value for a flag that was neither passed nor detected.
-func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contract) (string, bool) {
+// suggestFlags returns advice if the patch renders with another value for a flag that was neither passed nor detected.
+func (o *convertOptions) suggestFlags(result *convert.Result, failed version.Contract) (string, bool) {
 	var older []version.Contract
 	if !o.contractSet && result.Whole == nil {
 		older = slices.DeleteFunc(version.Supported(), func(contract version.Contract) bool { return !contract.Less(failed) })
@@ -94,7 +92,7 @@ func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contr
 	renders := func(contract version.Contract, machineType string) bool {
 		found := analysis.NewFindings(&manifest.Set{})
 
-		return renderAlone(result, contract, machineType, found) == nil && found.Count(analysis.SeverityError) == 0
+		return renderPatchAlone(result, contract, machineType, found) == nil && found.Count(analysis.SeverityError) == 0
 	}
 
 	for _, contract := range slices.Backward(older) {
@@ -122,20 +120,20 @@ func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contr
 	return "", false
 }
 
-// checkAlone validates the patch without rendering it.
-func checkAlone(result *convert.Result, found *analysis.Findings) {
+// checkWithoutRendering validates the patch without rendering it.
+func checkWithoutRendering(result *convert.Result, found *analysis.Findings) {
 	patch := machineconfig.ParsePatch(result.Patch)
 	reported := patch.UnfilledVariables() // result.Warnings has these, with line numbers
 
 	warnings, err := patch.Review()
 	for _, warning := range warnings {
 		if !slices.Contains(reported, warning) {
-			found.Add(ofWarning(result, warning), "")
+			found.Add(findingFromWarning(result, warning), "")
 		}
 	}
 
 	for _, each := range machineconfig.Errors(err) {
-		found.Add(ofRender(result, each), "")
+		found.Add(findingFromError(result, each), "")
 	}
 }
 
@@ -171,27 +169,24 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		set.ConfigMaps = append(set.ConfigMaps, configMap)
 	}
 
-	if result.Secret != nil {
-		secret := result.Secret.DeepCopy()
+	if secret := result.Secret.DeepCopy(); secret != nil {
 		secret.Namespace = trialCluster
-
-		if secret.Data == nil {
-			secret.Data = map[string][]byte{}
-		}
-
-		for key, value := range secret.StringData {
-			secret.Data[key] = []byte(value)
-		}
-
+		manifest.MergeStringData(secret)
 		set.Secrets = append(set.Secrets, secret)
 	}
+
+	setsInstall := slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
+		legacy := document.Config != nil && document.Config.Machine != nil && document.Config.Machine.Install != nil
+
+		return document.Kind == machineconfigv1alpha1.KindUnattendedInstallConfig || legacy && result.Whole == nil
+	})
 
 	for _, name := range machineTypes {
 		config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: trialCluster}}
 		config.Spec.ConfigContract = contract.String()
 
 		// Install settings in a patch supplement spec.install and may lack required fields without it.
-		if hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || result.Whole == nil && hasLegacyInstall(patch) {
+		if setsInstall {
 			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/trial", Image: "installer.invalid/installer:" + contract.Talos().String()}
 		}
 
@@ -199,26 +194,6 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	}
 
 	return set
-}
-
-func hasPart(patch *bootstrapv1.TalosConfigPatch, kind machineconfigv1alpha1.DocumentKind) bool {
-	for i := range patch.Spec.Documents {
-		if patch.Spec.Documents[i].Kind == kind {
-			return true
-		}
-	}
-
-	return false
-}
-
-func hasLegacyInstall(patch *bootstrapv1.TalosConfigPatch) bool {
-	for i := range patch.Spec.Documents {
-		if config := patch.Spec.Documents[i].Config; config != nil && config.Machine != nil && config.Machine.Install != nil {
-			return true
-		}
-	}
-
-	return false
 }
 
 func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.Machine {
@@ -236,65 +211,59 @@ func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.
 	return machine
 }
 
-// addTrial adds render errors, mapped to their input locations.
-func addTrial(result *convert.Result, found *analysis.Findings, subject *inventory.Subject, err error) {
-	faults := machineconfig.Errors(err)
-	if len(faults) == 0 {
+// addRenderErrors adds render errors, mapped to their input locations.
+func addRenderErrors(result *convert.Result, found *analysis.Findings, subject *inventory.Subject, err error) {
+	errs := machineconfig.Errors(err)
+	if len(errs) == 0 {
 		found.Add(analysis.Finding{Severity: analysis.SeverityError, Message: err.Error()}, subject.Machine.Name)
 	}
 
-	for _, fault := range faults {
-		found.Add(ofRender(result, fault), subject.Machine.Name)
+	for _, fault := range errs {
+		found.Add(findingFromError(result, fault), subject.Machine.Name)
 	}
 }
 
-// ofRender converts a render error to a finding at its input location.
-func ofRender(result *convert.Result, fault *machineconfig.Error) analysis.Finding {
+// findingFromError converts a render error to a finding at its input location.
+func findingFromError(result *convert.Result, fault *machineconfig.Error) analysis.Finding {
 	finding := analysis.Finding{Severity: analysis.SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
 
 	// The other sources are objects of the trial, which the user has never seen.
 	switch fault.Source.Kind {
 	case machineconfig.KindTalosConfigPatch:
-		if place, ok := placeOf(result, fault); ok {
-			finding.Location = placed(place, "").Location
+		if place, ok := inputLocationOf(result, fault); ok {
+			finding.Location = errorAt(place, "").Location
 		}
 	case machineconfig.KindCluster:
 		if place, ok := result.FindInCluster(fault.Source.Path); ok {
-			return placed(place, finding.Message)
+			return errorAt(place, finding.Message)
 		}
 	}
 
 	return finding
 }
 
-// ofWarning converts a warning to a finding. If it concerns a field of the input, the field's location replaces the name of the patch.
-func ofWarning(result *convert.Result, warning string) analysis.Finding {
+// findingFromWarning converts a warning to a finding. If it concerns a field of the input, the field's location replaces the name of the patch.
+func findingFromWarning(result *convert.Result, warning string) analysis.Finding {
 	source := machineconfig.Source{Layer: machineconfig.Layer(result.Patch.Spec.Layer), Kind: machineconfig.KindTalosConfigPatch, Name: result.Patch.Name}
-	finding := analysis.Finding{Message: warning}
 
 	for path, place := range result.Fields() {
 		source.Path = path
-		subject := machineconfig.Error{Source: source, Document: place.Document, Field: place.Pointer, Err: errors.New("")}
 
-		if message, ok := strings.CutPrefix(warning, subject.Error()); ok {
-			finding = placed(place, message)
-
-			break
+		prefix := machineconfig.Error{Source: source, Document: place.Document, Field: place.Pointer, Err: errors.New("")}
+		if message, ok := strings.CutPrefix(warning, prefix.Error()); ok {
+			return warningAt(place, message)
 		}
 	}
 
-	finding.Severity = analysis.SeverityWarning
-
-	return finding
+	return warningAt(convert.Place{}, warning)
 }
 
 var sourceIndex = regexp.MustCompile(`^spec\.documents\[(\d+)\]$`)
 
-// placeOf returns the input location of a render error, down to the field if the document sets it.
-func placeOf(result *convert.Result, fault *machineconfig.Error) (convert.Place, bool) {
+// inputLocationOf returns the input location of a render error, down to the field if the document sets it.
+func inputLocationOf(result *convert.Result, fault *machineconfig.Error) (convert.Place, bool) {
 	if match := sourceIndex.FindStringSubmatch(fault.Source.Path); match != nil {
-		index, err := strconv.Atoi(match[1])
-		if err == nil {
+		if index, err := strconv.Atoi(match[1]); err == nil {
 			return result.FindField(index, fault.Field)
 		}
 	}

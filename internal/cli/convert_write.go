@@ -4,7 +4,6 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,19 +12,12 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // checkSecretsFile rejects an existing path that is not a regular file. A terminal or pipe would expose the secrets.
 func checkSecretsFile(name string) error {
-	if name == "" {
-		return nil
-	}
-
-	info, err := os.Lstat(name)
-
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	switch info, err := os.Lstat(name); {
+	case name == "" || errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return usagef("--secrets-file: %w", err)
@@ -50,7 +42,7 @@ func (o *convertOptions) write(result *convert.Result) error {
 		objects = append(objects, result.ConfigMap)
 	}
 
-	output, err := encodeObjects(o.format, objects)
+	output, err := encodeObjects(o.format, objects...)
 	if err != nil {
 		return err
 	}
@@ -102,16 +94,12 @@ func (o *convertOptions) writeSecrets(result *convert.Result) error {
 		return nil
 	}
 
-	data, err := encodeObjects(o.format, objects)
+	data, err := encodeObjects(o.format, objects...)
 	if err != nil {
 		return err
 	}
 
-	if err = keepOther(o.secretsFile, data); err != nil {
-		return err
-	}
-
-	if err = writePrivate(o.secretsFile, data); err != nil {
+	if err = writeSecretsFile(o.secretsFile, data); err != nil {
 		return err
 	}
 
@@ -122,56 +110,18 @@ func (o *convertOptions) writeSecrets(result *convert.Result) error {
 	return nil
 }
 
-// encodeObjects encodes a stream of objects that kubectl can apply.
-func encodeObjects(format string, objects []any) ([]byte, error) {
-	var out []byte
-
-	for i, object := range objects {
-		data, err := encodeObject(format, object)
-		if err != nil {
-			return nil, err
-		}
-
-		if i > 0 && format == outputYAML {
-			out = append(out, "---\n"...)
-		}
-
-		out = append(out, data...)
-	}
-
-	return out, nil
-}
-
-func encodeObject(format string, object any) ([]byte, error) {
-	if format == outputYAML {
-		return yamlsyntax.Marshal(object)
-	}
-
-	var out bytes.Buffer
-
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	err := encoder.Encode(object)
-
-	return out.Bytes(), err
-}
-
-// keepOther returns an error if the file exists with different content, which may be the only copy. Rewriting identical
+// writeSecretsFile returns an error if the file exists with different content, which may be the only copy. Rewriting identical
 // content is allowed.
-func keepOther(name string, data []byte) error {
-	present, err := os.ReadFile(name)
-
-	switch {
+func writeSecretsFile(name string, data []byte) error {
+	switch present, err := os.ReadFile(name); {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil
 	case err != nil:
 		return err
 	case !bytes.Equal(present, data):
 		return fmt.Errorf("%s already exists with different content: delete it if it is no longer needed, or choose another file", name)
-	default:
-		return nil
 	}
+
+	return writePrivate(name, data)
 }
 
 // writePrivate atomically writes a file that only its owner can read.

@@ -32,7 +32,6 @@ type diffOptions struct {
 
 func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &diffOptions{renderOptions: renderOptions{inputOptions: inputOptions{IOStreams: streams}}}
-	o.output.extra = []string{outputMarkdown}
 
 	command := &cobra.Command{
 		Use:   "diff [--from FILE -f FILE]",
@@ -64,7 +63,7 @@ The exit status is 0 whether or not anything changes. It is 1 if a manifest is i
 	}
 
 	o.addTo(command)
-	o.output.addTo(command)
+	o.output.addTo(command, outputMarkdown)
 	command.Flags().StringArrayVar(&o.from, "from", nil, "manifest or directory before the change; may be repeated")
 	command.Flags().StringVar(&o.machine, "machine", "", "only this machine: NAME, KIND/NAME or NAMESPACE/NAME")
 	command.Flags().BoolVar(&o.failOnImpossible, "fail-on-impossible", false, "exit with 1 if Ichor would reject a change or cannot apply it")
@@ -89,9 +88,9 @@ func (o *diffOptions) run(ctx context.Context) error {
 	var writeErr error
 
 	if o.output.format == outputMarkdown {
-		writeErr = o.output.write(o.Out, result, comment.write)
+		writeErr = o.output.write(o.Out, result, comment.markdown())
 	} else if machines != nil {
-		writeErr = o.output.write(o.Out, result, result.text)
+		writeErr = o.output.write(o.Out, result, result.text())
 	}
 
 	return cmp.Or(writeErr, err, o.checkPossible(result))
@@ -108,7 +107,7 @@ func (o *diffOptions) compare(ctx context.Context) ([]analysis.MachineDiff, erro
 	if len(o.from) > 0 {
 		machines, err := o.compareWithFiles(ctx, subjects, found)
 
-		return machines, cmp.Or(err, o.tellAll(found))
+		return machines, cmp.Or(err, o.printFindings(found))
 	}
 
 	c, _, err := o.connection.connect()
@@ -118,7 +117,7 @@ func (o *diffOptions) compare(ctx context.Context) ([]analysis.MachineDiff, erro
 
 	machines, err := analysis.CompareWithNodes(ctx, c, subjects, found)
 
-	return machines, cmp.Or(err, o.tellAll(found))
+	return machines, cmp.Or(err, o.printFindings(found))
 }
 
 func (o *diffOptions) checkPossible(result diffResult) error {
@@ -137,16 +136,14 @@ func (o *diffOptions) checkPossible(result diffResult) error {
 	return &findingError{fmt.Errorf("the change is impossible for %s: the notes in the output give the remedy", prose.InLine(prose.Names(rejected)))}
 }
 
-func (r diffResult) text(out io.Writer) error {
+func (r diffResult) text() string {
 	var lines []string
 
 	for _, m := range r.Machines {
 		lines = append(lines, m.Lines()...)
 	}
 
-	_, err := fmt.Fprintf(out, "%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), analysis.Summary(r.Machines))
-
-	return err
+	return fmt.Sprintf("%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), analysis.Summary(r.Machines))
 }
 
 func (o *diffOptions) compareWithFiles(ctx context.Context, subjects []*inventory.Subject, found *analysis.Findings) ([]analysis.MachineDiff, error) {
@@ -160,5 +157,5 @@ func (o *diffOptions) compareWithFiles(ctx context.Context, subjects []*inventor
 
 	diffs := analysis.CompareFiles(analysis.Side{Findings: baseFound, Subjects: earlier}, analysis.Side{Findings: found, Subjects: subjects}, o.machine == "")
 
-	return diffs, o.tellAll(baseFound)
+	return diffs, o.printFindings(baseFound)
 }

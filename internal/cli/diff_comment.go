@@ -3,9 +3,7 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -32,18 +30,14 @@ type diffComment struct {
 	incomplete bool
 }
 
-// diffGroup is a set of machines with the same changes and notes.
-type diffGroup struct {
-	effect                string
-	names, changes, notes []string
-}
-
-func (c diffComment) write(out io.Writer) error {
+func (c diffComment) markdown() string {
 	comment := c.overview()
-	groups := groupMachines(c.result.Machines)
+	groups := slices.DeleteFunc(analysis.GroupDiffs(c.result.Machines), func(group []analysis.MachineDiff) bool {
+		return group[0].Effect == analysis.EffectUnchanged && len(group[0].Notes) == 0
+	})
 
 	for i, group := range groups {
-		section := "\n\n" + group.markdown()
+		section := "\n\n" + groupSection(group)
 
 		if len(comment)+len(section) > maxCommentSize {
 			comment += fmt.Sprintf("\n\nThe size limit of a comment leaves out %s. Run diff with text output to see all changes.", prose.Plural(len(groups)-i, "more group"))
@@ -54,9 +48,7 @@ func (c diffComment) write(out io.Writer) error {
 		comment += section
 	}
 
-	_, err := fmt.Fprintln(out, comment)
-
-	return err
+	return comment + "\n"
 }
 
 // overview returns the summary, the count of each effect, and the messages.
@@ -118,44 +110,21 @@ func effectTable(machines []analysis.MachineDiff) string {
 	return strings.Join(rows, "\n")
 }
 
-// groupMachines returns the groups in effectOrder. It omits unchanged machines without notes.
-func groupMachines(machines []analysis.MachineDiff) []*diffGroup {
-	var groups []*diffGroup
-
-	byContent := map[string]*diffGroup{}
-
-	for _, m := range machines {
-		if m.Effect == analysis.EffectUnchanged && len(m.Notes) == 0 {
-			continue
-		}
-
-		changes := m.ChangeLines()
-		key := fmt.Sprintf("%s %q %q", m.Effect, changes, m.Notes)
-
-		if byContent[key] == nil {
-			byContent[key] = &diffGroup{effect: m.Effect, changes: changes, notes: m.Notes}
-			groups = append(groups, byContent[key])
-		}
-
-		byContent[key].names = append(byContent[key].names, m.Object.String())
+// groupSection describes machines that have the same changes and notes.
+func groupSection(group []analysis.MachineDiff) string {
+	names := make([]string, len(group))
+	for i, machine := range group {
+		names[i] = machine.Object.String()
 	}
 
-	slices.SortStableFunc(groups, func(a, b *diffGroup) int {
-		return cmp.Compare(slices.Index(analysis.EffectOrder, a.effect), slices.Index(analysis.EffectOrder, b.effect))
-	})
+	blocks := []string{fmt.Sprintf("#### %s: %s", group[0].Effect, prose.Plural(len(names), "machine config")), codeList(names, maxNamesSize)}
 
-	return groups
-}
-
-func (g *diffGroup) markdown() string {
-	blocks := []string{fmt.Sprintf("#### %s: %s", g.effect, prose.Plural(len(g.names), "machine config")), codeList(g.names, maxNamesSize)}
-
-	if len(g.changes) > 0 {
-		blocks = append(blocks, codeBlock(g.changes, maxChangesSize))
+	if changes := group[0].ChangeLines(); len(changes) > 0 {
+		blocks = append(blocks, codeBlock(changes, maxChangesSize))
 	}
 
-	if len(g.notes) > 0 {
-		blocks = append(blocks, "Notes:", codeList(g.notes, maxNotesSize))
+	if notes := group[0].Notes; len(notes) > 0 {
+		blocks = append(blocks, "Notes:", codeList(notes, maxNotesSize))
 	}
 
 	return strings.Join(blocks, "\n\n")

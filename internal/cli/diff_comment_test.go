@@ -91,11 +91,7 @@ func commentWith(t *testing.T, machines int, text func() string) string {
 		})
 	}
 
-	var out strings.Builder
-
-	NewWithT(t).Expect(comment.write(&out)).To(Succeed())
-
-	return out.String()
+	return comment.markdown()
 }
 
 func TestMarkdownDiffEscapesUserInput(t *testing.T) {
@@ -128,10 +124,7 @@ func FuzzDiffComment(f *testing.F) {
 }
 
 func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
-	var (
-		comment diffComment
-		out     strings.Builder
-	)
+	var comment diffComment
 
 	for i := range 5000 {
 		own := analysis.MachineDiff{Object: manifest.Ref{Name: fmt.Sprint("host-", i)}, Effect: "Immediate", Changes: []analysis.FieldDiff{{Path: "hostname", To: i}}}
@@ -142,9 +135,9 @@ func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 	comment.result.Machines = append(comment.result.Machines, analysis.MachineDiff{Effect: analysis.EffectImpossible, Notes: []string{"the remedy"}})
 
 	g := NewWithT(t)
-	g.Expect(comment.write(&out)).To(Succeed())
-	expectOnlyCode(t, out.String())
-	g.Expect(out.String()).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
+	markdown := comment.markdown()
+	expectOnlyCode(t, markdown)
+	g.Expect(markdown).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
 }
 
 func TestMarkdownDiffReportsChangesAndErrorsInFiles(t *testing.T) {

@@ -35,10 +35,7 @@ type etcdCommand struct {
 func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	const access = "\n\nThe command needs access to the management cluster, including the secrets bundle, and to the Talos API of the nodes."
 
-	command := &cobra.Command{
-		Use: "etcd", Short: "Back up and restore a Cluster's etcd", Args: cobra.NoArgs,
-		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
-	}
+	command := &cobra.Command{Use: "etcd", Short: "Back up and restore a Cluster's etcd", Args: cobra.NoArgs, RunE: printHelp}
 
 	var options restoreOptions
 

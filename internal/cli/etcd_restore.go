@@ -11,12 +11,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -224,13 +226,9 @@ func (r *restoration) apiServerResponds(ctx context.Context) bool {
 }
 
 func (r *restoration) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {
-	list := &clusterv1.MachineList{}
-	if err := r.client.List(ctx, list, client.InNamespace(r.cluster.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
-		return nil, fmt.Errorf("list the control-plane Machines: %w", err)
-	}
+	machines, err := analysis.ListMachines(ctx, r.client, r.cluster)
 
-	return list.Items, nil
+	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) }), err
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.

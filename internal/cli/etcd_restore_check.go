@@ -35,7 +35,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return err
 	}
 
-	if err := r.checkOwnSnapshot(bundle.Certs.K8s.Crt); err != nil {
+	if err := r.checkSnapshotCA(bundle.Certs.K8s.Crt); err != nil {
 		return err
 	}
 
@@ -100,7 +100,7 @@ func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 	return err
 }
 
-func (r *restoration) checkOwnSnapshot(ca []byte) error {
+func (r *restoration) checkSnapshotCA(ca []byte) error {
 	if r.skipCACheck {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -66,10 +67,7 @@ func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
 }
 
 func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) {
-	list := &clusterv1.MachineList{}
-	if err := r.client.List(ctx, list, client.InNamespace(r.cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}); err != nil {
-		return nil, fmt.Errorf("list the workers: %w", err)
-	}
+	machines, err := analysis.ListMachines(ctx, r.client, r.cluster)
 
-	return slices.DeleteFunc(list.Items, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), nil
+	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
 }

@@ -82,7 +82,7 @@ func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
 	streams, _, _, messages := genericiooptions.NewTestIOStreams()
 
 	g.Expect(analysis.CompareWithNodes(t.Context(), c, []*inventory.Subject{subject}, found)).To(BeEmpty())
-	g.Expect(exitCode((&inputOptions{IOStreams: streams}).tellAll(found))).To(Equal(ExitFindings))
+	g.Expect(exitCode((&inputOptions{IOStreams: streams}).printFindings(found))).To(Equal(ExitFindings))
 	g.Expect(messages.String()).To(ContainSubstring(poweredOff.Address()))
 
 	etcd := &etcdCommand{client: c, pool: talos.NewPool(talos.Options{}), cluster: cluster, out: io.Discard}

@@ -3,9 +3,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -27,15 +27,13 @@ type ExplainResult struct {
 }
 
 type explainOptions struct {
-	inputOptions
-	output      outputFlag
-	machine     string
-	path        string
-	showSecrets bool
+	renderOptions
+
+	path string
 }
 
 func newExplainCommand(streams genericiooptions.IOStreams) *cobra.Command {
-	o := &explainOptions{inputOptions: inputOptions{IOStreams: streams}}
+	o := &explainOptions{renderOptions: renderOptions{inputOptions: inputOptions{IOStreams: streams}}}
 
 	command := &cobra.Command{
 		Use:   "explain [-f FILE...] --machine NAME [PATH]",
@@ -66,7 +64,7 @@ The text format omits apiVersion, kind and name; the other formats include them.
 				o.path = args[0]
 			}
 
-			if err := o.validate(command); err != nil {
+			if err := o.validate(command, nil); err != nil {
 				return err
 			}
 
@@ -82,53 +80,31 @@ The text format omits apiVersion, kind and name; the other formats include them.
 	return command
 }
 
-func (o *explainOptions) validate(command *cobra.Command) error {
-	if err := o.inputOptions.validate(command, nil); err != nil {
-		return err
-	}
-
+func (o *explainOptions) run(ctx context.Context) error {
 	if o.machine == "" {
 		return usagef("--machine is required: specify the machine to explain")
 	}
 
-	if _, err := parsePlace(o.path); err != nil {
-		return err
-	}
-
-	return o.output.validate()
-}
-
-func (o *explainOptions) run(ctx context.Context) error {
-	set, err := o.load(ctx)
+	where, err := parseConfigPath(o.path)
 	if err != nil {
 		return err
 	}
 
-	found := analysis.NewFindings(set)
-	found.AddProblems()
-
-	if set.Failed() {
-		return o.tellAll(found)
-	}
-
-	subject, err := o.subject(set, o.machine)
+	found, subjects, err := o.selectMachines(ctx)
 	if err != nil {
 		return err
 	}
+
+	set, subject := found.Set(), subjects[0]
 
 	rendered, err := inventory.NewRenderer(set).Render(subject, true)
 	if err != nil {
 		found.AddRender(subject, err)
 
-		return o.tellAll(found)
+		return o.printFindings(found)
 	}
 
-	newThrowaways(&o.inputOptions).tell(subject, rendered)
-
-	where, err := parsePlace(o.path)
-	if err != nil {
-		return err
-	}
+	o.noteThrowawayBundle(subject, rendered)
 
 	result := ExplainResult{Machine: analysis.NewMachineRef(subject, rendered), Values: []analysis.ExplainedValue{}}
 
@@ -139,21 +115,25 @@ func (o *explainOptions) run(ctx context.Context) error {
 	}
 
 	if len(result.Values) == 0 {
-		return &findingError{fmt.Errorf("the config of %s has nothing at %s; %s", subject.Machine.Name, o.path, where.instead(rendered.Provenance.Leaves))}
+		return &findingError{fmt.Errorf("the config of %s has nothing at %s; %s", subject.Machine.Name, o.path, where.suggestAlternatives(rendered.Provenance.Leaves))}
 	}
 
-	return o.output.write(o.Out, result, result.text)
+	return o.output.write(o.Out, result, result.text())
 }
 
-// instead suggests alternatives for a path that matches nothing: the document's fields, a similar kind, or the list of
+// suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list of
 // documents.
-func (p place) instead(leaves []machineconfig.Leaf) string {
-	var paths []string
+func (p configPath) suggestAlternatives(leaves []machineconfig.Leaf) string {
+	var paths, names, kinds []string
 
 	for _, leaf := range leaves {
 		value := analysis.ExplainedValue{Document: leaf.Document, Path: leaf.Path, Value: leaf.Value.String()}
-		if p.document != "" && p.pointer != "" && (place{document: p.document}).covers(leaf) && !value.Identifies() {
+		if p.document != "" && p.pointer != "" && (configPath{document: p.document}).covers(leaf) && !value.Identifies() {
 			paths = append(paths, leaf.Document+":"+leaf.Path)
+		}
+
+		if kind, _, _ := strings.Cut(leaf.Document, "/"); !slices.Contains(names, leaf.Document) {
+			names, kinds = append(names, leaf.Document), append(kinds, kind)
 		}
 	}
 
@@ -161,42 +141,14 @@ func (p place) instead(leaves []machineconfig.Leaf) string {
 		return "there are " + strings.Join(paths, ", ")
 	}
 
-	names := documentNames(leaves)
-
-	for _, candidates := range [][]string{names, kinds(names)} {
-		if near := suggest.Nearest(p.document, candidates); near != "" {
-			return fmt.Sprintf("did you mean %s?", near)
-		}
+	if near := cmp.Or(suggest.Nearest(p.document, names), suggest.Nearest(p.document, kinds)); near != "" {
+		return fmt.Sprintf("did you mean %s?", near)
 	}
 
 	return "its documents are " + strings.Join(names, ", ")
 }
 
-// kinds returns the sorted, distinct kinds of the documents.
-func kinds(documents []string) (all []string) {
-	for _, document := range documents {
-		kind, _, _ := strings.Cut(document, "/")
-		all = append(all, kind)
-	}
-
-	slices.Sort(all)
-
-	return slices.Compact(all)
-}
-
-func documentNames(leaves []machineconfig.Leaf) []string {
-	var names []string
-
-	for _, leaf := range leaves {
-		if !slices.Contains(names, leaf.Document) {
-			names = append(names, leaf.Document)
-		}
-	}
-
-	return names
-}
-
-func (r ExplainResult) text(out io.Writer) error {
+func (r ExplainResult) text() string {
 	var b strings.Builder
 
 	fmt.Fprintf(&b, "%s\n", r.Machine)
@@ -220,9 +172,7 @@ func (r ExplainResult) text(out io.Writer) error {
 		}
 	}
 
-	_, err := io.WriteString(out, b.String())
-
-	return err
+	return b.String()
 }
 
 // oneLine keeps a value of several lines from breaking the layout.
@@ -234,12 +184,12 @@ func oneLine(value string) string {
 	return value
 }
 
-// place selects part of a config by document kind or ID, and by JSON Pointer. An empty field matches everything.
-type place struct{ document, pointer string }
+// configPath selects part of a config by document kind or ID, and by JSON Pointer. An empty field matches everything.
+type configPath struct{ document, pointer string }
 
-func parsePlace(path string) (place, error) {
+func parseConfigPath(path string) (configPath, error) {
 	if strings.HasPrefix(path, "/") {
-		return place{pointer: strings.TrimRight(path, "/")}, nil
+		return configPath{pointer: strings.TrimRight(path, "/")}, nil
 	}
 
 	document, pointer, _ := strings.Cut(path, ":/")
@@ -248,13 +198,13 @@ func parsePlace(path string) (place, error) {
 	}
 
 	if path != "" && (document == "" || strings.ContainsAny(document, " \t")) {
-		return place{}, usagef("PATH is %q: write KIND/NAME:/json/pointer, KIND/NAME, KIND or /json/pointer", path)
+		return configPath{}, usagef("PATH is %q: write KIND/NAME:/json/pointer, KIND/NAME, KIND or /json/pointer", path)
 	}
 
-	return place{document: strings.TrimSuffix(document, ":"), pointer: pointer}, nil
+	return configPath{document: strings.TrimSuffix(document, ":"), pointer: pointer}, nil
 }
 
-func (p place) covers(leaf machineconfig.Leaf) bool {
+func (p configPath) covers(leaf machineconfig.Leaf) bool {
 	if p.document != "" && leaf.Document != p.document && !strings.HasPrefix(leaf.Document, p.document+"/") {
 		return false
 	}

@@ -18,12 +18,13 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/export"
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // exportedTalosconfigTTL equals that of talosctl gen config.
@@ -81,12 +82,12 @@ func (o *exportOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	files := make([]adopt.File, len(result.Objects))
+	files := make([]scaffold.File, len(result.Objects))
 
 	for i, object := range result.Objects {
 		files[i].Name = strings.ToLower(object.GetKind()) + "-" + object.GetName() + ".yaml"
 
-		if files[i].Content, err = adopt.Encode(object); err != nil {
+		if files[i].Content, err = yamlsyntax.Marshal(object); err != nil {
 			return err
 		}
 	}
@@ -122,7 +123,7 @@ func (o *exportOptions) exportTalos(ctx context.Context, c client.Client, cluste
 		if node, err := nodes.Probe(ctx, machine); err != nil {
 			unread = append(unread, fmt.Errorf("the config of Machine %s is missing; render --show-secrets prints the desired one: %w", machine, err))
 		} else {
-			files = append(files, adopt.File{Name: filepath.Join("nodes", machine+".yaml"), Content: node.Active})
+			files = append(files, scaffold.File{Name: filepath.Join("nodes", machine+".yaml"), Content: node.Active})
 		}
 	}
 
@@ -143,7 +144,7 @@ func (o *exportOptions) exportTalos(ctx context.Context, c client.Client, cluste
 	return &findingError{errors.Join(unread...)}
 }
 
-func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, nodes *talos.Nodes) ([]adopt.File, error) {
+func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, nodes *talos.Nodes) ([]scaffold.File, error) {
 	bundle, rotation, err := analysis.ReadBundle(ctx, c, cluster)
 	if err != nil {
 		return nil, err
@@ -166,5 +167,5 @@ func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.C
 		talosconfig, err = rotation.Trusting(talosconfig, cluster.Name)
 	}
 
-	return []adopt.File{{Name: "secrets.yaml", Content: encoded}, {Name: "talosconfig", Content: talosconfig}}, errors.Join(bundleErr, err)
+	return []scaffold.File{{Name: "secrets.yaml", Content: encoded}, {Name: "talosconfig", Content: talosconfig}}, errors.Join(bundleErr, err)
 }

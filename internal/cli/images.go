@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -81,7 +80,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 	}
 
 	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.Set())
-	renderer.StandIns = true
+	renderer.AllowMissing = true
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
@@ -93,7 +92,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 			found.AddRender(subject, err)
 		}
 
-		for _, skipped := range rendered.StandIns {
+		for _, skipped := range rendered.Missing {
 			if o.check && skipped.Ref.Kind == machineconfig.KindTalosClusterConfig {
 				return usagef("--check needs the registry credentials, but %s %s", skipped.Ref, skipped.Message)
 			}
@@ -104,7 +103,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		}
 	}
 
-	if err := o.tellAll(found); err != nil {
+	if err := o.printFindings(found); err != nil {
 		return err
 	}
 
@@ -125,7 +124,7 @@ func (o *imagesOptions) paths(ctx context.Context, found *analysis.Findings) (an
 		return nil, fmt.Errorf("--from: %w", err)
 	}
 
-	return analysis.PathsBetween(earlier.Set(), found.Set()), o.tellAll(earlier)
+	return analysis.PathsBetween(earlier.Set(), found.Set()), o.printFindings(earlier)
 }
 
 // add adds the images of one machine to the list and, with --check, to the checker.
@@ -161,18 +160,11 @@ func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *
 		return nil
 	}
 
-	registries, err := images.RegistriesOf(rendered.Bytes)
-	if err == nil {
-		checker.Add(registries, own.Images.UnsortedList())
-	}
-
-	return err
+	return checker.Add(rendered.Bytes, own.Images.UnsortedList())
 }
 
 func (o *imagesOptions) print(result ImagesResult) error {
-	for _, warning := range result.Warnings {
-		o.tell("warning", warning)
-	}
+	printMessages(o.ErrOut, "warning", result.Warnings...)
 
 	lines := result.Images
 
@@ -185,11 +177,7 @@ func (o *imagesOptions) print(result ImagesResult) error {
 		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable)))
 	}
 
-	err := o.output.write(o.Out, result, func(out io.Writer) error {
-		_, err := fmt.Fprintln(out, strings.Join(lines, "\n"))
-
-		return err
-	})
+	err := o.output.write(o.Out, result, strings.Join(lines, "\n")+"\n")
 	if err == nil && len(result.Unavailable) > 0 {
 		return errFindings
 	}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -195,18 +194,16 @@ func (o *initOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	if err := printHosts(o.Out, found); err != nil {
+	if _, err := fmt.Fprint(o.Out, hostsTable(found)); err != nil {
 		return err
 	}
 
 	if warning := scaffold.Warning(found); warning != "" {
-		if _, err := fmt.Fprintln(o.ErrOut, "Warning:", warning); err != nil {
-			return err
-		}
+		printMessages(o.ErrOut, "Warning", warning)
 	}
 
 	if printers.IsTerminal(o.In) {
-		o.Ask = asker(bufio.NewReader(o.In), o.ErrOut)
+		o.Ask = newAsker(bufio.NewReader(o.In), o.ErrOut)
 	}
 
 	files, erased, err := scaffold.Files(o.Options, found)
@@ -214,23 +211,15 @@ func (o *initOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	if err := os.MkdirAll(o.directory, 0o755); err != nil {
+	if err := writeFolder(o.directory, files); err != nil {
 		return err
 	}
 
-	for _, file := range files {
-		if err := os.WriteFile(filepath.Join(o.directory, file.Name), file.Content, 0o644); err != nil {
-			return err
-		}
-	}
+	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Review them, then install Talos on the hosts with:\n\n"+
+		"  clusterctl-ichor up %[2]s\n\nWith a management cluster of your own, run 'kubectl apply -f %[2]s' instead.\n\n%[3]s",
+		prose.Plural(len(files), "file"), o.directory, erasedDisksTable(erased))
 
-	if _, err := fmt.Fprintf(o.Out, "Wrote %s to %s. Review them, then install Talos on the hosts with:\n\n"+
-		"  clusterctl-ichor up %[2]s\n\nWith a management cluster of your own, run 'kubectl apply -f %[2]s' instead.\n\n",
-		prose.Plural(len(files), "file"), o.directory); err != nil {
-		return err
-	}
-
-	return printErased(o.Out, erased)
+	return err
 }
 
 // inspect queries all hosts at once, and fails unless each is in maintenance mode.

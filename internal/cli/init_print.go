@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/dustin/go-humanize"
 
@@ -25,8 +24,8 @@ var diskUses = map[infrastructurev1.DiskUse]string{
 	infrastructurev1.DiskData:       "HAS DATA",
 }
 
-// printHosts prints the disks and links of each host.
-func printHosts(out io.Writer, found []scaffold.Host) error {
+// hostsTable lists the disks and links of each host.
+func hostsTable(found []scaffold.Host) string {
 	var text strings.Builder
 
 	for _, host := range found {
@@ -43,13 +42,13 @@ func printHosts(out io.Writer, found []scaffold.Host) error {
 		text.WriteString("\n")
 	}
 
-	return printAligned(out, text.String())
+	return alignColumns(text.String(), 2)
 }
 
-// printErased lists the disks that applying the manifests erases.
-func printErased(out io.Writer, erased []scaffold.Erasure) error {
+// erasedDisksTable lists the disks that applying the manifests erases.
+func erasedDisksTable(erased []scaffold.Erasure) string {
 	if len(erased) == 0 {
-		return printAligned(out, "That erases no disk.\n")
+		return "That erases no disk.\n"
 	}
 
 	var text strings.Builder
@@ -60,7 +59,7 @@ func printErased(out io.Writer, erased []scaffold.Erasure) error {
 		fmt.Fprintf(&text, "  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
 	}
 
-	return printAligned(out, text.String())
+	return alignColumns(text.String(), 2)
 }
 
 // describeDisk returns the columns of a disk, separated by tabs.
@@ -79,17 +78,8 @@ func describeDisk(host scaffold.Host, disk infrastructurev1.HostDisk) string {
 	}, "\t")
 }
 
-func printAligned(out io.Writer, text string) error {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if _, err := io.WriteString(table, text); err != nil {
-		return err
-	}
-
-	return table.Flush()
-}
-
-// asker returns a function that repeats a question until the answer is one of its choices.
-func asker(in *bufio.Reader, out io.Writer) func(scaffold.Question) (string, error) {
+// newAsker returns a function that repeats a question until the answer is one of its choices.
+func newAsker(in *bufio.Reader, out io.Writer) func(scaffold.Question) (string, error) {
 	return func(question scaffold.Question) (string, error) {
 		for {
 			if _, err := fmt.Fprintf(out, "Choose %s (%s): ", question.Subject, strings.Join(question.Choices, ", ")); err != nil {

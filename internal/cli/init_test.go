@@ -44,7 +44,7 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 
 func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
 	g, question := NewWithT(t), scaffold.Question{Subject: "the disk", Choices: []string{"/dev/sda", "/dev/sdb"}}
-	ask := asker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
+	ask := newAsker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
 
 	g.Expect(ask(question)).To(Equal("/dev/sdb"))
 	g.Expect(ask(question)).Error().To(MatchError(io.EOF))

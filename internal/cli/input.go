@@ -5,11 +5,13 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -94,9 +96,12 @@ func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 	return nil
 }
 
-// loadRules compiles the embedded CRDs once, because that is expensive.
-var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
-	return admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
+// crdRules compiles the embedded CRDs once, because that is expensive. They cannot be invalid in a binary whose tests pass.
+var crdRules = sync.OnceValue(func() *admission.Rules {
+	rules, err := admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
+	utilruntime.Must(err)
+
+	return rules
 })
 
 // load reads the files, or the live cluster if there are none. It returns an error only for unreadable input; invalid
@@ -111,14 +116,9 @@ func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 		return manifest.LoadLive(ctx, c, namespace, o.printNote)
 	}
 
-	rules, err := loadRules()
-	if err != nil {
-		return nil, fmt.Errorf("load embedded CRDs: %w", err)
-	}
-
 	files := manifest.Files{Names: o.files, Recursive: o.recursive, RecursiveFlag: "-R", Stdin: o.In, Note: o.printNote}
 
-	set, err := manifest.Load(files, o.namespace, rules)
+	set, err := manifest.Load(files, o.namespace, crdRules())
 	if err != nil {
 		return nil, err
 	}
@@ -130,27 +130,22 @@ func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 
 func (o *inputOptions) noteIgnored(set *manifest.Set) {
 	for _, object := range set.Ignored {
-		o.note("%s: %s %s does not affect machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref)
+		o.printVerbose(fmt.Sprintf("%s: %s %s does not affect machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref))
 	}
 }
 
-func (o *inputOptions) printNote(message string) { o.tell("note", message) }
+func (o *inputOptions) printNote(message string) { printMessages(o.ErrOut, "note", message) }
 
 // notes returns where an analysis prints its remarks.
 func (o *inputOptions) notes() analysis.Notes {
-	return analysis.Notes{Important: o.printNote, Verbose: func(message string) { o.note("%s", message) }}
+	return analysis.Notes{Important: o.printNote, Verbose: o.printVerbose}
 }
 
-// note prints a message if -v is set.
-func (o *inputOptions) note(format string, args ...any) {
+// printVerbose prints a note if -v is set.
+func (o *inputOptions) printVerbose(message string) {
 	if o.verbose {
-		o.tell("note", fmt.Sprintf(format, args...))
+		o.printNote(message)
 	}
-}
-
-// tell writes a line to stderr. Write errors are ignored, because there is nowhere to report them.
-func (o *inputOptions) tell(severity, message string) {
-	_, _ = fmt.Fprintf(o.ErrOut, "%s: %s\n", severity, message)
 }
 
 // subject returns the named machine. It reports unresolved references only if the machine is not found, because they may be
@@ -158,55 +153,47 @@ func (o *inputOptions) tell(severity, message string) {
 func (o *inputOptions) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
 	missing := analysis.NewFindings(set)
 
-	subject, err := choose(missing.Subjects(o.notes().Verbose), name)
-	if err != nil && o.tellAll(missing) != nil {
+	subject, err := findMachine(missing.Subjects(o.printVerbose), name)
+	if err != nil && o.printFindings(missing) != nil {
 		return nil, errFindings
 	}
 
 	return subject, err
 }
 
-func choose(subjects []*inventory.Subject, name string) (*inventory.Subject, error) {
-	var chosen, known []string
-
-	var subject *inventory.Subject
-
-	for _, each := range subjects {
-		known = append(known, each.Ref.String())
-
-		if each.Matches(name) {
-			subject = each
-			chosen = append(chosen, each.Ref.String())
-		}
-	}
-
-	if len(chosen) == 0 {
-		for _, each := range subjects {
-			if each.MatchesHost(name) {
-				subject = each
-				chosen = append(chosen, each.Ref.String())
-			}
-		}
+func findMachine(subjects []*inventory.Subject, name string) (*inventory.Subject, error) {
+	matching := slices.DeleteFunc(slices.Clone(subjects), func(each *inventory.Subject) bool { return !each.Matches(name) })
+	if len(matching) == 0 {
+		matching = slices.DeleteFunc(slices.Clone(subjects), func(each *inventory.Subject) bool { return !each.MatchesHost(name) })
 	}
 
 	switch {
-	case len(chosen) == 1:
-		return subject, nil
-	case len(chosen) > 1:
-		return nil, usagef("--machine %q is ambiguous: %s; write KIND/NAME or NAMESPACE/NAME", name, strings.Join(chosen, ", "))
-	case len(known) == 0:
+	case len(matching) == 1:
+		return matching[0], nil
+	case len(matching) > 1:
+		return nil, usagef("--machine %q is ambiguous: %s; write KIND/NAME or NAMESPACE/NAME", name, joinRefs(matching))
+	case len(subjects) == 0:
 		return nil, usagef("--machine %q: the input has no machine that Ichor manages", name)
 	default:
-		return nil, usagef("--machine %q is not in the input; available: %s", name, strings.Join(known, ", "))
+		return nil, usagef("--machine %q is not in the input; available: %s", name, joinRefs(subjects))
 	}
 }
 
-// tellAll writes the findings to the error stream, errors last, and returns errFindings when there are errors.
-func (o *inputOptions) tellAll(found *analysis.Findings) error {
+func joinRefs(subjects []*inventory.Subject) string {
+	refs := make([]string, len(subjects))
+	for i, subject := range subjects {
+		refs[i] = subject.Ref.String()
+	}
+
+	return strings.Join(refs, ", ")
+}
+
+// printFindings writes the findings to the error stream, errors last, and returns errFindings when there are errors.
+func (o *inputOptions) printFindings(found *analysis.Findings) error {
 	for _, severity := range []analysis.Severity{analysis.SeverityWarning, analysis.SeverityError} {
 		for _, each := range found.All() {
 			if each.Severity == severity {
-				o.tell(string(severity), each.String())
+				printMessages(o.ErrOut, string(severity), each.String())
 			}
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // maxBackticks limits a run of backticks, because GitHub does not recognize very long code delimiters.
 const maxBackticks = 16
 
-// literal returns text as one printable line of limited length.
-func literal(text string) string {
+// printableLine returns text as one printable line of limited length.
+func printableLine(text string) string {
 	text = prose.InLine(strings.ToValidUTF8(text, "\ufffd"))
 	text = strings.ReplaceAll(text, strings.Repeat("`", maxBackticks), strings.Repeat(`\u0060`, maxBackticks))
 
@@ -37,7 +37,7 @@ func codeList(items []string, limit int) string {
 	lines := make([]string, len(items))
 
 	for i, item := range items {
-		item = literal(item)
+		item = printableLine(item)
 		lines[i] = fmt.Sprintf("- %[1]s %[2]s %[1]s", delimiter("`", item), item)
 	}
 
@@ -48,7 +48,7 @@ func codeList(items []string, limit int) string {
 func codeBlock(lines []string, limit int) string {
 	literals := make([]string, len(lines))
 	for i, line := range lines {
-		literals[i] = literal(line)
+		literals[i] = printableLine(line)
 	}
 
 	content := joinWithin(literals, limit, "... and %d more lines")

@@ -21,7 +21,7 @@ import (
 
 type migrateOptions struct {
 	genericiooptions.IOStreams
-	proofOptions
+	verifyFlags
 
 	connection              connection
 	cluster                 string
@@ -63,7 +63,7 @@ its controller deletes every control-plane Machine.`,
 	flags.BoolVar(&o.finish, "finish", false, "delete the old objects")
 	flags.DurationVar(&o.timeout, "timeout", 15*time.Minute, "how long to wait for the command to finish")
 	command.MarkFlagsMutuallyExclusive("apply", "rollback", "finish")
-	o.proofOptions.addFlags(command)
+	o.verifyFlags.addFlags(command)
 	o.connection = addConnectionFlags(command)
 
 	return command
@@ -96,6 +96,8 @@ func (o *migrateOptions) run(ctx context.Context) error {
 		return err
 	}
 
+	printMessages(o.ErrOut, "note", plan.Notes...)
+
 	if !o.apply {
 		return o.printPlan(plan)
 	}
@@ -108,19 +110,12 @@ func (o *migrateOptions) run(ctx context.Context) error {
 }
 
 func (o *migrateOptions) prepare(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) (*migrate.Plan, error) {
-	allow, allowErr := o.allowed()
-	schemas, schemasErr := loadRules()
-
-	if err := errors.Join(allowErr, schemasErr); err != nil {
-		return nil, err
-	}
-
-	plan, err := migrate.Prepare(ctx, c, cluster, migrate.Options{Accepted: o.accepted, Allow: allow, Schemas: schemas})
+	allow, err := parseAllowFlag(o.allow)
 	if err != nil {
 		return nil, err
 	}
 
-	return plan, printNotes(o.IOStreams, plan.Notes)
+	return migrate.Prepare(ctx, c, cluster, migrate.Options{Accepted: o.accepted, Allow: allow, Schemas: crdRules()})
 }
 
 // printPlan writes the steps as comments, so that the output is valid YAML.

@@ -62,13 +62,8 @@ func (o *modernizeOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	rules, err := loadRules()
-	if err != nil {
-		return err
-	}
-
 	result, err := modernize.Rewrite(before.Set(), func(files modernize.Files) (*manifest.Set, error) {
-		return manifest.Load(manifest.Files{Names: before.Set().FileNames(), Replaced: files}, o.namespace, rules)
+		return manifest.Load(manifest.Files{Names: before.Set().FileNames(), Replaced: files}, o.namespace, crdRules())
 	})
 	if err != nil {
 		return &findingError{fmt.Errorf("no file was changed: %w", err)}
@@ -86,7 +81,7 @@ func (o *modernizeOptions) run(ctx context.Context) error {
 		diff.Machines[i].Changes = slices.DeleteFunc(machine.Changes, func(change analysis.FieldDiff) bool { return change.Effect == configchange.None.String() })
 	}
 
-	if err := cmp.Or(diff.text(o.Out), o.tellAll(after), o.checkPossible(diff)); err != nil {
+	if err := cmp.Or(o.output.write(o.Out, diff, diff.text()), o.printFindings(after), o.checkPossible(diff)); err != nil {
 		return err
 	}
 

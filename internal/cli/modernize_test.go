@@ -105,7 +105,7 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 }
 
 // A GitOps tool may apply a rewritten patch before the TalosClusterConfig.
-func TestARewrittenPatchDoesNotBringFlannelBackWithoutConfigDocuments(t *testing.T) {
+func TestModernizedCNIPatchIsRejectedUntilConfigDocumentsIsSet(t *testing.T) {
 	t.Parallel()
 
 	g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {network: {cni: {name: none}}}"))

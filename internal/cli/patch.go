@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
+	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -44,7 +47,9 @@ Nothing is masked: this is a filter on your own files.`,
 		Example: `  clusterctl ichor patch -f controlplane.yaml -p volumes.yaml -p node-1.yaml > node-1-config.yaml`,
 		Args:    noArguments,
 		RunE: func(*cobra.Command, []string) error {
-			o.complete()
+			for i, name := range o.patches {
+				o.patches[i] = strings.TrimPrefix(name, "@") // talosctl's prefix for a file name
+			}
 
 			if err := o.validate(); err != nil {
 				return err
@@ -58,13 +63,6 @@ Nothing is masked: this is a filter on your own files.`,
 	command.Flags().StringArrayVarP(&o.patches, "patch", "p", nil, `patch to apply; "-" is standard input; may be repeated`)
 
 	return command
-}
-
-// complete strips talosctl's "@" prefix from file names.
-func (o *patchOptions) complete() {
-	for i, name := range o.patches {
-		o.patches[i] = strings.TrimPrefix(name, "@")
-	}
 }
 
 func (o *patchOptions) validate() error {
@@ -83,7 +81,7 @@ func (o *patchOptions) validate() error {
 			stdin++
 		}
 
-		if strings.Contains(name, "\n") || strings.HasPrefix(name, "[") || strings.HasPrefix(name, "{") {
+		if isInlinePatch(name) {
 			return usagef("-p takes the name of a file: write the patch to a file, or pass it on standard input with -p -")
 		}
 	}
@@ -93,6 +91,11 @@ func (o *patchOptions) validate() error {
 	}
 
 	return nil
+}
+
+// isInlinePatch recognizes a patch that was passed in place of a file name, which talosctl accepts.
+func isInlinePatch(name string) bool {
+	return strings.Contains(name, "\n") || strings.HasPrefix(name, "[") || strings.HasPrefix(name, "{")
 }
 
 func (o *patchOptions) run() error {
@@ -181,15 +184,11 @@ func (o *patchOptions) read(name string) ([]byte, error) {
 		return nil, err
 	}
 
-	if name == manifest.Stdin {
-		name = "standard input"
-	}
-
 	if masked.Match(data) {
 		return nil, inFile(name, fmt.Errorf("has masked values (%s), as render prints them: print the config with render --show-secrets", merge.Mask))
 	}
 
-	for _, document := range manifest.Split(name, data) {
+	for _, document := range manifest.Split(manifest.DisplayName(name), data) {
 		if err := document.Syntax(); err != nil {
 			return nil, err
 		}
@@ -199,11 +198,7 @@ func (o *patchOptions) read(name string) ([]byte, error) {
 }
 
 func inFile(name string, err error) error {
-	if name == manifest.Stdin {
-		name = "standard input"
-	}
-
-	return &findingError{fmt.Errorf("%s: %w", name, err)}
+	return &findingError{fmt.Errorf("%s: %w", manifest.DisplayName(name), err)}
 }
 
 // noArguments rejects positional arguments with a hint about -f, whose omission is the usual cause.
@@ -213,4 +208,65 @@ func noArguments(command *cobra.Command, args []string) error {
 	}
 
 	return nil
+}
+
+// encodePartial encodes a possibly incomplete config. It omits the unset legacy fields that Talos always writes (token: ""),
+// which would clear those fields if the output were later used as a patch.
+func encodePartial(merged *merge.Config) ([]byte, error) {
+	unset, err := alwaysWritten()
+	if err != nil {
+		return nil, err
+	}
+
+	var out bytes.Buffer
+
+	for _, document := range merged.Documents() {
+		data, err := encodeDocument(document)
+		if err != nil {
+			return nil, err
+		}
+
+		if out.Len() > 0 {
+			out.WriteString("---\n")
+		}
+
+		if _, legacy := document.(*v1alpha1.Config); !legacy {
+			out.Write(data)
+
+			continue
+		}
+
+		// Comparing whole lines is safe, because the legacy document has only keys at these two depths.
+		for line := range strings.Lines(string(data)) {
+			if !unset[line] {
+				out.WriteString(line)
+			}
+		}
+	}
+
+	return out.Bytes(), nil
+}
+
+// alwaysWritten returns the lines that Talos writes for unset legacy fields.
+func alwaysWritten() (map[string]bool, error) {
+	lines := map[string]bool{}
+
+	for _, document := range []*v1alpha1.Config{{}, {MachineConfig: &v1alpha1.MachineConfig{}, ClusterConfig: &v1alpha1.ClusterConfig{}}} {
+		data, err := encodeDocument(document)
+		if err != nil {
+			return nil, err
+		}
+
+		for line := range strings.Lines(string(data)) {
+			if _, value, _ := strings.Cut(strings.TrimSpace(line), ": "); value == `""` || value == "[]" || value == "null" {
+				lines[line] = true
+			}
+		}
+	}
+
+	return lines, nil
+}
+
+func encodeDocument(document config.Document) ([]byte, error) {
+	return encoder.NewEncoder(document, encoder.WithComments(encoder.CommentsDisabled)).Encode()
 }

@@ -6,11 +6,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,10 +43,6 @@ which the nodes will go. The plan is read from the management cluster.`,
 	flags := addConnectionFlags(command)
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		if err := output.validate(); err != nil {
-			return err
-		}
-
 		c, namespace, err := flags.connect()
 		if err != nil {
 			return err
@@ -67,7 +61,7 @@ which the nodes will go. The plan is read from the management cluster.`,
 			default:
 				last = plan
 
-				return !watch, output.write(streams.Out, plan, func(out io.Writer) error { return writePlan(out, plan) })
+				return !watch, output.write(streams.Out, plan, planText(plan))
 			}
 		})
 	}
@@ -110,18 +104,16 @@ func readPlan(ctx context.Context, c client.Reader, namespace, name string) (*an
 	return analysis.ReadPlan(ctx, c, cluster, tcp)
 }
 
-func writePlan(out io.Writer, p *analysis.ClusterPlan) error {
-	text := fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date\n%s\n", p.Namespace, p.Cluster, p.UpToDate, p.Total, prose.InLine(p.Headline()))
+func planText(p *analysis.ClusterPlan) string {
+	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total), prose.InLine(p.Headline())}
 
 	if remark := p.Remark(); remark != "" {
-		text += prose.InLine(remark) + "\n"
+		lines = append(lines, prose.InLine(remark))
 	}
 
 	if path := p.Path.String(); path != "" {
-		text += "Upgrade path: " + prose.InLine(path) + "\n"
+		lines = append(lines, "Upgrade path: "+prose.InLine(path))
 	}
-
-	lines := []string{strings.TrimSuffix(text, "\n")}
 
 	for _, warning := range p.Warnings {
 		lines = append(lines, "Warning: "+prose.InLine(warning))
@@ -138,10 +130,5 @@ func writePlan(out io.Writer, p *analysis.ClusterPlan) error {
 		lines = append(lines, strings.Join(cells, "\t"))
 	}
 
-	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	if _, err := fmt.Fprintln(table, strings.Join(lines, "\n")+"\n"); err != nil {
-		return err
-	}
-
-	return table.Flush()
+	return alignColumns(strings.Join(lines, "\n")+"\n\n", 3)
 }

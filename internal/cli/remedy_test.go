@@ -27,14 +27,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
 )
 
-func TestEveryCommandThatAMessageNamesWorksOnAFolder(t *testing.T) {
+func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	g := NewWithT(t)
 	root := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{Out: io.Discard, ErrOut: io.Discard})
 	call := regexp.MustCompile(`prose\.Command\("([^"]+)"`)
 
 	var named []string
 
-	for _, pattern := range []string{"../*/*.go", "up/*.go"} {
+	for _, pattern := range []string{"../*/*.go", "../nodeops/*/*.go", "up/*.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			source, err := os.ReadFile(file)
@@ -57,7 +57,7 @@ func TestEveryCommandThatAMessageNamesWorksOnAFolder(t *testing.T) {
 }
 
 // The API server of a command that only reads has no webhooks, and would reject the request.
-func TestARemedyNamesTheCommandThatHoldsTheState(t *testing.T) {
+func TestWriteCommandReportsWhichCommandHoldsTheStateLock(t *testing.T) {
 	const cluster = `apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata: {name: lab}
@@ -80,7 +80,7 @@ metadata: {name: lab}
 	g.Expect(errOut).To(ContainSubstring("is in use by 'ui'"))
 }
 
-func TestRemedyCommandsStoreWhatTheControllersActOn(t *testing.T) {
+func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	g, ctx := NewWithT(t), t.Context()
 	machine := func(host, role string) *clusterv1.Machine {
 		m := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{

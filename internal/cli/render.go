@@ -5,10 +5,12 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
@@ -59,6 +61,8 @@ type renderOptions struct {
 	output      outputFlag
 	machine     string
 	showSecrets bool
+
+	notedClusters []*clusterv1.Cluster
 }
 
 func newRenderCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -85,14 +89,6 @@ Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a thro
 	return command
 }
 
-func (o *renderOptions) validate(command *cobra.Command, args []string) error {
-	if err := o.inputOptions.validate(command, args); err != nil {
-		return err
-	}
-
-	return o.output.validate()
-}
-
 // selectMachines loads the input and returns the machines to render.
 func (o *renderOptions) selectMachines(ctx context.Context) (*analysis.Findings, []*inventory.Subject, error) {
 	set, err := o.load(ctx)
@@ -104,12 +100,22 @@ func (o *renderOptions) selectMachines(ctx context.Context) (*analysis.Findings,
 	found.AddProblems()
 
 	if set.Failed() {
-		return nil, nil, o.tellAll(found)
+		return nil, nil, o.printFindings(found)
 	}
 
-	subjects, err := o.chosen(set, found)
+	if o.machine != "" {
+		subject, err := o.subject(set, o.machine)
 
-	return found, subjects, err
+		return found, []*inventory.Subject{subject}, err
+	}
+
+	subjects := found.Subjects(o.printVerbose)
+	if len(subjects) == 0 && found.Count(analysis.SeverityError) == 0 {
+		return nil, nil, usagef("the input has no machine that Ichor manages: add a Machine, MachinePool, MachineDeployment or MachineSet, " +
+			"or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
+	}
+
+	return found, subjects, nil
 }
 
 func (o *renderOptions) run(ctx context.Context) error {
@@ -120,7 +126,6 @@ func (o *renderOptions) run(ctx context.Context) error {
 
 	result := RenderResult{Machines: []RenderedMachine{}}
 	renderer := inventory.NewRenderer(found.Set())
-	throwaways := newThrowaways(&o.inputOptions)
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
@@ -130,7 +135,7 @@ func (o *renderOptions) run(ctx context.Context) error {
 			continue
 		}
 
-		throwaways.tell(subject, rendered)
+		o.noteThrowawayBundle(subject, rendered)
 
 		machine, err := o.machineOf(found.Set(), subject, rendered)
 		if err != nil {
@@ -142,28 +147,12 @@ func (o *renderOptions) run(ctx context.Context) error {
 	}
 
 	if len(result.Machines) > 0 {
-		if err = o.output.write(o.Out, result, result.text); err != nil {
+		if err = o.output.write(o.Out, result, result.text()); err != nil {
 			return err
 		}
 	}
 
-	return o.tellAll(found)
-}
-
-// chosen returns the named machine, or all machines if none was named.
-func (o *renderOptions) chosen(set *manifest.Set, found *analysis.Findings) ([]*inventory.Subject, error) {
-	if o.machine != "" {
-		subject, err := o.subject(set, o.machine)
-
-		return []*inventory.Subject{subject}, err
-	}
-
-	subjects := found.Subjects(o.notes().Verbose)
-	if len(subjects) == 0 && found.Count(analysis.SeverityError) == 0 {
-		return nil, usagef("the input has no machine that Ichor manages: add a Machine, MachinePool, MachineDeployment or MachineSet, or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
-	}
-
-	return subjects, nil
+	return o.printFindings(found)
 }
 
 func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject, rendered inventory.Result) (RenderedMachine, error) {
@@ -180,13 +169,7 @@ func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 
 	for _, source := range rendered.Inputs {
 		ref, _ := subject.Object(source)
-		input := Input{Layer: source.Layer, Ref: ref}
-
-		if object := set.Object(ref); object != nil {
-			input.Location = &object.Location
-		}
-
-		machine.Inputs = append(machine.Inputs, input)
+		machine.Inputs = append(machine.Inputs, Input{Layer: source.Layer, Ref: ref, Location: set.Locate(ref, "")})
 	}
 
 	if o.showSecrets {
@@ -206,39 +189,20 @@ func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 }
 
 // text writes the configs as one stream of YAML documents, each machine's after a comment.
-func (r RenderResult) text(out io.Writer) error {
+func (r RenderResult) text() string {
+	configs := make([]string, len(r.Machines))
 	for i, machine := range r.Machines {
-		if i > 0 {
-			if _, err := io.WriteString(out, "---\n"); err != nil {
-				return err
-			}
-		}
-
-		if _, err := fmt.Fprintf(out, "# %s\n%s", machine.MachineRef, machine.Config); err != nil {
-			return err
-		}
+		configs[i] = fmt.Sprintf("# %s\n%s", machine.MachineRef, machine.Config)
 	}
 
-	return nil
+	return strings.Join(configs, "---\n")
 }
 
-// throwaways reports once per cluster that a throwaway secrets bundle was used.
-type throwaways struct {
-	options *inputOptions
-	told    map[manifest.Ref]bool
-}
-
-func newThrowaways(options *inputOptions) *throwaways {
-	return &throwaways{options: options, told: map[manifest.Ref]bool{}}
-}
-
-func (t *throwaways) tell(subject *inventory.Subject, rendered inventory.Result) {
-	cluster := manifest.Ref{Kind: machineconfig.KindCluster, Namespace: subject.Cluster.Namespace, Name: subject.Cluster.Name}
-	if !rendered.ThrowawayBundle || t.told[cluster] {
-		return
+// noteThrowawayBundle reports once per cluster that a throwaway secrets bundle was used.
+func (o *renderOptions) noteThrowawayBundle(subject *inventory.Subject, rendered inventory.Result) {
+	if rendered.ThrowawayBundle && !slices.Contains(o.notedClusters, subject.Cluster) {
+		o.notedClusters = append(o.notedClusters, subject.Cluster)
+		o.printNote(fmt.Sprintf("%s: Secret %s is not in the input: a throwaway secrets bundle was generated, so the output cannot be applied to a node",
+			manifest.RefTo(machineconfig.KindCluster, subject.Cluster), secrets.BundleName(subject.Cluster.Name)))
 	}
-
-	t.told[cluster] = true
-	t.options.tell("note", fmt.Sprintf("%s: Secret %s is not in the input: a throwaway secrets bundle was generated, so the output cannot be applied to a node",
-		cluster, secrets.BundleName(subject.Cluster.Name)))
 }

@@ -24,13 +24,8 @@ const (
 // errFindings ends a command that has already printed its findings.
 var errFindings = errors.New("findings")
 
-// usageError reports invalid flags or arguments.
-type usageError struct{ err error }
-
-func (e *usageError) Error() string { return e.err.Error() }
-func (e *usageError) Unwrap() error { return e.err }
-
-func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
+// usagef reports invalid flags or arguments. Like any error that exitCode does not classify, it yields ExitUsage.
+func usagef(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
 // findingError reports invalid content in the input.
 type findingError struct{ err error }
@@ -46,8 +41,8 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 	err := command.Execute()
 
 	if printed := errors.Is(err, errFindings) || errors.Is(err, errUnknown); err != nil && !printed {
-		for _, each := range apart(err) {
-			_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // there is nowhere to report a write error
+		for _, each := range flattenErrors(err) {
+			printMessages(streams.ErrOut, "error", each.Error())
 		}
 	}
 
@@ -56,10 +51,8 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 
 // exitCode classifies the result of a command. docs/cli.md lists the outcomes.
 func exitCode(err error) int {
-	var (
-		finding    *findingError
-		unreadable *manifest.UnreadableError
-	)
+	_, finding := errors.AsType[*findingError](err)
+	_, unreadable := errors.AsType[*manifest.UnreadableError](err)
 
 	switch {
 	case err == nil:
@@ -68,15 +61,15 @@ func exitCode(err error) int {
 		return ExitFindings
 	case errors.Is(err, errUnknown):
 		return ExitUnknown
-	case errors.As(err, &finding) && !errors.As(err, &unreadable):
+	case finding && !unreadable:
 		return ExitFindings
 	default:
 		return ExitUsage
 	}
 }
 
-// apart flattens joined errors so that each can be printed on its own line.
-func apart(err error) []error {
+// flattenErrors flattens joined errors so that each can be printed on its own line.
+func flattenErrors(err error) []error {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return []error{err}
@@ -84,7 +77,7 @@ func apart(err error) []error {
 
 	var all []error
 	for _, each := range joined.Unwrap() {
-		all = append(all, apart(each)...)
+		all = append(all, flattenErrors(each)...)
 	}
 
 	return all
@@ -107,9 +100,7 @@ Secrets are never shown unless --show-secrets is given.`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
-		RunE: func(command *cobra.Command, _ []string) error {
-			return command.Help()
-		},
+		RunE:              printHelp,
 	}
 
 	command.SetIn(streams.In)
@@ -147,6 +138,8 @@ Secrets are never shown unless --show-secrets is given.`,
 
 	return command
 }
+
+func printHelp(command *cobra.Command, _ []string) error { return command.Help() }
 
 // displayName returns the command's name as a clusterctl or kubectl plugin.
 func displayName(program string) string {

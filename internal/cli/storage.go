@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -86,10 +85,7 @@ Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 	c.connection = addConnectionFlags(check)
 	flags.Lookup("namespace").Usage = "namespace of Longhorn in a live cluster (default: detected)"
 
-	command := &cobra.Command{
-		Use: "storage", Short: "Inspect the Longhorn storage of a workload cluster", Args: cobra.NoArgs,
-		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
-	}
+	command := &cobra.Command{Use: "storage", Short: "Inspect the Longhorn storage of a workload cluster", Args: cobra.NoArgs, RunE: printHelp}
 	command.AddCommand(check)
 
 	return command
@@ -119,7 +115,7 @@ func (c *storageCheck) complete() error {
 		Delete:    bootstrapv1.StorageDeletePolicy{Strategy: strategy},
 	}})
 
-	return c.output.validate()
+	return nil
 }
 
 func (c *storageCheck) run(ctx context.Context, streams genericiooptions.IOStreams) error {
@@ -145,7 +141,7 @@ func (c *storageCheck) run(ctx context.Context, streams genericiooptions.IOStrea
 
 	outcome := map[storage.Result]error{storage.ResultBlocked: errFindings, storage.ResultUnknown: errUnknown}[verdict.Result]
 
-	return cmp.Or(c.output.write(streams.Out, report, report.writeText), outcome)
+	return cmp.Or(c.output.write(streams.Out, report, report.text()), outcome)
 }
 
 func (c *storageCheck) evaluate(state *storage.State) storage.Verdict {
@@ -168,7 +164,7 @@ func (c *storageCheck) read(ctx context.Context, streams genericiooptions.IOStre
 		return c.readCluster(ctx)
 	}
 
-	note := func(message string) { _, _ = fmt.Fprintln(streams.ErrOut, "note:", message) } // There is nowhere to report a write error.
+	note := func(message string) { printMessages(streams.ErrOut, "note", message) }
 
 	return dump.Read(dump.Files{Names: c.files, Stdin: streams.In, Note: note})
 }
@@ -196,7 +192,7 @@ func (c *storageCheck) readCluster(ctx context.Context) (*storage.State, error) 
 	return state, nil
 }
 
-func (r storageReport) writeText(out io.Writer) error {
+func (r storageReport) text() string {
 	lines := []string{fmt.Sprintf("Node %s, %s: %s", r.Node, r.Operation, r.Verdict)}
 
 	if r.Verdict == storage.ResultBlocked && r.Eviction != storage.EvictionNotNeeded {
@@ -213,7 +209,5 @@ func (r storageReport) writeText(out io.Writer) error {
 		lines = append(lines, "  Warning: "+warning)
 	}
 
-	_, err := fmt.Fprintln(out, prose.Printable(strings.Join(lines, "\n")))
-
-	return err
+	return prose.Printable(strings.Join(lines, "\n")) + "\n"
 }

@@ -17,7 +17,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/dump"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui"
@@ -79,14 +78,11 @@ func (o *uiOptions) run(ctx context.Context) error {
 	}
 	defer listener.Close() //nolint:errcheck // The server has usually closed it.
 
-	options := ui.Options{}
-	if options.Rules, err = loadRules(); err != nil {
-		return fmt.Errorf("load embedded CRDs: %w", err)
-	}
+	options := ui.Options{Rules: crdRules()}
 
 	if len(o.files) > 0 {
 		options.Scope = "Files: " + strings.Join(o.files, ", ")
-		options.Source, err = o.readFiles(ctx, options.Rules)
+		options.Source, err = o.readFiles(ctx)
 	} else {
 		options.Source, options.Scope, err = o.watch(ctx)
 	}
@@ -95,12 +91,7 @@ func (o *uiOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	handler, err := ui.NewHandler(options)
-	if err != nil {
-		return err
-	}
-
-	guard := ui.NewGuard(handler, listener.Addr())
+	guard := ui.NewGuard(ui.NewHandler(options), listener.Addr())
 	server := &http.Server{Handler: guard, ReadHeaderTimeout: headerTimeout}
 
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // Serve reports the result.
@@ -118,10 +109,10 @@ func (o *uiOptions) run(ctx context.Context) error {
 	return nil
 }
 
-func (o *uiOptions) readFiles(ctx context.Context, rules *admission.Rules) (_ *fleet.Files, err error) {
+func (o *uiOptions) readFiles(ctx context.Context) (_ *fleet.Files, err error) {
 	options := fleet.FilesOptions{
 		Manifests: manifest.Files{Names: o.files, Recursive: o.recursive, RecursiveFlag: "-R", Note: o.printNote},
-		Namespace: o.namespace, Rules: rules,
+		Namespace: o.namespace, Rules: crdRules(),
 	}
 
 	for _, name := range o.files {

@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -41,7 +43,14 @@ With --all-namespaces and without --cluster, it also deletes the ExtensionConfig
 Exit status: 0 done, 1 a Machine that is being deleted was skipped, 2 error.`,
 		Example: "  clusterctl ichor uninstall-hooks --all-namespaces --dry-run",
 		Args:    cobra.NoArgs,
-		RunE:    func(command *cobra.Command, _ []string) error { return u.run(command.Context(), streams.Out) },
+		RunE: func(command *cobra.Command, _ []string) error {
+			c, namespace, err := u.connection.connect()
+			if err != nil {
+				return err
+			}
+
+			return u.uninstall(command.Context(), c, namespace, streams.Out)
+		},
 	}
 
 	flags := command.Flags()
@@ -52,15 +61,6 @@ Exit status: 0 done, 1 a Machine that is being deleted was skipped, 2 error.`,
 	u.connection = addConnectionFlags(command)
 
 	return command
-}
-
-func (u *uninstallHooks) run(ctx context.Context, out io.Writer) error {
-	c, namespace, err := u.connection.connect()
-	if err != nil {
-		return err
-	}
-
-	return u.uninstall(ctx, c, namespace, out)
 }
 
 func (u *uninstallHooks) uninstall(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
@@ -145,4 +145,39 @@ func ichorHooks(machine *clusterv1.Machine) []string {
 		controlplanev1.GatesHookAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
 		controlplanev1.StoragePreTerminateHookAnnotation, controlplanev1.PreTerminateHookAnnotation, controlplanev1.AfterRebootHookAnnotation,
 	}, func(hook string) bool { return !metav1.HasAnnotation(machine.ObjectMeta, hook) })
+}
+
+// extensionService is the Service of the control-plane manager, which serves the runtime extension.
+const extensionService = "ichor-controlplane-webhook-service"
+
+// unregisterExtension deletes the ExtensionConfigs that point to Ichor. Cluster API's core manager does not start while one is unreachable.
+func (u *uninstallHooks) unregisterExtension(ctx context.Context, c client.Client, out io.Writer) error {
+	list := &unstructured.UnstructuredList{}
+	list.SetAPIVersion("runtime.cluster.x-k8s.io/v1beta2")
+	list.SetKind("ExtensionConfigList")
+
+	if err := c.List(ctx, list); err != nil && !meta.IsNoMatchError(err) {
+		return fmt.Errorf("list ExtensionConfigs in the management cluster: %w", err)
+	}
+
+	for i := range list.Items {
+		config, verb := &list.Items[i], "would delete"
+		if service, _, _ := unstructured.NestedString(config.Object, "spec", "clientConfig", "service", "name"); service != extensionService {
+			continue
+		}
+
+		if !u.dryRun {
+			if err := c.Delete(ctx, config); client.IgnoreNotFound(err) != nil {
+				return fmt.Errorf("delete ExtensionConfig %s: %w", config.GetName(), err)
+			}
+
+			verb = "deleted"
+		}
+
+		if _, err := fmt.Fprintf(out, "ExtensionConfig %s: %s\n", config.GetName(), verb); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }

@@ -97,7 +97,7 @@ func (o *upOptions) complete(ctx context.Context, directory string) (err error) 
 	result := analysis.ValidateBeforeApply(set, o.notes())
 	o.run.Warn = func() {
 		for _, finding := range result.Findings {
-			o.tell(string(finding.Severity), finding.String())
+			printMessages(o.ErrOut, string(finding.Severity), finding.String())
 		}
 	}
 
@@ -150,10 +150,8 @@ func (o *upOptions) start(ctx context.Context) error {
 
 	err := up.Run(ctx, o.run)
 
-	var refusal *up.RefusalError
-
-	switch {
-	case errors.As(err, &refusal):
+	switch _, rejected := errors.AsType[*up.RefusalError](err); {
+	case rejected:
 		return &findingError{err}
 	case err != nil && ctx.Err() != nil:
 		return &findingError{errors.New("interrupted: run the command again to continue")}

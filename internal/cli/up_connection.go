@@ -77,7 +77,7 @@ func (c *localConnection) runE(command *cobra.Command, args []string) error {
 	case err == nil:
 		defer state.Unlock()
 
-		return c.runAlone(command, args, state, cluster.Namespace)
+		return c.runWithoutManagers(command, args, state, cluster.Namespace)
 	case !errors.As(err, &holder) || (c.needsManagers || c.writes) && holder.Command != up.Command:
 		return err
 	}
@@ -91,12 +91,7 @@ func (c *localConnection) runE(command *cobra.Command, args []string) error {
 
 // findState needs only the Cluster, so it works while other files are being edited.
 func (c *localConnection) findState() (*clusterv1.Cluster, *local.State, error) {
-	rules, err := loadRules()
-	if err != nil {
-		return nil, nil, err
-	}
-
-	set, loadErr := manifest.Load(manifest.Files{Names: []string{c.directory}, Recursive: true}, metav1.NamespaceDefault, rules)
+	set, loadErr := manifest.Load(manifest.Files{Names: []string{c.directory}, Recursive: true}, metav1.NamespaceDefault, crdRules())
 	if set == nil {
 		return nil, nil, loadErr
 	}
@@ -114,8 +109,8 @@ func (c *localConnection) findState() (*clusterv1.Cluster, *local.State, error) 
 	return cluster, state, err
 }
 
-// runAlone starts only the API server. Controllers could resume an operation that nobody follows.
-func (c *localConnection) runAlone(command *cobra.Command, args []string, state *local.State, namespace string) (err error) {
+// runWithoutManagers starts only the API server. Controllers could resume an operation that nobody follows.
+func (c *localConnection) runWithoutManagers(command *cobra.Command, args []string, state *local.State, namespace string) (err error) {
 	if c.needsManagers {
 		return usagef("this command needs the controllers: first run 'clusterctl-ichor up %s --watch' in another terminal", c.directory)
 	}

@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,14 +45,6 @@ version steps between two sets of files, use diff.`,
 	return command
 }
 
-func (o *validateOptions) validate(command *cobra.Command, args []string) error {
-	if err := o.inputOptions.validate(command, args); err != nil {
-		return err
-	}
-
-	return o.output.validate()
-}
-
 func (o *validateOptions) run(ctx context.Context) error {
 	set, err := o.load(ctx)
 	if err != nil {
@@ -62,7 +53,7 @@ func (o *validateOptions) run(ctx context.Context) error {
 
 	result := analysis.Validate(set, o.notes())
 
-	if err = o.output.write(o.Out, result, validateText(result).write); err != nil {
+	if err = o.output.write(o.Out, result, validateText(result)); err != nil {
 		return err
 	}
 
@@ -74,9 +65,7 @@ func (o *validateOptions) run(ctx context.Context) error {
 }
 
 // validateText is one line per finding, followed by a summary.
-type validateText analysis.ValidateResult
-
-func (r validateText) write(out io.Writer) error {
+func validateText(r analysis.ValidateResult) string {
 	var b strings.Builder
 
 	for _, finding := range r.Findings {
@@ -85,7 +74,5 @@ func (r validateText) write(out io.Writer) error {
 
 	fmt.Fprintf(&b, "%s, %s; %s valid\n", prose.Plural(r.Errors, "error"), prose.Plural(r.Warnings, "warning"), prose.Plural(len(r.Machines), "machine config"))
 
-	_, err := io.WriteString(out, b.String())
-
-	return err
+	return b.String()
 }

@@ -3,8 +3,8 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
-	"io"
 	"runtime"
 	"runtime/debug"
 
@@ -37,50 +37,33 @@ type VersionResult struct {
 	Platform string `json:"platform"`
 }
 
-type versionOptions struct {
-	genericiooptions.IOStreams
-	output  outputFlag
-	version string
-}
-
 func newVersionCommand(version string, streams genericiooptions.IOStreams) *cobra.Command {
-	o := &versionOptions{IOStreams: streams, version: version}
+	var output outputFlag
 
 	command := &cobra.Command{
 		Use:   "version",
 		Short: "Print the CLI version, the Talos machinery version and the supported contracts",
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
-			o.complete()
+			result := newVersionResult(version)
 
-			if err := o.output.validate(); err != nil {
-				return err
-			}
-
-			return o.run()
+			return output.write(streams.Out, result, result.text())
 		},
 	}
-	o.output.addTo(command)
+
+	output.addTo(command)
 
 	return command
 }
 
-// complete falls back to the module version if the build did not set one.
-func (o *versionOptions) complete() {
-	if o.version != "" {
-		return
+// newVersionResult falls back to the module version if the build did not set one.
+func newVersionResult(version string) VersionResult {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		version = cmp.Or(version, info.Main.Version)
 	}
 
-	o.version = "unknown"
-
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		o.version = info.Main.Version
-	}
-}
-
-func (o *versionOptions) run() error {
 	result := VersionResult{
-		Version:            o.version,
+		Version:            cmp.Or(version, "unknown"),
 		Machinery:          gendata.VersionTag,
 		ClusterAPIContract: clusterv1.GroupVersion.Version,
 		Go:                 runtime.Version(),
@@ -91,12 +74,10 @@ func (o *versionOptions) run() error {
 		result.ConfigContracts = append(result.ConfigContracts, contract.String())
 	}
 
-	return o.output.write(o.Out, result, result.text)
+	return result
 }
 
-func (r VersionResult) text(out io.Writer) error {
-	_, err := fmt.Fprintf(out, "clusterctl-ichor %s\nTalos machinery %s\nconfig contracts %s to %s\nCluster API contract %s\n%s %s\n",
+func (r VersionResult) text() string {
+	return fmt.Sprintf("clusterctl-ichor %s\nTalos machinery %s\nconfig contracts %s to %s\nCluster API contract %s\n%s %s\n",
 		r.Version, r.Machinery, r.ConfigContracts[0], r.ConfigContracts[len(r.ConfigContracts)-1], r.ClusterAPIContract, r.Go, r.Platform)
-
-	return err
 }

@@ -46,12 +46,24 @@ type Rules struct {
 type kind struct {
 	namespaced bool
 	props      *apiextensions.JSONSchemaProps
+	validators func() (*validators, error)
+}
 
-	once       sync.Once
-	err        error
+type validators struct {
 	structural *structuralschema.Structural
 	schema     schemavalidation.SchemaValidator
 	rules      *cel.Validator
+}
+
+func newValidators(props *apiextensions.JSONSchemaProps) (*validators, error) {
+	structural, err := structuralschema.NewStructural(props)
+	if err != nil {
+		return nil, err
+	}
+
+	schema, _, err := schemavalidation.NewSchemaValidator(props)
+
+	return &validators{structural, schema, cel.NewValidator(structural, true, celconfig.PerCallLimit)}, err
 }
 
 // Load reads the CRDs in every file under the roots.
@@ -59,7 +71,17 @@ func Load(roots ...fs.FS) (*Rules, error) {
 	rules := &Rules{kinds: map[schema.GroupVersionKind]*kind{}}
 
 	for _, root := range roots {
-		if err := rules.load(root); err != nil {
+		if err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+
+			if err = rules.add(root, path); err != nil {
+				return fmt.Errorf("%s: %w", path, err)
+			}
+
+			return nil
+		}); err != nil {
 			return nil, err
 		}
 	}
@@ -67,33 +89,19 @@ func Load(roots ...fs.FS) (*Rules, error) {
 	return rules, nil
 }
 
-func (r *Rules) load(root fs.FS) error {
-	return fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-
-		data, err := fs.ReadFile(root, path)
-		if err != nil {
-			return err
-		}
-
-		if err = r.add(data); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
-		}
-
-		return nil
-	})
-}
-
-func (r *Rules) add(data []byte) error {
-	var definition apiextensionsv1.CustomResourceDefinition
-	if err := yaml.UnmarshalStrict(data, &definition); err != nil {
+func (r *Rules) add(root fs.FS, path string) error {
+	data, err := fs.ReadFile(root, path)
+	if err != nil {
 		return err
 	}
 
-	for i := range definition.Spec.Versions {
-		version := &definition.Spec.Versions[i]
+	var crd apiextensionsv1.CustomResourceDefinition
+	if err := yaml.UnmarshalStrict(data, &crd); err != nil {
+		return err
+	}
+
+	for i := range crd.Spec.Versions {
+		version := &crd.Spec.Versions[i]
 		if !version.Served || version.Schema == nil {
 			continue
 		}
@@ -103,8 +111,11 @@ func (r *Rules) add(data []byte) error {
 			return err
 		}
 
-		gvk := schema.GroupVersionKind{Group: definition.Spec.Group, Version: version.Name, Kind: definition.Spec.Names.Kind}
-		r.kinds[gvk] = &kind{namespaced: definition.Spec.Scope == apiextensionsv1.NamespaceScoped, props: props}
+		gvk := schema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind}
+		r.kinds[gvk] = &kind{
+			namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped, props: props,
+			validators: sync.OnceValues(func() (*validators, error) { return newValidators(props) }),
+		}
 	}
 
 	return nil
@@ -117,9 +128,6 @@ func (r *Rules) Kinds() []schema.GroupVersionKind {
 	})
 }
 
-// Has reports whether there are rules for the kind.
-func (r *Rules) Has(gvk schema.GroupVersionKind) bool { return r.kinds[gvk] != nil }
-
 // Schema returns the schema of a kind, or nil. It must not be modified.
 func (r *Rules) Schema(gvk schema.GroupVersionKind) *apiextensions.JSONSchemaProps {
 	if k := r.kinds[gvk]; k != nil {
@@ -127,22 +135,6 @@ func (r *Rules) Schema(gvk schema.GroupVersionKind) *apiextensions.JSONSchemaPro
 	}
 
 	return nil
-}
-
-func (k *kind) prepare() error {
-	k.once.Do(func() {
-		if k.structural, k.err = structuralschema.NewStructural(k.props); k.err != nil {
-			return
-		}
-
-		if k.schema, _, k.err = schemavalidation.NewSchemaValidator(k.props); k.err != nil {
-			return
-		}
-
-		k.rules = cel.NewValidator(k.structural, true, celconfig.PerCallLimit)
-	})
-
-	return k.err
 }
 
 // Check returns every reason why the API server would reject creating the object. Unknown fields are errors, as with
@@ -157,34 +149,37 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 		return nil, fmt.Errorf("%s: no rules for this kind", u.GroupVersionKind())
 	}
 
-	if err := k.prepare(); err != nil {
+	v, err := k.validators()
+	if err != nil {
 		return nil, fmt.Errorf("%s: invalid CRD: %w", u.GroupVersionKind(), err)
 	}
 
 	var findings []Finding
 
-	for _, path := range pruning.PruneWithOptions(u.Object, k.structural, true, structuralschema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true}) {
-		findings = append(findings, Finding{path, unknownField(k.structural, path)})
+	for _, path := range pruning.PruneWithOptions(u.Object, v.structural, true, structuralschema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true}) {
+		findings = append(findings, Finding{path, unknownField(v.structural, path)})
 	}
 
 	errs := validation.ValidateObjectMetaAccessor(u, k.namespaced, validation.NameIsDNSSubdomain, field.NewPath("metadata"))
-	errs = append(errs, schemavalidation.ValidateCustomResource(nil, u.Object, k.schema)...)
-	errs = append(errs, objectmeta.Validate(nil, u.Object, k.structural, false)...)
-	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, k.structural, u.Object)...)
+	errs = append(errs, schemavalidation.ValidateCustomResource(nil, u.Object, v.schema)...)
+	errs = append(errs, objectmeta.Validate(nil, u.Object, v.structural, false)...)
+	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, v.structural, u.Object)...)
 
 	// Like the API server, skip CEL rules after type errors, which would make them fail.
 	if !blocksRules(errs) {
-		broken, _ := k.rules.Validate(context.Background(), nil, k.structural, u.Object, nil, celconfig.RuntimeCELCostBudget)
+		broken, _ := v.rules.Validate(context.Background(), nil, v.structural, u.Object, nil, celconfig.RuntimeCELCostBudget)
 		errs = append(errs, broken...)
 	}
 
 	for _, err := range errs {
 		if !followsFromType(err, errs) {
-			findings = append(findings, Finding{fieldOf(err), inContext(k.structural, err, describe(err))})
+			findings = append(findings, Finding{fieldOf(err), withFieldDescription(v.structural, err, describe(err))})
 		}
 	}
 
-	return inOrder(findings), nil
+	slices.SortStableFunc(findings, func(a, b Finding) int { return strings.Compare(a.Field, b.Field) })
+
+	return slices.Compact(findings), nil
 }
 
 func blocksRules(errs field.ErrorList) bool {
@@ -200,11 +195,4 @@ func followsFromType(err *field.Error, errs field.ErrorList) bool {
 	return err.Type == field.ErrorTypeNotSupported && slices.ContainsFunc(errs, func(other *field.Error) bool {
 		return other.Type == field.ErrorTypeTypeInvalid && other.Field == err.Field
 	})
-}
-
-// inOrder sorts findings by field and removes duplicates.
-func inOrder(findings []Finding) []Finding {
-	slices.SortStableFunc(findings, func(a, b Finding) int { return strings.Compare(a.Field, b.Field) })
-
-	return slices.Compact(findings)
 }

@@ -3,6 +3,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
@@ -24,8 +26,8 @@ func fieldOf(err *field.Error) string {
 	return err.Field
 }
 
-// inContext appends the field's description to a bare pattern or limit message.
-func inContext(root *structuralschema.Structural, err *field.Error, message string) string {
+// withFieldDescription appends the field's description to a bare pattern or limit message.
+func withFieldDescription(root *structuralschema.Structural, err *field.Error, message string) string {
 	if err.Type != field.ErrorTypeInvalid || !strings.HasPrefix(err.Detail, err.Field+" in body ") {
 		return message
 	}
@@ -34,25 +36,12 @@ func inContext(root *structuralschema.Structural, err *field.Error, message stri
 		message = form
 	}
 
-	description := descriptionOf(root, err.Field)
-	if description == "" {
+	parent, name := parentSchema(root, err.Field)
+	if parent == nil || parent.Properties[name].Description == "" {
 		return message
 	}
 
-	return message + " (field description: " + strings.TrimSuffix(strings.Join(strings.Fields(description), " "), ".") + ")"
-}
-
-func descriptionOf(root *structuralschema.Structural, path string) string {
-	parent, name := above(root, path)
-	if parent == nil {
-		return ""
-	}
-
-	if property, ok := parent.Properties[name]; ok {
-		return property.Description
-	}
-
-	return ""
+	return message + " (field description: " + strings.TrimSuffix(strings.Join(strings.Fields(parent.Properties[name].Description), " "), ".") + ")"
 }
 
 // document matches the path of a whole Talos document, whose only schema limit is the number of fields set.
@@ -65,7 +54,7 @@ func describe(err *field.Error) string {
 
 	switch err.Type { //nolint:exhaustive // the others have a detail that says all
 	case field.ErrorTypeRequired:
-		return "must be set" + after(": ", detail)
+		return prose.JoinNonEmpty(": ", "must be set", detail)
 	case field.ErrorTypeNotSupported:
 		return fmt.Sprintf("%s is not one of the %s", quote(err.BadValue), detail)
 	case field.ErrorTypeTypeInvalid:
@@ -82,14 +71,10 @@ func describe(err *field.Error) string {
 			return "a document sets exactly one field next to kind"
 		}
 	case field.ErrorTypeDuplicate:
-		return "appears in the list more than once" + after(": ", detail)
+		return prose.JoinNonEmpty(": ", "appears in the list more than once", detail)
 	}
 
-	if detail == "" {
-		return "is not valid"
-	}
-
-	return detail
+	return cmp.Or(detail, "is not valid")
 }
 
 // typeMessage explains a type error, with hints for YAML's implicit typing.
@@ -97,7 +82,7 @@ func typeMessage(detail string) string {
 	if before, ok := strings.CutSuffix(detail, `: "null"`); ok {
 		_, want, _ := strings.Cut(before, "must be of type ")
 
-		return "is null, which sets nothing: remove it, or give it a value (" + typeWords(want) + "); to remove what other patches set, use spec.deletions"
+		return "is null, which sets nothing: remove it, or give it a value (" + typeName(want) + "); to remove what other patches set, use spec.deletions"
 	}
 
 	if strings.HasSuffix(detail, `must be of type string: "boolean"`) {
@@ -116,7 +101,7 @@ func typeMessage(detail string) string {
 	}
 
 	got = strings.Trim(got, `"`)
-	message := "must be " + typeWords(want) + ", not " + typeWords(got)
+	message := "must be " + typeName(want) + ", not " + typeName(got)
 
 	switch {
 	case want == "array" && got != "object":
@@ -128,24 +113,11 @@ func typeMessage(detail string) string {
 	}
 }
 
-// typeWords returns the user-facing name of a schema type.
-func typeWords(t string) string {
-	switch t {
-	case "object":
-		return "a map"
-	case "array":
-		return "a list"
-	case "boolean":
-		return "true or false"
-	case "integer":
-		return "a whole number"
-	case "number":
-		return "a number"
-	case "string":
-		return "a string"
-	default:
-		return t
-	}
+// typeName returns the user-facing name of a schema type.
+func typeName(t string) string { return cmp.Or(typeNames[t], t) }
+
+var typeNames = map[string]string{
+	"object": "a map", "array": "a list", "boolean": "true or false", "integer": "a whole number", "number": "a number", "string": "a string",
 }
 
 func quote(value any) string {
@@ -156,19 +128,11 @@ func quote(value any) string {
 	return fmt.Sprint(value)
 }
 
-func after(separator, text string) string {
-	if text == "" {
-		return ""
-	}
-
-	return separator + text
-}
-
 // unknownField returns the message for an unknown field, with a suggestion if possible.
 func unknownField(root *structuralschema.Structural, path string) string {
 	const message = "unknown field"
 
-	parent, name := above(root, path)
+	parent, name := parentSchema(root, path)
 	if parent == nil {
 		return message
 	}
@@ -186,8 +150,8 @@ func unknownField(root *structuralschema.Structural, path string) string {
 	}
 }
 
-// above returns the schema of a field's parent, or nil if there is none, and the field's name.
-func above(node *structuralschema.Structural, path string) (*structuralschema.Structural, string) {
+// parentSchema returns the schema of a field's parent, or nil if there is none, and the field's name.
+func parentSchema(node *structuralschema.Structural, path string) (*structuralschema.Structural, string) {
 	tokens := strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' || r == ']' })
 	if len(tokens) == 0 {
 		return nil, ""

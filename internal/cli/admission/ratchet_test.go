@@ -46,9 +46,10 @@ func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing
 				continue
 			}
 
-			g.Expect(kind.prepare()).To(Succeed())
+			v, err := kind.validators()
+			g.Expect(err).NotTo(HaveOccurred())
 
-			errs, _ := kind.rules.Validate(t.Context(), nil, kind.structural, after, before, celconfig.RuntimeCELCostBudget)
+			errs, _ := v.rules.Validate(t.Context(), nil, v.structural, after, before, celconfig.RuntimeCELCostBudget)
 			if !test.refused {
 				g.Expect(errs).To(BeEmpty(), name)
 

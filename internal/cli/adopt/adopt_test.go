@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
 )
 
@@ -30,7 +31,7 @@ func newNode(g Gomega, cluster *talosctl.Cluster, name, pool string, patches ...
 	return adopt.Node{Source: name, Name: name, Pool: pool, Config: config}
 }
 
-func TestOnlyAPublicSchematicWithoutCredentialsIsWrittenOut(t *testing.T) {
+func TestSchematicContentIsWrittenOnlyIfPublicAndFreeOfCredentials(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
@@ -61,7 +62,7 @@ func TestOnlyAPublicSchematicWithoutCredentialsIsWrittenOut(t *testing.T) {
 	}
 }
 
-func TestTheOnlyNodeOfAPoolKeepsItsAddressAndHostnameToItself(t *testing.T) {
+func TestAddressAndHostnameOfAPoolsOnlyNodeStayOutOfSharedPatches(t *testing.T) {
 	t.Parallel()
 
 	for _, minor := range []int{11, 13} {
@@ -73,8 +74,8 @@ func TestTheOnlyNodeOfAPoolKeepsItsAddressAndHostnameToItself(t *testing.T) {
 		model, err := adopt.Analyze(nodes, adopt.Options{Name: "lab", NodeLabel: "node", FromTemplates: true})
 		g.Expect(err).NotTo(HaveOccurred())
 
-		g.Expect(adopt.Encode(model.Shared...)).To(And(ContainSubstring("longhorn"), Not(ContainSubstring("198.18.0.5")), Not(ContainSubstring("fixed-name"))))
-		g.Expect(adopt.Encode(model.Members[1].Objects...)).To(And(ContainSubstring("198.18.0.5"), ContainSubstring("fixed-name")))
+		g.Expect(yamlsyntax.MarshalAll(model.Shared...)).To(And(ContainSubstring("longhorn"), Not(ContainSubstring("198.18.0.5")), Not(ContainSubstring("fixed-name"))))
+		g.Expect(yamlsyntax.MarshalAll(model.Members[1].Objects...)).To(And(ContainSubstring("198.18.0.5"), ContainSubstring("fixed-name")))
 		g.Expect(model.Notes).To(ContainElement(ContainSubstring("new Machines do not get them")))
 	}
 }

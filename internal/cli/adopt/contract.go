@@ -71,7 +71,7 @@ func (m *Member) widestContracts(others []*Member) []version.Contract {
 }
 
 // closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the fewest changes.
-// If none converts, it returns the newest that the node can read, with which the conversion and the proof report the causes.
+// If none converts, it returns the newest that the node can read, with which the conversion and the verification report the causes.
 func (m *Member) closestContract(options Options, candidates []version.Contract) version.Contract {
 	best, fewest := m.talos.Contract(), -1
 

@@ -18,8 +18,10 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // ControlPlaneMachinesFile is applied once. The TalosControlPlane then owns and changes its objects.
@@ -31,16 +33,10 @@ const (
 	incompleteComment = "# INCOMPLETE: the address of this host is unknown. Set spec.address of the TalosHost, and remove its paused annotation.\n"
 )
 
-// File is a file of manifests.
-type File struct {
-	Name    string
-	Content []byte
-}
-
 // Folder is a cluster on TalosHosts.
 type Folder struct {
 	// Files hold no secret.
-	Files   []File
+	Files   []scaffold.File
 	Secrets []byte
 
 	// Incomplete are the sources of the nodes whose address is unknown.
@@ -77,8 +73,8 @@ func (f *Folder) add(name, comment string, objects ...any) error {
 }
 
 func (f *Folder) encode(name, comment string, objects ...any) error {
-	content, err := Encode(objects...)
-	f.Files = append(f.Files, File{name, append([]byte(comment), content...)})
+	content, err := yamlsyntax.MarshalAll(objects...)
+	f.Files = append(f.Files, scaffold.File{Name: name, Content: append([]byte(comment), content...)})
 
 	return err
 }
@@ -117,7 +113,7 @@ func (model *Model) folder() (*Folder, error) {
 
 	var err error
 
-	folder.Secrets, err = Encode(append([]any{model.Bundle}, model.Secrets...)...)
+	folder.Secrets, err = yamlsyntax.MarshalAll(append([]any{model.Bundle}, model.Secrets...)...)
 
 	return folder, errors.Join(append(errs, err)...)
 }

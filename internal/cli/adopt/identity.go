@@ -43,7 +43,7 @@ func (model *Model) addSecret(suffix string, data map[string]string) *corev1.Loc
 		return nil
 	}
 
-	secret := &corev1.Secret{TypeMeta: TypeOf(corev1.SchemeGroupVersion, machineconfig.KindSecret), ObjectMeta: model.movable(model.Name + suffix), StringData: data}
+	secret := &corev1.Secret{TypeMeta: TypeOf(corev1.SchemeGroupVersion, machineconfig.KindSecret), ObjectMeta: model.movableMeta(model.Name + suffix), StringData: data}
 	model.Secrets = append(model.Secrets, secret)
 
 	return &corev1.LocalObjectReference{Name: secret.Name}

@@ -39,8 +39,8 @@ var hostSpecific = []string{
 	"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "ExistingVolumeConfig", "LVMVolumeGroupConfig", "LVMLogicalVolumeConfig", "RAIDArrayConfig",
 }
 
-// forEveryRole are the settings of a cluster without workers that its future workers need too.
-var forEveryRole = []string{
+// roleIndependent are the settings of a cluster without workers that its future workers need too.
+var roleIndependent = []string{
 	"Config/machine/registries", "Config/machine/time", "Config/machine/env", "Config/machine/envFrom", "Config/machine/kubelet", "Config/machine/sysctls",
 	"Config/machine/kernel", "Config/machine/logging", "Config/machine/systemDiskEncryption", "Config/machine/network/nameservers",
 	"Config/machine/network/searchDomains", "Config/machine/network/extraHostEntries", "Config/machine/network/kubespan",
@@ -50,8 +50,8 @@ var forEveryRole = []string{
 	"DiscoveryServiceConfig", "VolumeConfig",
 }
 
-// factor moves each setting to the widest layer whose nodes all have it.
-func (model *Model) factor() error {
+// assignLayers moves each setting to the widest layer whose nodes all have it.
+func (model *Model) assignLayers() error {
 	controlPlanes, workers := withRole(model.Members, true), withRole(model.Members, false)
 
 	for _, m := range model.Members {
@@ -60,12 +60,12 @@ func (model *Model) factor() error {
 		}
 	}
 
-	everywhere := take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(forEveryRole...) })
+	everywhere := take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(roleIndependent...) })
 
 	errs := []error{
 		model.share(model.Name+clusterSuffix, model.Members, everywhere, bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster}),
-		model.share(model.Name+controlPlaneSuffix, controlPlanes, model.takeOfGroup(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
-		model.share(model.Name+workersSuffix, workers, model.takeOfGroup(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
+		model.share(model.Name+controlPlaneSuffix, controlPlanes, model.takeShared(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
+		model.share(model.Name+workersSuffix, workers, model.takeShared(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
 	}
 
 	pools := map[string][]*Member{}
@@ -77,12 +77,12 @@ func (model *Model) factor() error {
 
 	for _, pool := range slices.Sorted(maps.Keys(pools)) {
 		spec := selecting(bootstrapv1.PatchLayerPool, clusterv1.MachineDeploymentNameLabel, pool)
-		errs = append(errs, model.share(pool+"-pool", pools[pool], model.takeOfGroup(pools[pool]), spec))
+		errs = append(errs, model.share(pool+"-pool", pools[pool], model.takeShared(pools[pool]), spec))
 	}
 
 	// A Machine from a template gets another name, which a selector of names would miss.
 	if !model.FromTemplates {
-		errs = append(errs, model.shareAmongSome())
+		errs = append(errs, model.sharePoolPatches())
 	}
 
 	for _, m := range model.Members {
@@ -97,8 +97,8 @@ func (model *Model) factor() error {
 	return errors.Join(errs...)
 }
 
-// shareAmongSome adds a Pool patch for each set of nodes that still have settings in common.
-func (model *Model) shareAmongSome() error {
+// sharePoolPatches adds a Pool patch for each set of nodes that still have settings in common.
+func (model *Model) sharePoolPatches() error {
 	var errs []error
 
 	owners := map[setting][]*Member{}
@@ -153,7 +153,7 @@ func selecting(layer bootstrapv1.PatchLayer, label, value string) bootstrapv1.Ta
 	return spec
 }
 
-func (model *Model) takeOfGroup(group []*Member) []setting {
+func (model *Model) takeShared(group []*Member) []setting {
 	return take(group, func(s setting) bool {
 		switch {
 		case len(group) > 1:
@@ -203,7 +203,7 @@ func (model *Model) patch(name string, nodes []*Member, settings []setting, spec
 		return nil, nil
 	}
 
-	values := model.movable(name + "-values")
+	values := model.movableMeta(name + "-values")
 
 	content, err := join(settings, values.Name)
 	if err == nil {

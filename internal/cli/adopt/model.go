@@ -98,7 +98,7 @@ func Analyze(nodes []Node, options Options) (*Model, error) {
 	model.findLonghorn()
 	model.ClusterConfig.Spec.Talos = model.talosSpec()
 
-	return model, model.factor()
+	return model, model.assignLayers()
 }
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
@@ -128,7 +128,7 @@ func (model *Model) nameMembers() {
 	}
 }
 
-// reduce converts each config, and takes the cluster's own values from the first control-plane node. The proof finds nodes that disagree.
+// reduce converts each config, and takes the cluster's own values from the first control-plane node. The verification finds nodes that disagree.
 func (model *Model) reduce() error {
 	model.chooseContracts()
 
@@ -146,14 +146,14 @@ func (model *Model) reduce() error {
 		}
 
 		if errs = append(errs, err); err == nil && i == 0 {
-			model.takeCluster(result)
+			model.setClusterValues(result)
 		}
 	}
 
 	return cmp.Or(errors.Join(errs...), model.checkKubernetes())
 }
 
-func (model *Model) takeCluster(result *convert.Result) {
+func (model *Model) setClusterValues(result *convert.Result) {
 	model.Endpoint, model.Network = result.Cluster.Spec.ControlPlaneEndpoint, result.Cluster.Spec.ClusterNetwork
 	if model.Network.ServiceDomain == constants.DefaultDNSDomain {
 		model.Network.ServiceDomain = ""
@@ -193,8 +193,8 @@ func (model *Model) Meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: name, Namespace: model.Namespace}
 }
 
-// movable returns the metadata of an object that has no owner, and that clusterctl move is to include.
-func (model *Model) movable(name string) metav1.ObjectMeta {
+// movableMeta returns the metadata of an object that has no owner, and that clusterctl move is to include.
+func (model *Model) movableMeta(name string) metav1.ObjectMeta {
 	meta := model.Meta(name)
 	meta.Labels = map[string]string{clusterctlv1.ClusterctlMoveLabel: ""}
 

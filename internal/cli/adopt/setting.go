@@ -4,6 +4,7 @@ package adopt
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"regexp"
 	"slices"
@@ -191,10 +192,8 @@ func join(settings []setting, values string) (*joined, error) {
 
 		var documents []map[string]any
 
-		for text, into := range map[*string]any{&each.documents: &documents, &each.secrets: &out.secrets, &each.public: &out.public} {
-			if err := decode([]byte(*text), into); err != nil {
-				return nil, err
-			}
+		if err := errors.Join(decode(each.documents, &documents), decode(each.secrets, &out.secrets), decode(each.public, &out.public)); err != nil {
+			return nil, err
 		}
 
 		for _, document := range documents {
@@ -236,8 +235,8 @@ func asJSON(value any) string {
 }
 
 // decode keeps large numbers exact.
-func decode(data []byte, into any) error {
-	decoder := json.NewDecoder(strings.NewReader(string(data)))
+func decode(text string, into any) error {
+	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()
 
 	return decoder.Decode(into)
@@ -249,5 +248,5 @@ func recode(from, into any) error {
 		return err
 	}
 
-	return decode(encoded, into)
+	return decode(string(encoded), into)
 }

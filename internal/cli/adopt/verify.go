@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -16,25 +19,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// Encode returns objects as a YAML stream.
-func Encode(objects ...any) ([]byte, error) {
-	documents := make([][]byte, len(objects))
-
-	for i, object := range objects {
-		var err error
-		if documents[i], err = yamlsyntax.Marshal(object); err != nil {
-			return nil, err
-		}
-	}
-
-	return bytes.Join(documents, []byte("---\n")), nil
-}
-
-// proof holds manifests that are loaded as validate would load them.
-type proof struct {
+// verifier holds manifests that are loaded as validate would load them.
+type verifier struct {
 	model *Model
 	set   *manifest.Set
 
@@ -43,13 +31,13 @@ type proof struct {
 	templates []*inventory.Subject
 }
 
-func (model *Model) newProof(manifests []byte, schemas *admission.Rules) (*proof, error) {
+func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*verifier, error) {
 	set, err := manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
 	if err != nil {
 		return nil, err
 	}
 
-	p := &proof{model: model, set: set, machines: map[string]*inventory.Subject{}}
+	p := &verifier{model: model, set: set, machines: map[string]*inventory.Subject{}}
 	subjects, _, err := inventory.Subjects(set)
 
 	for _, subject := range subjects {
@@ -63,17 +51,17 @@ func (model *Model) newProof(manifests []byte, schemas *admission.Rules) (*proof
 	return p, errors.Join(err, problemsOf(set))
 }
 
-func (p *proof) renderer() *inventory.Renderer {
+func (p *verifier) renderer() *inventory.Renderer {
 	renderer := inventory.NewRenderer(p.set)
 	renderer.Proposed = true
 
 	return renderer
 }
 
-// Prove renders manifests as validate would, and compares the result with each node's config. It fails on a difference that is not
+// Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference that is not
 // accepted, and on one that no running node can take.
-func (model *Model) Prove(manifests []byte, accepted []string, schemas *admission.Rules) error {
-	p, err := model.newProof(manifests, schemas)
+func (model *Model) Verify(manifests []byte, accepted []string, schemas *admission.Rules) error {
+	p, err := model.newVerifier(manifests, schemas)
 	if err != nil {
 		return err
 	}
@@ -81,19 +69,19 @@ func (model *Model) Prove(manifests []byte, accepted []string, schemas *admissio
 	return p.check(accepted)
 }
 
-// ProvenFolder returns a Folder that passes Prove. What a validation rule finds in the nodes' configs is recorded as allowed.
-func (model *Model) ProvenFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
+// VerifiedFolder returns a Folder that passes Verify. What a validation rule finds in the nodes' configs is recorded as allowed.
+func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {
 		return nil, err
 	}
 
-	p, err := model.newProof(draft.manifests(), schemas)
+	p, err := model.newVerifier(draft.manifests(), schemas)
 	if err != nil {
 		return nil, err
 	}
 
-	p.record()
+	p.recordAllowedRules()
 
 	if err := p.check(accepted); err != nil {
 		return nil, err
@@ -102,7 +90,7 @@ func (model *Model) ProvenFolder(accepted []string, schemas *admission.Rules) (*
 	return model.folder()
 }
 
-func (p *proof) check(accepted []string) error {
+func (p *verifier) check(accepted []string) error {
 	renderer := p.renderer()
 
 	for _, subject := range p.templates {
@@ -130,7 +118,7 @@ func (p *proof) check(accepted []string) error {
 		errs = append(errs, found.compare(m, rendered.Bytes))
 	}
 
-	return errors.Join(append(errs, p.model.judge(found, accepted))...)
+	return errors.Join(append(errs, p.model.evaluate(found, accepted))...)
 }
 
 // remedyFor completes the message of a failed render.
@@ -195,7 +183,7 @@ func (d *differences) compare(m *Member, rendered []byte) error {
 	return nil
 }
 
-func (model *Model) judge(found *differences, accepted []string) error {
+func (model *Model) evaluate(found *differences, accepted []string) error {
 	var errs []error
 
 	for _, each := range found.all {
@@ -219,4 +207,82 @@ func (model *Model) judge(found *differences, accepted []string) error {
 	}
 
 	return errors.Join(errs...)
+}
+
+// recordAllowedRules allows the rules that the nodes' configs break, each on the patch that causes the finding. An error can hide
+// others, so it repeats until nothing is added.
+func (p *verifier) recordAllowedRules() {
+	for added := true; added; {
+		added = false
+		renderer := p.renderer()
+
+		for _, patch := range renderer.AllPatches()[p.model.Namespace] {
+			for _, fault := range machineconfig.Errors(patch.Check()) {
+				added = p.allow(patch.Object().Name, fault.Rule) || added
+			}
+
+			if len(patch.UnfilledVariables()) > 0 {
+				p.allow(patch.Object().Name, rules.UnfilledVariable)
+			}
+		}
+
+		for _, m := range p.model.Members {
+			rendered, err := renderer.Render(p.machines[m.Name], false)
+
+			for _, fault := range machineconfig.Errors(err) {
+				added = p.allow(m.patchFor(fault.Source), fault.Rule) || added
+			}
+
+			// The other severities also guard later changes and new machines, which an allowed rule would not.
+			for _, each := range rendered.Warned {
+				if each.Rule.Severity() == rules.SeverityWarning {
+					p.allow(m.patchFor(each.Source), each.Rule)
+				}
+			}
+		}
+	}
+}
+
+// patchFor returns the patch that allows a finding: its source, or else the narrowest patch of the node. It is empty if there is none.
+func (m *Member) patchFor(source machineconfig.Source) string {
+	switch {
+	case source.Kind == machineconfig.KindTalosConfigPatch:
+		return source.Name
+	case len(m.patches) > 0:
+		return m.patches[len(m.patches)-1].Name
+	default:
+		return ""
+	}
+}
+
+// allow adds a rule to a patch, both in the model and in the loaded manifests. It reports whether that changed anything.
+func (p *verifier) allow(name string, rule rules.ID) (added bool) {
+	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
+		return false
+	}
+
+	patches := slices.Clone(p.set.TalosConfigPatches)
+	for _, m := range p.model.Members {
+		patches = append(patches, m.patches...)
+	}
+
+	for _, patch := range patches {
+		added = patch.Name == name && allow(patch, rule) || added
+	}
+
+	return added
+}
+
+// allow adds a rule to the annotation of a patch, and reports whether it was missing.
+func allow(patch *bootstrapv1.TalosConfigPatch, rule rules.ID) bool {
+	allowed := strings.FieldsFunc(patch.Annotations[bootstrapv1.AllowAnnotation], func(r rune) bool { return r == ',' })
+	if slices.Contains(allowed, string(rule)) {
+		return false
+	}
+
+	allowed = append(allowed, string(rule))
+	slices.Sort(allowed)
+	metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, strings.Join(allowed, ","))
+
+	return true
 }

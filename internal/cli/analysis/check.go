@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
@@ -21,109 +22,82 @@ import (
 // checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which also
 // names the affected machines.
 func (fs *Findings) checkObjects() {
-	for _, config := range fs.set.TalosClusterConfigs {
-		fs.addReport(machineconfig.KindTalosClusterConfig, config, validation.TalosClusterConfig(config))
-	}
+	validateEach(fs, machineconfig.KindTalosClusterConfig, fs.set.TalosClusterConfigs, validation.TalosClusterConfig)
+	validateEach(fs, machineconfig.KindTalosConfigPatch, fs.set.TalosConfigPatches, validation.TalosConfigPatchTargets)
+	validateEach(fs, machineconfig.KindTalosStorage, fs.set.TalosStorages, validation.TalosStorage)
+	validateEach(fs, machineconfig.KindTalosConfig, fs.set.TalosConfigs, validation.TalosConfig)
+	validateEach(fs, inventory.KindTalosControlPlane, fs.set.TalosControlPlanes, validation.TalosControlPlane)
+	validateEach(fs, "TalosControlPlaneTemplate", fs.set.TalosControlPlaneTemplates, validation.TalosControlPlaneTemplate)
+	validateEach(fs, inventory.KindTalosConfigTemplate, fs.set.TalosConfigTemplates, validation.TalosConfigTemplate)
+}
 
-	for _, patch := range fs.set.TalosConfigPatches {
-		fs.addReport(machineconfig.KindTalosConfigPatch, patch, validation.TalosConfigPatchTargets(patch))
-	}
+// validateEach adds the validation results of the objects of one kind, except the warnings that rendering also reports.
+func validateEach[T metav1.Object](fs *Findings, kind string, objects []T, validate func(T) validation.Report) {
+	for _, object := range objects {
+		ref, report := manifest.RefTo(kind, object), validate(object)
 
-	for _, storage := range fs.set.TalosStorages {
-		fs.addReport(machineconfig.KindTalosStorage, storage, validation.TalosStorage(storage))
-	}
+		for _, fault := range report.Faults {
+			fs.Add(Finding{Severity: SeverityError, Object: &ref, Path: fault.Field, Document: fault.Document, Field: fault.Pointer, Message: fault.Message}, "")
+		}
 
-	for _, config := range fs.set.TalosConfigs {
-		fs.addReport(machineconfig.KindTalosConfig, config, validation.TalosConfig(config))
-	}
-
-	for _, controlPlane := range fs.set.TalosControlPlanes {
-		fs.addReport(inventory.KindTalosControlPlane, controlPlane, validation.TalosControlPlane(controlPlane))
-	}
-
-	for _, template := range fs.set.TalosControlPlaneTemplates {
-		fs.addReport("TalosControlPlaneTemplate", template, validation.TalosControlPlaneTemplate(template))
-	}
-
-	for _, template := range fs.set.TalosConfigTemplates {
-		fs.addReport(inventory.KindTalosConfigTemplate, template, validation.TalosConfigTemplate(template))
+		for _, warning := range report.Warnings {
+			fs.warn(ref, warning.Field, "", "%s", warning.Message)
+		}
 	}
 }
 
-// addReport adds an object's validation results, except the warnings that rendering also reports.
-func (fs *Findings) addReport(kind string, object metav1.Object, report validation.Report) {
-	ref := manifest.Ref{Kind: kind, Namespace: object.GetNamespace(), Name: object.GetName()}
-
-	for _, fault := range report.Faults {
-		fs.Add(Finding{Severity: SeverityError, Object: &ref, Path: fault.Field, Document: fault.Document, Field: fault.Pointer, Message: fault.Message}, "")
-	}
-
-	for _, warning := range report.Warnings {
-		fs.warn(ref, warning.Field, "", "%s", warning.Message)
-	}
-}
-
-// checkUse warns about objects that apply to no machine in the input. It does nothing if the input has no Cluster.
-func (fs *Findings) checkUse(subjects []*inventory.Subject) {
+// warnUnused warns about objects that apply to no machine in the input. It does nothing if the input has no Cluster.
+func (fs *Findings) warnUnused(subjects []*inventory.Subject) {
 	if len(fs.set.Clusters) == 0 {
 		return
 	}
 
 	for _, config := range fs.set.TalosClusterConfigs {
 		if !fs.targetsCluster(config.Spec.ClusterTargeting, config.Namespace) {
-			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: config.Namespace, Name: config.Name}, "spec", "",
-				"targets no Cluster in the input%s", fs.meant(config.Spec.ClusterTargeting, config.Namespace))
+			fs.warn(manifest.RefTo(machineconfig.KindTalosClusterConfig, config), "spec", "",
+				"targets no Cluster in the input%s", fs.unknownClusterHint(config.Spec.ClusterTargeting, config.Namespace))
 		}
 	}
 
 	for _, controlPlane := range fs.set.TalosControlPlanes {
 		if inventory.ClusterOf(fs.set, controlPlane) == nil {
-			fs.warn(manifest.Ref{Kind: inventory.KindTalosControlPlane, Namespace: controlPlane.Namespace, Name: controlPlane.Name}, "", "",
-				"no Cluster in the input has it in spec.controlPlaneRef")
+			fs.warn(manifest.RefTo(inventory.KindTalosControlPlane, controlPlane), "", "", "no Cluster in the input has it in spec.controlPlaneRef")
 		}
 	}
 
 	for _, storage := range fs.set.TalosStorages {
-		if !selects(subjects, storage.Namespace, storage.Spec.ClusterTargeting, storage.Spec.MachineTargeting, "") {
-			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosStorage, Namespace: storage.Namespace, Name: storage.Name}, "spec", "",
-				"selects no machine in the input%s", fs.meant(storage.Spec.ClusterTargeting, storage.Namespace))
+		if !selectsAnyMachine(subjects, storage.Namespace, storage.Spec.ClusterTargeting, storage.Spec.MachineTargeting, "") {
+			fs.warn(manifest.RefTo(machineconfig.KindTalosStorage, storage), "spec", "",
+				"selects no machine in the input%s", fs.unknownClusterHint(storage.Spec.ClusterTargeting, storage.Namespace))
 		}
 	}
 
 	for _, patch := range fs.set.TalosConfigPatches {
-		fs.checkPatchUse(subjects, patch)
+		fs.warnUnusedPatch(subjects, patch)
 	}
 
 	for _, config := range fs.set.TalosConfigs {
 		if !slices.ContainsFunc(subjects, func(s *inventory.Subject) bool { return s.TalosConfig == config }) {
-			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosConfig, Namespace: config.Namespace, Name: config.Name}, "", "",
-				"no Machine in the input refers to it")
+			fs.warn(manifest.RefTo(machineconfig.KindTalosConfig, config), "", "", "no Machine in the input refers to it")
 		}
 	}
 
 	for _, template := range fs.set.TalosConfigTemplates {
 		if !inventory.UsesTemplate(fs.set, template) {
-			fs.warn(manifest.Ref{Kind: inventory.KindTalosConfigTemplate, Namespace: template.Namespace, Name: template.Name}, "", "",
-				"no MachineDeployment or MachineSet in the input refers to it")
+			fs.warn(manifest.RefTo(inventory.KindTalosConfigTemplate, template), "", "", "no MachineDeployment or MachineSet in the input refers to it")
 		}
 	}
 }
 
-func (fs *Findings) checkPatchUse(subjects []*inventory.Subject, patch *bootstrapv1.TalosConfigPatch) {
-	ref := manifest.Ref{Kind: machineconfig.KindTalosConfigPatch, Namespace: patch.Namespace, Name: patch.Name}
+func (fs *Findings) warnUnusedPatch(subjects []*inventory.Subject, patch *bootstrapv1.TalosConfigPatch) {
+	ref := manifest.RefTo(machineconfig.KindTalosConfigPatch, patch)
 
-	if slices.ContainsFunc(subjects, func(s *inventory.Subject) bool { return refersTo(s, patch) }) {
-		return
-	}
-
-	if patch.Spec.ClusterName == "" && patch.Spec.ClusterSelector == nil {
+	switch {
+	case slices.ContainsFunc(subjects, func(s *inventory.Subject) bool { return refersTo(s, patch) }):
+	case patch.Spec.ClusterName == "" && patch.Spec.ClusterSelector == nil:
 		fs.warn(ref, "spec", "", "has neither clusterName nor clusterSelector, and no TalosConfig in the input has it in spec.patchRefs: it applies to no machine")
-
-		return
-	}
-
-	if !selects(subjects, patch.Namespace, patch.Spec.ClusterTargeting, patch.Spec.MachineTargeting, patch.Spec.Role) {
-		fs.warn(ref, "spec", "", "selects no machine in the input%s", fs.meant(patch.Spec.ClusterTargeting, patch.Namespace))
+	case !selectsAnyMachine(subjects, patch.Namespace, patch.Spec.ClusterTargeting, patch.Spec.MachineTargeting, patch.Spec.Role):
+		fs.warn(ref, "spec", "", "selects no machine in the input%s", fs.unknownClusterHint(patch.Spec.ClusterTargeting, patch.Namespace))
 	}
 }
 
@@ -133,18 +107,16 @@ func refersTo(subject *inventory.Subject, patch *bootstrapv1.TalosConfigPatch) b
 }
 
 func (fs *Findings) targetsCluster(target bootstrapv1.ClusterTargeting, namespace string) bool {
-	for _, cluster := range fs.set.Clusters {
-		if ok, err := targeting.Cluster(target, namespace, cluster); ok && err == nil {
-			return true
-		}
-	}
+	return slices.ContainsFunc(fs.set.Clusters, func(cluster *clusterv1.Cluster) bool {
+		ok, err := targeting.Cluster(target, namespace, cluster)
 
-	return false
+		return ok && err == nil
+	})
 }
 
-// meant returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in the input. Otherwise
+// unknownClusterHint returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in the input. Otherwise
 // it returns "".
-func (fs *Findings) meant(target bootstrapv1.ClusterTargeting, namespace string) string {
+func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, namespace string) string {
 	if target.ClusterName == "" || fs.targetsCluster(target, namespace) {
 		return ""
 	}
@@ -159,15 +131,15 @@ func (fs *Findings) meant(target bootstrapv1.ClusterTargeting, namespace string)
 
 	message := fmt.Sprintf(": there is no Cluster %s/%s", namespace, target.ClusterName)
 
-	if near := cmp.Or(suggest.Nearest(target.ClusterName, names), suggest.Longer(target.ClusterName, names)); near != "" {
+	if near := suggest.Best(target.ClusterName, names); near != "" {
 		message += fmt.Sprintf("; did you mean clusterName: %s?", near)
 	}
 
 	return message
 }
 
-// selects reports whether an object applies to any of the machines. Invalid selectors are reported elsewhere.
-func selects(subjects []*inventory.Subject, namespace string, clusters bootstrapv1.ClusterTargeting, machines bootstrapv1.MachineTargeting, role bootstrapv1.MachineRole) bool {
+// selectsAnyMachine reports whether an object applies to any of the machines. Invalid selectors are reported elsewhere.
+func selectsAnyMachine(subjects []*inventory.Subject, namespace string, clusters bootstrapv1.ClusterTargeting, machines bootstrapv1.MachineTargeting, role bootstrapv1.MachineRole) bool {
 	for _, subject := range subjects {
 		inCluster, err := targeting.Cluster(clusters, namespace, subject.Cluster)
 		if err != nil || !inCluster || role != "" && role != subject.Machine.Role() {
@@ -184,10 +156,7 @@ func selects(subjects []*inventory.Subject, namespace string, clusters bootstrap
 
 // sort orders findings by input file, document and line. Findings without a location come last.
 func (fs *Findings) sort() {
-	rank := map[string]int{}
-	for i, file := range fs.set.FileNames() {
-		rank[file] = i
-	}
+	files := fs.set.FileNames()
 
 	slices.SortStableFunc(fs.all, func(a, b *Finding) int {
 		switch {
@@ -200,7 +169,7 @@ func (fs *Findings) sort() {
 		}
 
 		return cmp.Or(
-			cmp.Compare(rank[a.Location.File], rank[b.Location.File]),
+			cmp.Compare(slices.Index(files, a.Location.File), slices.Index(files, b.Location.File)),
 			cmp.Compare(a.Location.Document, b.Location.Document),
 			cmp.Compare(a.Location.Line, b.Location.Line),
 			cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)),

@@ -11,15 +11,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
-func hostRef(host *infrastructurev1.TalosHost) manifest.Ref {
-	return manifest.Ref{Kind: infrastructurev1.TalosHostKind, Namespace: host.Namespace, Name: host.Name}
-}
-
 // checkCopiedHosts finds the addresses and UUIDs that remain from copying a host's manifest.
 func (fs *Findings) checkCopiedHosts() {
 	for _, host := range fs.set.TalosHosts {
 		for _, each := range hosts.Duplicates(host, fs.set.TalosHosts) {
-			finding := Finding{Severity: SeverityError, Object: new(hostRef(host)), Path: each.Field}
+			finding := Finding{Severity: SeverityError, Object: new(manifest.RefTo(infrastructurev1.TalosHostKind, host)), Path: each.Field}
 			effect := "neither host gets a config: correct one of them"
 
 			// Some firmware gives every board the same UUID.
@@ -40,7 +36,7 @@ func (fs *Findings) checkHost(subject *inventory.Subject, rendered inventory.Res
 		return
 	}
 
-	ref, address, cluster := hostRef(host), host.Spec.Address, subject.Cluster
+	ref, address, cluster := manifest.RefTo(infrastructurev1.TalosHostKind, host), host.Spec.Address, subject.Cluster
 
 	if subnet, inside := hosts.SubnetContaining(cluster, address); inside {
 		fs.Add(Finding{Severity: SeverityError, Object: &ref, Path: "spec.address", Message: fmt.Sprintf(
@@ -72,7 +68,7 @@ func (fs *Findings) checkStaticAddresses(host *infrastructurev1.TalosHost, rende
 
 		for _, other := range fs.set.TalosHosts {
 			if other.Spec.Address == address && other.Namespace == host.Namespace && host.Spec.Address != address {
-				fs.Add(Finding{Severity: SeverityError, Object: new(hostRef(host)), Message: fmt.Sprintf(
+				fs.Add(Finding{Severity: SeverityError, Object: new(manifest.RefTo(infrastructurev1.TalosHostKind, host)), Message: fmt.Sprintf(
 					"the config has the static address %s, which belongs to TalosHost %s: correct the patch that sets it", address, other.Name)}, "")
 			}
 		}

@@ -3,8 +3,10 @@
 package analysis
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
@@ -110,10 +112,15 @@ func (m MachineDiff) Lines() []string {
 	return lines
 }
 
-// Summary counts the machines that change and those that reboot.
+// Summary formats the result of CountChanges.
 func Summary(machines []MachineDiff) string {
-	var changed, reboots int
+	changed, reboots := CountChanges(machines)
 
+	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)
+}
+
+// CountChanges returns the number of machines that change, and the number that reboot.
+func CountChanges(machines []MachineDiff) (changed, reboots int) {
 	for _, m := range machines {
 		if m.Effect != EffectUnchanged {
 			changed++
@@ -124,5 +131,27 @@ func Summary(machines []MachineDiff) string {
 		}
 	}
 
-	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)
+	return changed, reboots
+}
+
+// GroupDiffs groups the machines that have the same effect, changes and notes. The groups are in EffectOrder.
+func GroupDiffs(diffs []MachineDiff) [][]MachineDiff {
+	var groups [][]MachineDiff
+
+	index := map[string]int{}
+
+	for _, diff := range diffs {
+		key := fmt.Sprintf("%s %q %q", diff.Effect, diff.ChangeLines(), diff.Notes)
+		if _, known := index[key]; !known {
+			index[key], groups = len(groups), append(groups, nil)
+		}
+
+		groups[index[key]] = append(groups[index[key]], diff)
+	}
+
+	slices.SortStableFunc(groups, func(a, b []MachineDiff) int {
+		return cmp.Compare(slices.Index(EffectOrder, a[0].Effect), slices.Index(EffectOrder, b[0].Effect))
+	})
+
+	return groups
 }

@@ -49,7 +49,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
 	side := diffSide{input: rendered.Input, fingerprint: fingerprint, talos: settings, config: rendered.Bytes, result: rendered}
 
-	for _, missing := range rendered.StandIns {
+	for _, missing := range rendered.Missing {
 		if missing.Ref.Kind != machineconfig.KindCluster {
 			side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
 		}

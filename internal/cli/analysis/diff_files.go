@@ -36,7 +36,7 @@ type fileSide struct {
 
 func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) fileSide {
 	side := fileSide{Findings: found, checks: &Findings{set: found.set}, renderer: inventory.NewRenderer(found.set)}
-	side.renderer.StandIns, side.renderer.Placeholders = true, true
+	side.renderer.AllowMissing, side.renderer.Placeholders = true, true
 	side.checks.checkFiles(side.renderer, subjects, complete && found.Count(SeverityError) == 0)
 
 	return side
@@ -149,7 +149,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	return diff, true
 }
 
-// EffectCreated describes a machine that only the new files have.
+// created describes a machine that only the new files have.
 func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
 	diff := MachineDiff{Object: subject.Ref, Effect: EffectCreated}
 

@@ -15,14 +15,12 @@ func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*invento
 
 	for _, patches := range renderer.AllPatches() {
 		for _, patch := range patches {
-			for _, warning := range patch.UnfilledVariables() {
-				fs.Add(Finding{Severity: SeverityWarning, Message: warning}, "")
-			}
+			fs.addWarnings(patch.UnfilledVariables(), "")
 		}
 	}
 
 	if complete {
-		fs.checkUse(subjects)
+		fs.warnUnused(subjects)
 	}
 }
 

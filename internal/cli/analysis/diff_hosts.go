@@ -3,6 +3,7 @@
 package analysis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,12 +21,9 @@ func onHost(subject *inventory.Subject) bool {
 
 // release describes what happens to a host once its Machine is deleted, given both sets of files.
 func (c *fileComparison) release(old *inventory.Subject) (resets bool, outcome string) {
-	host := old.Host(c.after.set)
-	if host == nil {
-		host = old.Host(c.before.set)
-	}
+	host := cmp.Or(old.Host(c.after.set), old.Host(c.before.set))
 
-	cluster := manifest.Ref{Kind: machineconfig.KindCluster, Namespace: old.Cluster.Namespace, Name: old.Cluster.Name}
+	cluster := manifest.RefTo(machineconfig.KindCluster, old.Cluster)
 	wholeCluster := c.isDeleted(cluster) || old.Machine.ControlPlane && c.isDeleted(old.Owner())
 
 	if policy := host.Spec.Release.Policy; policy == infrastructurev1.ReleaseRetain || policy == "" && wholeCluster {

@@ -124,14 +124,8 @@ func Explain(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.L
 
 func originOf(set *manifest.Set, subject *inventory.Subject, source machineconfig.Source) Origin {
 	ref, path := subject.Object(source)
-	origin := Origin{Layer: source.Layer, Ref: ref, Path: path}
 
-	if object := set.Object(ref); object != nil {
-		location := object.At(path)
-		origin.Location = &location
-	}
-
-	return origin
+	return Origin{Layer: source.Layer, Ref: ref, Path: path, Location: set.Locate(ref, path)}
 }
 
 // Identifies reports whether the value is a document's apiVersion, kind or name.

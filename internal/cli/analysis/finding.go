@@ -69,13 +69,9 @@ func (f *Finding) String() string {
 		parts = append(parts, f.Object.String())
 	}
 
-	for _, part := range []string{prose.InLine(f.Path), prose.InLine(f.Document), prose.InLine(f.Field), prose.Printable(f.Message)} {
-		if part != "" {
-			parts = append(parts, part)
-		}
-	}
+	parts = append(parts, prose.InLine(f.Path), prose.InLine(f.Document), prose.InLine(f.Field), prose.Printable(f.Message))
 
-	text := strings.ReplaceAll(strings.Join(parts, ": "), "\n", "\n    ")
+	text := strings.ReplaceAll(prose.JoinNonEmpty(": ", parts...), "\n", "\n    ")
 
 	if len(f.Machines) > 0 {
 		separator := " "
@@ -107,10 +103,7 @@ func (fs *Findings) All() []*Finding { return fs.all }
 // Add adds a finding. machine is empty if the finding does not depend on one.
 func (fs *Findings) Add(finding Finding, machine string) {
 	if finding.Object != nil && finding.Location == nil {
-		if object := fs.set.Object(*finding.Object); object != nil {
-			location := object.At(finding.Path)
-			finding.Location = &location
-		}
+		finding.Location = fs.set.Locate(*finding.Object, finding.Path)
 	}
 
 	known := finding.String()
@@ -158,20 +151,6 @@ func (fs *Findings) AddProblems() {
 	}
 }
 
-// addMissing adds the joined MissingErrors of an inventory.
-func (fs *Findings) addMissing(err error) {
-	joined, ok := err.(interface{ Unwrap() []error })
-	if !ok {
-		return
-	}
-
-	for _, each := range joined.Unwrap() {
-		if missing, ok := errors.AsType[*inventory.MissingError](each); ok {
-			fs.Add(Finding{Severity: SeverityError, Object: &missing.From, Path: missing.Field, Message: missing.Error()}, "")
-		}
-	}
-}
-
 // AddRender adds the subject's render errors.
 func (fs *Findings) AddRender(subject *inventory.Subject, err error) {
 	faults := machineconfig.Errors(err)
@@ -180,15 +159,15 @@ func (fs *Findings) AddRender(subject *inventory.Subject, err error) {
 	}
 
 	for _, fault := range faults {
-		if finding := fromFault(subject, fault); !fs.toldAlready(&finding) {
+		if finding := findingFromError(subject, fault); !fs.alreadyReported(&finding) {
 			fs.Add(finding, subject.Machine.Name)
 		}
 	}
 }
 
-// toldAlready reports whether single-object validation already found an error in the same field, possibly with a different
+// alreadyReported reports whether single-object validation already found an error in the same field, possibly with a different
 // message.
-func (fs *Findings) toldAlready(finding *Finding) bool {
+func (fs *Findings) alreadyReported(finding *Finding) bool {
 	return finding.Field != "" && slices.ContainsFunc(fs.all, func(each *Finding) bool {
 		return each.Severity == SeverityError && len(each.Machines) == 0 &&
 			each.Object != nil && finding.Object != nil && *each.Object == *finding.Object &&
@@ -196,7 +175,7 @@ func (fs *Findings) toldAlready(finding *Finding) bool {
 	})
 }
 
-func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
+func findingFromError(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 	finding := Finding{
 		Severity: SeverityError, Layer: fault.Source.Layer, Document: fault.Document, Field: fault.Field,
 		Reason: fault.Reason, Message: fault.Err.Error(),
@@ -227,9 +206,7 @@ func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 // addPatches validates each patch on its own, whether or not it selects a machine.
 func (fs *Findings) addPatches(namespace string, patches []*machineconfig.Patch) {
 	for _, patch := range patches {
-		for _, warning := range patch.UnfilledVariables() {
-			fs.Add(Finding{Severity: SeverityWarning, Message: warning}, "")
-		}
+		fs.addWarnings(patch.UnfilledVariables(), "")
 
 		for _, fault := range machineconfig.Errors(patch.Check()) {
 			fs.Add(Finding{
@@ -261,7 +238,11 @@ func (fs *Findings) warn(ref manifest.Ref, path, machine, format string, args ..
 
 // AddWarnings adds the warnings of a rendered config.
 func (fs *Findings) AddWarnings(subject *inventory.Subject, rendered inventory.Result) {
-	for _, warning := range rendered.Warnings {
-		fs.Add(Finding{Severity: SeverityWarning, Message: warning}, subject.Machine.Name)
+	fs.addWarnings(rendered.Warnings, subject.Machine.Name)
+}
+
+func (fs *Findings) addWarnings(warnings []string, machine string) {
+	for _, warning := range warnings {
+		fs.Add(Finding{Severity: SeverityWarning, Message: warning}, machine)
 	}
 }

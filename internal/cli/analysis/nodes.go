@@ -24,20 +24,29 @@ func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluste
 		return nil, err
 	}
 
-	machines := &clusterv1.MachineList{}
-	if err := c.List(ctx, machines, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
-		return nil, fmt.Errorf("list the Machines of Cluster %s: %w", cluster.Name, err)
+	machines, err := ListMachines(ctx, c, cluster)
+	if err != nil {
+		return nil, err
 	}
 
-	known := make([]talos.Machine, len(machines.Items))
-
-	for i := range machines.Items {
-		if known[i] = talos.MachineOf(&machines.Items[i]); len(known[i].Addresses) == 0 {
-			known[i].Addresses = infrastructureAddresses(ctx, c, &machines.Items[i])
+	known := make([]talos.Machine, len(machines))
+	for i := range machines {
+		if known[i] = talos.MachineOf(&machines[i]); len(known[i].Addresses) == 0 {
+			known[i].Addresses = infrastructureAddresses(ctx, c, &machines[i])
 		}
 	}
 
 	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, rotation, known)
+}
+
+// ListMachines returns the Machines of a Cluster.
+func ListMachines(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	if err := c.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
+		return nil, fmt.Errorf("list the Machines of Cluster %s: %w", cluster.Name, err)
+	}
+
+	return list.Items, nil
 }
 
 // ReadBundle reads the secrets bundle of a Cluster, and the state of the rotation of its Talos CA.

@@ -3,6 +3,7 @@
 package analysis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,7 +11,6 @@ import (
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -36,15 +36,9 @@ func PathsOfMachines(set *manifest.Set) Paths {
 			continue
 		}
 
-		var machines []clusterv1.Machine
+		machines := slices.DeleteFunc(manifest.In(set.Machines, cluster.Namespace), func(m clusterv1.Machine) bool { return m.Spec.ClusterName != cluster.Name })
 
-		for _, machine := range set.Machines {
-			if machine.Namespace == cluster.Namespace && machine.Spec.ClusterName == cluster.Name {
-				machines = append(machines, *machine)
-			}
-		}
-
-		paths[cluster] = new(upgradepath.Of(tcp, clusterConfigOf(set, cluster), machines))
+		paths[cluster] = new(upgradepath.Of(tcp, set.ClusterConfigOf(cluster), machines))
 	}
 
 	return paths
@@ -109,7 +103,7 @@ func followsHops(set *manifest.Set, subject *inventory.Subject) bool {
 
 // specifiedVersions leaves out what is invalid, which rendering reports.
 func specifiedVersions(set *manifest.Set, subject *inventory.Subject) upgradepath.Versions {
-	settings, _ := machineconfig.TalosFor(clusterConfigOf(set, subject.Cluster), subject.Machine.Labels)
+	settings, _ := machineconfig.TalosFor(set.ClusterConfigOf(subject.Cluster), subject.Machine.Labels)
 	talos, _ := version.ParseTalos(settings.Version)
 	kubernetes, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
 
@@ -118,20 +112,6 @@ func specifiedVersions(set *manifest.Set, subject *inventory.Subject) upgradepat
 	}
 
 	return upgradepath.Versions{Talos: talos, Kubernetes: kubernetes}
-}
-
-func clusterConfigOf(set *manifest.Set, cluster *clusterv1.Cluster) *bootstrapv1.TalosClusterConfig {
-	var configs []bootstrapv1.TalosClusterConfig
-
-	for _, config := range set.TalosClusterConfigs {
-		if config.Namespace == cluster.Namespace {
-			configs = append(configs, *config)
-		}
-	}
-
-	config, _ := machineconfig.SelectClusterConfig(cluster, configs) // rendering reports the error
-
-	return config
 }
 
 func pathName(subject *inventory.Subject) string {
@@ -143,11 +123,7 @@ func pathName(subject *inventory.Subject) string {
 }
 
 func (p Paths) of(subject *inventory.Subject) *upgradepath.Path {
-	if path := p[subject.Cluster]; path != nil {
-		return path
-	}
-
-	return &upgradepath.Path{}
+	return cmp.Or(p[subject.Cluster], &upgradepath.Path{})
 }
 
 // Stops returns a machine's versions after each hop that changes them.

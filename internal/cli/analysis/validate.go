@@ -70,7 +70,9 @@ func validate(set *manifest.Set, notes Notes, firstInstall bool) ValidateResult 
 // Subjects returns the machines in the set and adds their unresolved references to the findings.
 func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject {
 	subjects, others, err := inventory.Subjects(fs.set)
-	fs.addMissing(err)
+	for _, missing := range inventory.MissingErrors(err) {
+		fs.Add(Finding{Severity: SeverityError, Object: &missing.From, Path: missing.Field, Message: missing.Error()}, "")
+	}
 
 	for _, other := range others {
 		ignored(fmt.Sprintf("%s has no configRef to an Ichor kind and is ignored", other))
@@ -89,7 +91,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall boo
 	}
 
 	renderer := inventory.NewRenderer(set)
-	renderer.StandIns, renderer.Placeholders, renderer.Proposed = true, true, true
+	renderer.AllowMissing, renderer.Placeholders, renderer.Proposed = true, true, true
 	renderer.FirstInstall = firstInstall
 
 	for namespace, patches := range renderer.AllPatches() {
@@ -101,8 +103,8 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall boo
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, true)
 
-		for _, standIn := range rendered.StandIns {
-			found.warn(standIn.Ref, standIn.Field, "", "%s", standIn.Message)
+		for _, missing := range rendered.Missing {
+			found.warn(missing.Ref, missing.Field, "", "%s", missing.Message)
 		}
 
 		if err != nil {
@@ -126,7 +128,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall boo
 
 	// An object that appears unused may target a machine whose references could not be resolved.
 	if complete {
-		found.checkUse(subjects)
+		found.warnUnused(subjects)
 	}
 
 	slices.Sort(names)

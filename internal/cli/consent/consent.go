@@ -5,7 +5,6 @@ package consent
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -55,7 +54,7 @@ func (s Set) Has(kind Kind, subject string) bool { return s[Item{kind, subject}]
 func (s Set) Subjects(kind Kind) []string {
 	var subjects []string
 
-	for item := range maps.Keys(s) {
+	for item := range s {
 		if item.Kind == kind {
 			subjects = append(subjects, item.Subject)
 		}

@@ -139,7 +139,7 @@ func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 	g.Expect(disruptions.Subjects(consent.Resets)).To(HaveLen(1))
 }
 
-func TestADevicePathIsNotPromisedToBeTheDiskThatHadItBeforeTheInstall(t *testing.T) {
+func TestResetPromptWarnsThatADevicePathMayNameAnotherDisk(t *testing.T) {
 	g := NewWithT(t)
 	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
 	host.Spec.Release.WipeDisks, host.Status.Disks = []string{"/dev/sdb"}, []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}

@@ -100,13 +100,13 @@ func (e *endpoint) UnmarshalText(text []byte) error {
 func (s *source) checkEndpoint() {
 	pointer := endpointValue.pointer(s.id)
 	if node := find(s.root, pointer); pointer != "" && node != nil && node.Decode(&endpoint{}) != nil {
-		s.fault(pointer, node.Line, "must have the form https://host:port: set the cluster's real endpoint")
+		s.addError(pointer, node.Line, "must have the form https://host:port: set the cluster's real endpoint")
 	}
 }
 
-// takeClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed values stay, so that
+// extractClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed values stay, so that
 // they are reported as errors.
-func (c *converter) takeClusterValues(s *source) {
+func (c *converter) extractClusterValues(s *source) {
 	for _, value := range clusterValues {
 		pointer := value.pointer(s.id)
 		if pointer == "" || value.kind == k8s.KubeNetworkConfig && slices.Contains(c.options.Allow, rules.ClusterNetwork) {

@@ -4,6 +4,7 @@ package convert
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -101,27 +102,24 @@ type Result struct {
 
 // Convert turns documents into a patch, preserving their order. On failure, it returns an *Error that lists every problem.
 func Convert(documents []Document, options Options) (*Result, error) {
-	c := &converter{options: options, secret: newVault(options), out: &Result{}}
+	c := &converter{options: options, secret: newValueStore(options), out: &Result{}}
 
-	size := 0
-	for i := range documents {
-		size += len(bytes.TrimLeft(documents[i].Data, "\n"))
-	}
+	var size, nonEmpty int
 
-	if size > maxInput {
-		return nil, &Error{[]Fault{{Message: fmt.Sprintf("the documents have more than %d MiB: no patch can be that large; %s", maxInput>>20, largeManifestAdvice)}}}
-	}
+	for _, document := range documents {
+		size += len(bytes.TrimLeft(document.Data, "\n"))
 
-	filled := 0
-
-	for i := range documents {
-		if len(bytes.TrimSpace(documents[i].Data)) > 0 {
-			filled++
+		if len(bytes.TrimSpace(document.Data)) > 0 {
+			nonEmpty++
 		}
 	}
 
-	if filled > maxDocuments {
-		return nil, &Error{[]Fault{{Message: fmt.Sprintf("there are %d documents, and a TalosConfigPatch holds 128, with as many deletions: convert them in several parts", filled)}}}
+	if size > maxInput {
+		return nil, errorf(Place{}, "the documents have more than %d MiB: no patch can be that large; %s", maxInput>>20, largeManifestAdvice)
+	}
+
+	if nonEmpty > maxDocuments {
+		return nil, errorf(Place{}, "there are %d documents, and a TalosConfigPatch holds 128, with as many deletions: convert them in several parts", nonEmpty)
 	}
 
 	sources := c.dropRepetitions(c.parse(documents))
@@ -151,11 +149,9 @@ type converter struct {
 	options   Options
 	sources   []*source
 	removals  []removal
-	documents []machineconfigv1alpha1.Document
-	written   []*source // the source of each entry in documents
-	secret    *vault
+	documents []machineconfigv1alpha1.Document // out.documents has the source of each
+	secret    *valueStore
 	faults    []Fault
-	comments  bool
 
 	// placeholders is set if the secrets of a complete config are placeholders.
 	placeholders bool
@@ -174,19 +170,19 @@ func (c *converter) parse(documents []Document) []*source {
 	for _, document := range documents {
 		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: document.Data, policy: rules.Policy{Allowed: c.options.Allow}}
 		s.done = !s.parse(document.Data)
-		c.comments = c.comments || s.comments || document.Commented
+		c.out.Comments = c.out.Comments || s.comments || document.Commented
 
 		switch found := resourcesOf(s); {
 		case !s.done && s.root == nil:
 		case len(found) > 0:
 			resources = append(resources, found...)
-		case s.runsIntoConfig():
-			s.fault("", find(s.root, "/version").Line, `another config starts here without a "---" line: pass the output of talosctl get machineconfig unchanged`)
+		case s.lacksSeparator():
+			s.addError("", find(s.root, "/version").Line, `another config starts here without a "---" line: pass the output of talosctl get machineconfig unchanged`)
 			c.faults = append(c.faults, s.faults...)
 		case len(resources) > 0:
-			after = append(after, c.measured(s))
+			after = append(after, c.limitSize(s))
 		default:
-			before = append(before, c.measured(s))
+			before = append(before, c.limitSize(s))
 		}
 
 		if c.values > maxValues {
@@ -197,9 +193,9 @@ func (c *converter) parse(documents []Document) []*source {
 	return slices.Concat(before, c.unwrap(resources), after)
 }
 
-// measured marks a parsed document as done if it exceeds the limits of a patch.
-func (c *converter) measured(s *source) *source {
-	s.done = s.done || !c.measure(s)
+// limitSize marks a parsed document as done if it exceeds the limits of a patch.
+func (c *converter) limitSize(s *source) *source {
+	s.done = s.done || !c.checkLimits(s)
 
 	return s
 }
@@ -209,15 +205,17 @@ func (c *converter) add(s *source) {
 	c.sources = append(c.sources, s)
 
 	if !s.done {
-		c.takeClusterValues(s)
-		c.takeInstaller(s)
+		c.extractClusterValues(s)
+		c.extractInstaller(s)
 	}
 
 	if !s.done && s.load() {
 		c.convert(s)
 	}
 
-	c.faults = append(c.faults, s.inOrder()...)
+	slices.SortStableFunc(s.faults, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
+
+	c.faults = append(c.faults, s.faults...)
 	c.out.Warnings = append(c.out.Warnings, s.warnings...)
 }
 
@@ -226,12 +224,12 @@ func (c *converter) convert(s *source) {
 	for _, each := range s.removed {
 		deletion, err := each.deletion()
 		if err != nil {
-			s.fault(each.pointer(), each.Line, err.Error())
+			s.addError(each.pointer(), each.Line, err.Error())
 
 			continue
 		}
 
-		each.made, each.order = deletion, len(c.sources)
+		each.converted, each.order = deletion, len(c.sources)
 		c.removals = append(c.removals, each)
 	}
 
@@ -245,9 +243,9 @@ func (c *converter) convert(s *source) {
 		s.report(found)
 	}
 
-	if made, ok := s.typed(c.secret); ok {
-		c.documents = append(c.documents, made)
-		c.written = append(c.written, s)
+	if converted, ok := s.toAPIDocument(c.secret); ok {
+		c.documents = append(c.documents, converted)
+		c.out.documents = append(c.out.documents, s)
 	}
 }
 
@@ -258,7 +256,7 @@ func (c *converter) result() (*Result, error) {
 		ObjectMeta: metav1.ObjectMeta{Name: c.options.Name, Namespace: c.options.Namespace},
 		Spec:       bootstrapv1.TalosConfigPatchSpec{Layer: c.options.Layer, Role: c.options.Role, Documents: c.documents},
 	}
-	result.Secret, result.ConfigMap, result.Comments, result.documents = c.secret.object(), c.secret.configMap(), c.comments, c.written
+	result.Secret, result.ConfigMap = c.secret.object(), c.secret.configMap()
 
 	if len(c.options.Allow) > 0 {
 		ids := make([]string, len(c.options.Allow))
@@ -273,15 +271,15 @@ func (c *converter) result() (*Result, error) {
 	seen := map[bootstrapv1.PatchDeletion]bool{}
 
 	for _, each := range c.removals {
-		if !seen[each.made] {
-			seen[each.made] = true
-			result.Patch.Spec.Deletions = append(result.Patch.Spec.Deletions, each.made)
+		if !seen[each.converted] {
+			seen[each.converted] = true
+			result.Patch.Spec.Deletions = append(result.Patch.Spec.Deletions, each.converted)
 			result.deletions = append(result.deletions, each)
 		}
 	}
 
 	if result.Empty() && len(result.Notes) == 0 {
-		return nil, &Error{[]Fault{{Place: c.sources[0].place, Message: "the documents set nothing and delete nothing"}}}
+		return nil, errorf(c.sources[0].place, "the documents set nothing and delete nothing")
 	}
 
 	return result, result.checkSize()
@@ -297,14 +295,14 @@ const largeManifestAdvice = "a whole machine config must fit in a Secret of 1 Mi
 // and later documents, but a TalosConfigPatch applies deletions after all documents.
 func (c *converter) checkOrder() {
 	for _, each := range c.removals {
-		for _, s := range c.written {
+		for _, s := range c.out.documents {
 			if s.order < each.order || s.id != each.id {
 				continue
 			}
 
 			if pointer, ok := each.setAgain(s); ok {
 				c.faults = append(c.faults, Fault{
-					Place: Place{File: each.place.File, Index: each.place.Index, Line: each.Line, Document: each.id.String(), Pointer: each.pointer()},
+					Place: each.at(),
 					Message: fmt.Sprintf("is deleted here and set again (%s): a TalosConfigPatch deletes after its documents are merged, so this needs two patches: "+
 						"convert the deletion and the later documents separately, and give the second patch a higher priority", s.at(pointer)),
 				})

@@ -3,13 +3,11 @@
 package convert
 
 import (
-	"slices"
 	"strconv"
-
-	"go.yaml.in/yaml/v4"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // removal is one `$patch: delete`.
@@ -19,11 +17,16 @@ type removal struct {
 	id    merge.ID
 	place Place
 
-	made  bootstrapv1.PatchDeletion
-	order int
+	converted bootstrapv1.PatchDeletion
+	order     int
 }
 
 func (r removal) pointer() string { return merge.JoinPointer(r.Tokens) }
+
+// at returns the location of the deletion in the input.
+func (r removal) at() Place {
+	return Place{File: r.place.File, Index: r.place.Index, Line: r.Line, Document: r.id.String(), Pointer: r.pointer()}
+}
 
 // deletion converts the removal to its API form.
 func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
@@ -50,21 +53,10 @@ func (r removal) setAgain(s *source) (string, bool) {
 	}
 
 	for i, item := range node.Content {
-		if _, value := child(item, r.Key); value != nil && value.Value == r.Value {
+		if _, value := yamlsyntax.Child(item, r.Key); value != nil && value.Value == r.Value {
 			return r.pointer() + "/" + strconv.Itoa(i), true
 		}
 	}
 
 	return "", false
-}
-
-// removals collects the removals of one document.
-type removals struct {
-	id      merge.ID
-	place   Place
-	removed []removal
-}
-
-func (r *removals) add(node *yaml.Node, tokens []string) {
-	r.removed = append(r.removed, removal{Deletion: merge.Deletion{Tokens: slices.Clone(tokens), Line: node.Line}, id: r.id, place: r.place})
 }

@@ -17,13 +17,20 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // differ reduces a document to the patch that produces it from the corresponding base document, and collects the necessary deletions.
 type differ struct {
-	removals
-
 	document config.Document
+	id       merge.ID
+	place    Place
+	removed  []removal
+}
+
+// add records the deletion of a value, at the line of a node.
+func (d *differ) add(node *yaml.Node, tokens []string) {
+	d.removed = append(d.removed, removal{Deletion: merge.Deletion{Tokens: slices.Clone(tokens), Line: node.Line}, id: d.id, place: d.place})
 }
 
 func (d *differ) reduce(s *source) error {
@@ -38,13 +45,13 @@ func (d *differ) reduce(s *source) error {
 	}
 
 	// These values were already removed from the source.
-	(&converter{out: &Result{}}).takeClusterValues(base)
+	(&converter{out: &Result{}}).extractClusterValues(base)
 
 	d.place = s.place
 	s.pruned, s.done = true, !d.fields(base.root, s.root, nil, identityKeys...)
 
 	if row, owned := machineconfigv1alpha1.Denied(d.id.Kind); owned && !s.done && d.id.Kind != k8s.KubeClusterConfig {
-		s.fault("", 0, "differs from the document that Ichor generates from the secrets bundle and the endpoint (https://host:port): "+
+		s.addError("", 0, "differs from the document that Ichor generates from the secrets bundle and the endpoint (https://host:port): "+
 			"a patch cannot hold the additions; for a running cluster, keep them with clusterctl ichor adopt; otherwise use "+row.Instead)
 
 		s.done = true
@@ -74,7 +81,7 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 // fields reduces a map. The keys in keep identify it and always stay.
 func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
 	for pair := range slices.Chunk(base.Content, 2) {
-		if _, value := child(want, pair[0].Value); (value == nil || isNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
+		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || isNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
 			d.remove(want, pair[1], below(tokens, pair[0].Value))
 		}
 	}
@@ -82,7 +89,7 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 	var kept []*yaml.Node
 
 	for pair := range slices.Chunk(want.Content, 2) {
-		switch _, value := child(base, pair[0].Value); {
+		switch _, value := yamlsyntax.Child(base, pair[0].Value); {
 		case slices.Contains(keep, pair[0].Value):
 			kept = append(kept, pair...)
 		case value == nil && pair[1].Kind == yaml.SequenceNode && len(pair[1].Content) == 0:
@@ -98,10 +105,9 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 
 // remove deletes a base value that the config does not have. Secrets stay, and so do the images of running components, which follow the Machine's version.
 func (d *differ) remove(at, value *yaml.Node, tokens []string) {
-	_, pointers := clone(value)
-	runs := textOf(at, "disabled") != "true" && textOf(at, "enabled") != "false"
+	runs := scalarField(at, "disabled") != "true" && scalarField(at, "enabled") != "false"
 
-	for _, pointer := range pointers {
+	for _, pointer := range pointersIn(value) {
 		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || runs && path.Base(pointer) == "image" {
 			if value.Kind == yaml.MappingNode {
 				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
@@ -132,9 +138,9 @@ func (d *differ) items(base, want *yaml.Node, tokens []string) {
 // namedItems reduces a list whose items merge by name.
 func (d *differ) namedItems(base, want *yaml.Node, tokens []string) {
 	for _, item := range base.Content {
-		name := textOf(item, "name")
+		name := scalarField(item, "name")
 
-		if i := slices.IndexFunc(want.Content, func(each *yaml.Node) bool { return textOf(each, "name") == name }); i < 0 {
+		if i := slices.IndexFunc(want.Content, func(each *yaml.Node) bool { return scalarField(each, "name") == name }); i < 0 {
 			d.add(want, below(tokens, name))
 		} else if !d.fields(item, want.Content[i], below(tokens, name), "name") {
 			want.Content = slices.Delete(want.Content, i, i+1)

@@ -46,13 +46,7 @@ func (f Fault) String() string {
 		parts = append(parts, f.Place.String(), fmt.Sprintf("document %d", f.Index))
 	}
 
-	for _, part := range []string{prose.InLine(f.Document), prose.InLine(f.Pointer), prose.Printable(f.Message)} {
-		if part != "" {
-			parts = append(parts, part)
-		}
-	}
-
-	return strings.Join(parts, ": ")
+	return prose.JoinNonEmpty(": ", append(parts, prose.InLine(f.Document), prose.InLine(f.Pointer), prose.Printable(f.Message))...)
 }
 
 // Error reports a failed conversion. It has at least one Fault, and they are in input order.
@@ -66,4 +60,8 @@ func (e *Error) Error() string {
 	}
 
 	return strings.Join(lines, "\n")
+}
+
+func errorf(place Place, format string, args ...any) error {
+	return &Error{[]Fault{{place, fmt.Sprintf(format, args...)}}}
 }

@@ -3,30 +3,33 @@
 package convert
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	kjson "sigs.k8s.io/json"
+
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// notOffered returns the message for an unknown field, with a suggestion if possible.
-func notOffered(name string, known fields) string {
+// unknownFieldMessage returns the message for an unknown field, with a suggestion if possible.
+func unknownFieldMessage(name string, known fields) string {
 	var names []string
 
 	for each, field := range known.byName {
-		if _, _, resolves := machineconfigv1alpha1.Resolves(field); !resolves && refusal(field) == "" {
+		if _, _, resolves := machineconfigv1alpha1.Resolves(field); !resolves && rejectionOf(field) == "" {
 			names = append(names, each)
 		}
 	}
 
-	near := cmp.Or(suggest.Nearest(name, names), suggest.Longer(name, names))
-
-	switch {
+	switch near := suggest.Best(name, names); {
 	case near != "":
 		return fmt.Sprintf("unknown field; did you mean %s?", near)
 	case len(names) <= maxNamed:
@@ -39,8 +42,8 @@ func notOffered(name string, known fields) string {
 // maxNamed limits how many valid fields a message lists.
 const maxNamed = 12
 
-// refusal returns the reason why patches cannot set a field, or "".
-func refusal(field reflect.StructField) string {
+// rejectionOf returns the reason why patches cannot set a field, or "".
+func rejectionOf(field reflect.StructField) string {
 	// Strip the leading field name, because the caller reports the full path.
 	_, why, _ := strings.Cut(machineconfigv1alpha1.Refusal(field), ": ")
 	if why != "" && !strings.Contains(why, "use ") {
@@ -50,37 +53,14 @@ func refusal(field reflect.StructField) string {
 	return why
 }
 
-// refusedAt returns a forbidden field at or above the pointer and the reason, or empty strings.
-func refusedAt(id merge.ID, pointer string) (above, why string) {
-	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(id.Kind)
-	if !ok {
-		return "", ""
-	}
+// rejectedAt returns a forbidden field at or above the pointer and the reason, or empty strings.
+func rejectedAt(id merge.ID, pointer string) (above, why string) {
+	tokens := merge.PointerTokens(pointer)
 
-	t := member.Type
-
-	for _, token := range merge.PointerTokens(pointer) {
-		t = target(t)
-		above += "/" + merge.EscapePointer(token)
-
-		switch t.Kind() {
-		case reflect.Struct:
-			fields := fieldsOf(t)
-
-			field, ok := fields.byName[token]
-			if !ok {
-				return "", ""
-			}
-
-			if _, referred := fields.references[token]; !referred && refusal(field) != "" {
-				return above, refusal(field)
-			}
-
-			t = field.Type
-		case reflect.Map, reflect.Slice:
-			t = t.Elem()
-		default:
-			return "", ""
+	for i, token := range tokens {
+		known := documentFields(id.Kind, tokens[:i]...)
+		if _, referred := known.references[token]; !referred && rejectionOf(known.byName[token]) != "" {
+			return merge.JoinPointer(tokens[:i+1]), rejectionOf(known.byName[token])
 		}
 	}
 
@@ -110,4 +90,69 @@ func fieldsOf(t reflect.Type) fields {
 	}
 
 	return out
+}
+
+func (f fields) has(name string) bool {
+	_, ok := f.byName[name]
+
+	return ok
+}
+
+// documentFields returns the fields of the struct at a path in a document of the kind. It is empty if there is no such struct.
+func documentFields(kind string, tokens ...string) fields {
+	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(kind)
+	if !ok {
+		return fields{}
+	}
+
+	return fieldsAt(member.Type, tokens)
+}
+
+// fieldsAt returns the fields of the struct at a path below a type. It is empty if there is no such struct.
+func fieldsAt(t reflect.Type, tokens []string) fields {
+	switch t = dereference(t); {
+	case t.Kind() == reflect.Struct && len(tokens) == 0:
+		return fieldsOf(t)
+	case t.Kind() == reflect.Struct && fieldsOf(t).has(tokens[0]):
+		return fieldsAt(fieldsOf(t).byName[tokens[0]].Type, tokens[1:])
+	case (t.Kind() == reflect.Map || t.Kind() == reflect.Slice) && len(tokens) > 0:
+		return fieldsAt(t.Elem(), tokens[1:])
+	default:
+		return fields{}
+	}
+}
+
+func dereference(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+
+	return t
+}
+
+// explainReference describes an invalid reference in terms of the field that the user wrote, not the key that its value moved to.
+func explainReference(fault machineconfigv1alpha1.ReferenceFault) string {
+	if fault.Err == nil {
+		return "cannot come from a Secret: " + fault.Message
+	}
+
+	if unknown, ok := errors.AsType[kjson.FieldError](fault.Err); ok {
+		if near := suggestPodField(unknown.FieldPath()); near != "" {
+			return fmt.Sprintf("%v; did you mean %s?", fault.Err, near)
+		}
+	}
+
+	return fault.Err.Error()
+}
+
+// suggestPodField suggests the Pod field for a misspelled path such as "spec.hostnetwork".
+func suggestPodField(path string) string {
+	tokens := yamlsyntax.PathTokens(path)
+	if len(tokens) == 0 {
+		return ""
+	}
+
+	last := len(tokens) - 1
+
+	return suggest.Best(tokens[last], slices.Collect(maps.Keys(fieldsAt(reflect.TypeFor[corev1.Pod](), tokens[:last]).byName)))
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -18,11 +17,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// denied returns the reason and remedy if patches cannot contain the kind, or "".
-func denied(kind string) string {
+// describeDeniedKind returns the reason and remedy if patches cannot contain the kind, or "".
+func describeDeniedKind(kind string) string {
 	row, ok := machineconfigv1alpha1.Denied(kind)
 	if !ok {
 		return ""
@@ -31,11 +31,11 @@ func denied(kind string) string {
 	return fmt.Sprintf("%s: remove the document; instead: %s", row.Reason, row.Instead)
 }
 
-// foreign describes input that is not a Talos document. It returns "" if the input may be one.
-func foreign(root *yaml.Node) string {
+// describeForeign describes input that is not a Talos document. It returns "" if the input may be one.
+func describeForeign(root *yaml.Node) string {
 	switch root.Kind { //nolint:exhaustive // aliases are gone
 	case yaml.SequenceNode:
-		return foreignList(root)
+		return describeForeignList(root)
 	case yaml.ScalarNode:
 		if strings.HasPrefix(root.Value, "NODE ") {
 			return "is a table from talosctl get: run talosctl get machineconfig -o yaml, and convert its output"
@@ -44,20 +44,20 @@ func foreign(root *yaml.Node) string {
 		return "want a Talos document, which is a map, and found a string"
 	}
 
-	if reason := encrypted(root); reason != "" {
+	if reason := describeEncrypted(root); reason != "" {
 		return reason
 	}
 
-	kind, apiVersion := textOf(root, "kind"), textOf(root, "apiVersion")
+	kind, apiVersion := scalarField(root, "kind"), scalarField(root, "apiVersion")
 	if kind == "" && apiVersion == "" {
-		return foreignFile(root)
+		return describeForeignFile(root)
 	}
 
-	return foreignObject(root, kind, apiVersion)
+	return describeForeignObject(root, kind, apiVersion)
 }
 
-// foreignObject describes a Kubernetes-style object, or returns "".
-func foreignObject(root *yaml.Node, kind, apiVersion string) string {
+// describeForeignObject describes a Kubernetes-style object, or returns "".
+func describeForeignObject(root *yaml.Node, kind, apiVersion string) string {
 	group, _, grouped := strings.Cut(apiVersion, "/")
 
 	switch {
@@ -85,11 +85,11 @@ func isManifest(root *yaml.Node, kind string) bool {
 }
 
 func has(root *yaml.Node, keys ...string) bool {
-	return !slices.ContainsFunc(keys, func(key string) bool { _, value := child(root, key); return value == nil })
+	return !slices.ContainsFunc(keys, func(key string) bool { _, value := yamlsyntax.Child(root, key); return value == nil })
 }
 
-// foreignFile describes a Talos-related file that is not a machine config, or returns "".
-func foreignFile(root *yaml.Node) string {
+// describeForeignFile describes a Talos-related file that is not a machine config, or returns "".
+func describeForeignFile(root *yaml.Node) string {
 	switch {
 	case has(root, "context", "contexts"):
 		return "is a talosconfig, the client's own configuration: convert accepts machine configs and patches"
@@ -104,37 +104,37 @@ func foreignFile(root *yaml.Node) string {
 	case resourceType(root) != "":
 		return fmt.Sprintf("is a Talos resource of type %s without a machine config: run talosctl get machineconfig -o yaml, and convert its output", resourceType(root))
 	case has(root, "op", "path"):
-		return jsonPatch(root)
+		return describeJSONPatch(root)
 	default:
-		return wrapper(root)
+		return describeWrapper(root)
 	}
 }
 
 // wrappers are the fields of other providers and tools in which patches are wrapped.
 var wrappers = []string{"strategicPatches", "configPatches", "patches"}
 
-// wrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is reported with
+// describeWrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is reported with
 // the missing kind error instead.
-func wrapper(root *yaml.Node) string {
+func describeWrapper(root *yaml.Node) string {
 	for _, key := range wrappers {
-		_, list := child(root, key)
+		_, list := yamlsyntax.Child(root, key)
 		if list == nil || list.Kind != yaml.SequenceNode || len(list.Content) == 0 || wrapsDocuments(list) {
 			continue
 		}
 
-		return fmt.Sprintf("has the wrapper %s: of another provider or tool: remove it; its content %s", key, foreignList(list))
+		return fmt.Sprintf("has the wrapper %s: of another provider or tool: remove it; its content %s", key, describeForeignList(list))
 	}
 
 	return ""
 }
 
-// foreignList describes a top-level list, which is never a valid patch.
-func foreignList(root *yaml.Node) string {
-	operation := slices.IndexFunc(root.Content, func(item *yaml.Node) bool { return textOf(item, "op") != "" })
+// describeForeignList describes a top-level list, which is never a valid patch.
+func describeForeignList(root *yaml.Node) string {
+	operation := slices.IndexFunc(root.Content, func(item *yaml.Node) bool { return scalarField(item, "op") != "" })
 
 	switch {
 	case operation >= 0:
-		return jsonPatch(root.Content[operation])
+		return describeJSONPatch(root.Content[operation])
 	case wrapsDocuments(root):
 		return fmt.Sprintf("is a list of %d patches: write each as a separate document, without the dash before it, and a line with \"---\" between two", len(root.Content))
 	case len(root.Content) > 0 && root.Content[0].Kind == yaml.ScalarNode:
@@ -144,21 +144,21 @@ func foreignList(root *yaml.Node) string {
 	}
 }
 
-func jsonPatch(operation *yaml.Node) string {
+func describeJSONPatch(operation *yaml.Node) string {
 	reason := "is a JSON patch (RFC 6902), which Talos also rejects for multi-document configs: write the fields that it sets as a Talos document, " +
 		`and what it removes with "$patch: delete"`
 
-	at := textOf(operation, "path")
+	at := scalarField(operation, "path")
 	if !strings.HasPrefix(at, "/") {
 		return reason
 	}
 
-	return fmt.Sprintf("%s; for example %s for the path %s", reason, exampleFor(at, textOf(operation, "op")), at)
+	return fmt.Sprintf("%s; for example %s for the path %s", reason, exampleFor(at, scalarField(operation, "op")), at)
 }
 
-// encrypted returns a message if the file has SOPS metadata, or "".
-func encrypted(root *yaml.Node) string {
-	if _, added := child(root, "sops"); added == nil || added.Kind != yaml.MappingNode {
+// describeEncrypted returns a message if the file has SOPS metadata, or "".
+func describeEncrypted(root *yaml.Node) string {
+	if metadata := find(root, "/sops"); metadata == nil || metadata.Kind != yaml.MappingNode {
 		return ""
 	}
 
@@ -196,8 +196,8 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 		return "; machine: and cluster: are the legacy document, so remove apiVersion and kind"
 	}
 
-	if said := wrapped(id, detail.Pointer); said != "" {
-		return said
+	if (detail.Pointer == "/metadata" || detail.Pointer == "/spec") && slices.Contains(version.Kinds(), id.Kind) {
+		return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
 	}
 
 	if found := find(root, detail.Pointer); found != nil && found.Kind == yaml.SequenceNode {
@@ -210,12 +210,9 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 		return fieldHint(id, merge.PointerTokens(detail.Pointer))
 	}
 
-	if detail.Pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || textOf(root, "apiVersion") != "" {
+	if detail.Pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || scalarField(root, "apiVersion") != "" {
 		return ""
 	}
-
-	machine, _ := reflect.TypeFor[machineconfigv1alpha1.Config]().FieldByName("Machine")
-	clusterField, _ := reflect.TypeFor[machineconfigv1alpha1.Config]().FieldByName("Cluster")
 
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key := root.Content[i].Value
@@ -225,9 +222,9 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 			return fmt.Sprintf("; did you mean %s: instead of %s:?", near, key)
 		case wrapsDocuments(root.Content[i+1]):
 			return fmt.Sprintf("; what is below %s: belongs at the top of the file: remove %s:, and put a line with \"---\" between documents", key, key)
-		case hasField(machine.Type, key):
+		case documentFields(merge.LegacyKind, "machine").has(key):
 			return fmt.Sprintf("; %s: belongs below machine:", key)
-		case hasField(clusterField.Type, key):
+		case documentFields(merge.LegacyKind, "cluster").has(key):
 			return fmt.Sprintf("; %s: belongs below cluster:", key)
 		}
 	}
@@ -245,19 +242,10 @@ var mapForms = map[string]string{
 	"env":        "a map, such as env: {HTTP_PROXY: http://proxy.example.com:3128}",
 }
 
-// wrapped returns a hint if a Talos document uses Kubernetes-style metadata or spec fields.
-func wrapped(id merge.ID, pointer string) string {
-	if (pointer != "/metadata" && pointer != "/spec") || !slices.Contains(version.Kinds(), id.Kind) {
-		return ""
-	}
-
-	return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
-}
-
 // wrapsDocuments reports whether the node is a list of documents, as other tools use.
 func wrapsDocuments(node *yaml.Node) bool {
 	return node.Kind == yaml.SequenceNode && len(node.Content) > 0 && !slices.ContainsFunc(node.Content, func(item *yaml.Node) bool {
-		return item.Kind != yaml.MappingNode || headOf(item).Kind == ""
+		return item.Kind != yaml.MappingNode || documentID(item).Kind == ""
 	})
 }
 
@@ -268,59 +256,13 @@ func fieldHint(id merge.ID, tokens []string) string {
 		return "; in this config format it is " + write
 	}
 
-	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(id.Kind)
-	if !ok {
-		return ""
-	}
+	name, siblings := tokens[len(tokens)-1], documentFields(id.Kind, tokens[:len(tokens)-1]...).byName
 
-	t := target(member.Type)
-
-	for _, token := range tokens[:len(tokens)-1] {
-		switch t.Kind() {
-		case reflect.Struct:
-			field, ok := fieldsOf(t).byName[token]
-			if !ok {
-				return ""
-			}
-
-			t = target(field.Type)
-		case reflect.Map, reflect.Slice:
-			t = target(t.Elem())
-		default:
-			return ""
-		}
-	}
-
-	name := tokens[len(tokens)-1]
-	if t.Kind() != reflect.Struct {
-		return ""
-	}
-
-	for _, parent := range slices.Sorted(maps.Keys(fieldsOf(t).byName)) {
-		if hasField(fieldsOf(t).byName[parent].Type, name) {
+	for _, parent := range slices.Sorted(maps.Keys(siblings)) {
+		if fieldsAt(siblings[parent].Type, nil).has(name) {
 			return fmt.Sprintf("; %s: belongs below %s:", name, parent)
 		}
 	}
 
 	return ""
 }
-
-func target(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-
-	return t
-}
-
-func hasField(t reflect.Type, name string) bool {
-	if t = target(t); t.Kind() != reflect.Struct {
-		return false
-	}
-
-	_, ok := fieldsOf(t).byName[name]
-
-	return ok
-}
-
-var errNotOffered = errors.New("documents of this kind are not supported in a TalosConfigPatch")

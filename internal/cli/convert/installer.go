@@ -76,9 +76,9 @@ func StockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
 	return talos, true
 }
 
-// takeInstaller moves a stock installer image out of a document, with notes about what replaces it. In a patch, it would override
+// extractInstaller moves a stock installer image out of a document, with notes about what replaces it. In a patch, it would override
 // spec.talos and block every upgrade.
-func (c *converter) takeInstaller(s *source) {
+func (c *converter) extractInstaller(s *source) {
 	pointer, ok := installerPointers[s.id.Kind]
 	if !ok {
 		return

@@ -22,15 +22,15 @@ func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	made := result.Patch.Spec.Documents[0].ExtensionServiceConfig
+	converted := result.Patch.Spec.Documents[0].ExtensionServiceConfig
 
-	if diff := cmp.Diff([]string{"TS_ROUTES=10.0.0.0/8", "KEYBOARD=us", "API_KEY="}, made.Environment); diff != "" {
+	if diff := cmp.Diff([]string{"TS_ROUTES=10.0.0.0/8", "KEYBOARD=us", "API_KEY="}, converted.Environment); diff != "" {
 		t.Errorf("what stays (-want +got)\n%s", diff)
 	}
 
 	var moved []string
 
-	for name, source := range made.EnvironmentFrom {
+	for name, source := range converted.EnvironmentFrom {
 		moved = append(moved, name)
 
 		if got := result.Secret.StringData[source.SecretKeyRef.Key]; got != "hunter2" {

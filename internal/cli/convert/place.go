@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,16 +31,12 @@ func (r *Result) Find(path string) (Place, bool) {
 
 	switch {
 	case tokens[1] == "deletions" && index < len(r.deletions):
-		d := r.deletions[index]
-		place := d.place
-		place.Line, place.Document, place.Pointer = d.Line, d.id.String(), d.pointer()
-
-		return place, true
-	case tokens[1] != "documents" || index >= len(r.documents):
+		return r.deletions[index].at(), true
+	case tokens[1] == "documents":
+		return r.FindField(index, plainPointer(tokens[min(4, len(tokens)):]))
+	default:
 		return Place{}, false
 	}
-
-	return r.FindField(index, plainPointer(tokens[min(4, len(tokens)):]))
 }
 
 // plainPointer converts a patch field path to a pointer in the Talos document. A reference maps to the field that it
@@ -83,18 +78,15 @@ func (r *Result) FindField(index int, pointer string) (Place, bool) {
 func (r *Result) Fields() iter.Seq2[string, Place] {
 	return func(yield func(string, Place) bool) {
 		for i, s := range r.documents {
-			_, pointers := clone(s.root)
-
-			for _, pointer := range slices.Backward(slices.Sorted(maps.Values(pointers))) {
+			for _, pointer := range slices.Backward(pointersIn(s.root)) {
 				if !yield(fmt.Sprintf("spec.documents[%d]", i), s.at(pointer)) {
 					return
 				}
 			}
 		}
 
-		for i := range r.deletions {
-			path := fmt.Sprintf("spec.deletions[%d]", i)
-			if place, _ := r.Find(path); !yield(path, place) {
+		for i, deletion := range r.deletions {
+			if !yield(fmt.Sprintf("spec.deletions[%d]", i), deletion.at()) {
 				return
 			}
 		}
@@ -111,7 +103,7 @@ func (r *Result) OldForms(contract version.Contract) []Fault {
 
 		for _, form := range rules.OldForms(contract, s.document) {
 			// The patch uses the legacy form on purpose if it deletes the document.
-			if slices.ContainsFunc(r.deletions, func(d removal) bool { return d.id.Kind == form.Kind && d.made.Path == "" }) {
+			if slices.ContainsFunc(r.deletions, func(d removal) bool { return d.id.Kind == form.Kind && d.converted.Path == "" }) {
 				continue
 			}
 

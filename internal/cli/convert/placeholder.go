@@ -57,9 +57,7 @@ func isPlaceholder(pointer string, node *yaml.Node) bool {
 // secretValues returns the values of a document that come from the secrets bundle, by pointer.
 func (s *source) secretValues() map[string]*yaml.Node {
 	values := map[string]*yaml.Node{}
-	_, pointers := clone(s.root)
-
-	for _, pointer := range pointers {
+	for _, pointer := range pointersIn(s.root) {
 		node := find(s.root, pointer) // nil below a repeated key
 		isSecret := pemField.MatchString(pointer) || textField.MatchString(pointer)
 		isAddition := s.id.Kind == merge.LegacyKind && strings.Contains(pointer, "/acceptedCAs")

@@ -3,6 +3,7 @@
 package convert
 
 import (
+	"encoding/base64"
 	"path"
 	"reflect"
 	"slices"
@@ -62,7 +63,7 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 
 	data, err := yamlsyntax.Marshal(freeForm(node))
 	if err != nil {
-		w.s.fault(pointer, node.Line, "cannot be written as YAML")
+		w.s.addError(pointer, node.Line, "cannot be written as YAML")
 
 		return true
 	}
@@ -78,37 +79,33 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 	return true
 }
 
-func isValueSource(t reflect.Type) bool {
-	return t == reflect.TypeFor[*machineconfigv1alpha1.ValueSource]()
-}
-
 // referEntries moves the secrets out of a map, or out of a list of NAME=value. The rest stays.
 func (w *walker) referEntries(out map[string]any, name string, plain reflect.StructField, node *yaml.Node, pointer string) bool {
 	moved, rest := map[string]any{}, *node
 	rest.Content = nil
 
-	for i := 0; i < len(node.Content); i++ {
-		at, key, value := pointer+"/"+strconv.Itoa(i), "", node.Content[i]
+	step := 1
+	if node.Kind == yaml.MappingNode {
+		step = 2
+	}
 
-		if node.Kind == yaml.MappingNode {
-			key, value = value.Value, node.Content[i+1]
-			at = pointer + "/" + merge.EscapePointer(key)
-			i++
+	// An entry is a key with its value, or a list item.
+	for i, entry := range slices.Collect(slices.Chunk(node.Content, step)) {
+		value := entry[step-1]
+
+		key, text, at := entry[0].Value, value.Value, pointer+"/"+merge.EscapePointer(entry[0].Value)
+		if node.Kind == yaml.SequenceNode {
+			key, text, _ = strings.Cut(text, "=")
+			at = pointer + "/" + strconv.Itoa(i)
 		}
 
 		if w.plain[at] == nil && !w.named[at] {
-			if node.Kind == yaml.MappingNode {
-				rest.Content = append(rest.Content, node.Content[i-1])
-			}
-
-			rest.Content = append(rest.Content, value)
+			rest.Content = append(rest.Content, entry...)
 
 			continue
 		}
 
-		text := value.Value
 		if node.Kind == yaml.SequenceNode {
-			key, text, _ = strings.Cut(text, "=")
 			w.reordered = append(w.reordered, pointer)
 		}
 
@@ -139,18 +136,18 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 	switch _, form, _ := machineconfigv1alpha1.Resolves(reference); form {
 	case machineconfigv1alpha1.FormText:
 	case machineconfigv1alpha1.FormBytes:
-		decoded, ok := decodeBase64(text)
-		if !ok {
-			w.s.fault(pointer, node.Line, "is not valid base64")
+		decoded, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
+		if err != nil {
+			w.s.addError(pointer, node.Line, "is not valid base64")
 
 			return nil, false
 		}
 
-		text = decoded
+		text = string(decoded)
 	case machineconfigv1alpha1.FormPod, machineconfigv1alpha1.FormObject:
 		data, err := yamlsyntax.Marshal(freeForm(node))
 		if err != nil {
-			w.s.fault(pointer, node.Line, "cannot be written as YAML")
+			w.s.addError(pointer, node.Line, "cannot be written as YAML")
 
 			return nil, false
 		}
@@ -158,7 +155,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 		text = string(data)
 	}
 
-	if !isValueSource(reference.Type) && reference.Type.Kind() == reflect.Pointer {
+	if reference.Type != reflect.TypeFor[*machineconfigv1alpha1.ValueSource]() && reference.Type.Kind() == reflect.Pointer {
 		return w.putCredential(text, node, pointer)
 	}
 
@@ -174,7 +171,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 func (w *walker) putCredential(text string, node *yaml.Node, pointer string) (any, bool) {
 	text = machineconfigv1alpha1.Credential(text)
 	if text != node.Value && path.Base(pointer) == "passphrase" {
-		w.s.fault(pointer, node.Line, "ends with a line break, which a Secret reference drops, so existing volumes would not unlock: use a passphrase without one")
+		w.s.addError(pointer, node.Line, "ends with a line break, which a Secret reference drops, so existing volumes would not unlock: use a passphrase without one")
 
 		return nil, false
 	}
@@ -182,7 +179,7 @@ func (w *walker) putCredential(text string, node *yaml.Node, pointer string) (an
 	w.credentials = append(w.credentials, pointer)
 
 	if text == "" {
-		w.s.fault(pointer, node.Line, "is an empty credential: remove the field")
+		w.s.addError(pointer, node.Line, "is an empty credential: remove the field")
 
 		return nil, false
 	}
@@ -199,7 +196,7 @@ func (w *walker) publish(text, pointer string) any {
 
 func (w *walker) put(text string, line int, pointer string) (any, bool) {
 	if !w.secret.allowed {
-		w.s.fault(pointer, line, "must be stored in a Secret that the patch references: specify a file for its manifest with --secrets-file")
+		w.s.addError(pointer, line, "must be stored in a Secret that the patch references: specify a file for its manifest with --secrets-file")
 
 		return nil, false
 	}
@@ -210,8 +207,8 @@ func (w *walker) put(text string, line int, pointer string) (any, bool) {
 }
 
 // talosJSON returns the document as Talos JSON with its references resolved.
-func talosJSON(made *machineconfigv1alpha1.Document, secret *vault) ([]byte, error) {
-	return made.TalosJSON(func(source machineconfigv1alpha1.Source) (string, bool) {
+func talosJSON(converted *machineconfigv1alpha1.Document, secret *valueStore) ([]byte, error) {
+	return converted.TalosJSON(func(source machineconfigv1alpha1.Source) (string, bool) {
 		values := secret.values
 		if source.Kind == machineconfigv1alpha1.SourceConfigMap {
 			values = secret.public

@@ -46,7 +46,7 @@ func resourceType(root *yaml.Node) string {
 
 // resourcesOf returns the resources of a document that consists of MachineConfigs: one, a list, or several without a separator.
 func resourcesOf(s *source) []resource {
-	if s.root == nil || encrypted(s.root) != "" {
+	if s.root == nil || describeEncrypted(s.root) != "" {
 		return nil
 	}
 
@@ -63,7 +63,7 @@ func resourcesOf(s *source) []resource {
 			return nil
 		}
 
-		resources = append(resources, resource{outer: s, node: textOf(item, "node"), id: textOf(find(item, "/metadata"), "id"), spec: spec})
+		resources = append(resources, resource{outer: s, node: scalarField(item, "node"), id: scalarField(find(item, "/metadata"), "id"), spec: spec})
 	}
 
 	return resources
@@ -125,14 +125,12 @@ func (c *converter) unwrap(resources []resource) []*source {
 
 // nodesOf returns the sorted names of the nodes.
 func nodesOf(resources []resource) []string {
-	nodes := make([]string, len(resources))
-	for i, r := range resources {
-		nodes[i] = r.node
+	var nodes []string
+	for _, r := range resources {
+		nodes = append(nodes, r.node)
 	}
 
-	slices.Sort(nodes)
-
-	return slices.Compact(nodes)
+	return slices.Compact(slices.Sorted(slices.Values(nodes)))
 }
 
 // activeResources omits the other resources of each node that has an active config. It warns about a saved config that differs.
@@ -165,10 +163,10 @@ func (c *converter) documentsOf(r resource) []*source {
 		// A literal block starts on the line after its indicator.
 		documents, ok := inner.readStream([]byte(strings.Repeat("\n", r.spec.Line) + r.spec.Value))
 		if ok && len(documents) == 0 {
-			inner.fault("/spec", 0, "is empty: get the config from a node that has one")
+			inner.addError("/spec", 0, "is empty: get the config from a node that has one")
 		}
 
-		c.faults, c.comments, roots = append(c.faults, inner.faults...), c.comments || inner.comments, nil
+		c.faults, c.out.Comments, roots = append(c.faults, inner.faults...), c.out.Comments || inner.comments, nil
 
 		for _, document := range documents {
 			roots = append(roots, document.Content[0])
@@ -187,7 +185,7 @@ func (c *converter) documentsOf(r resource) []*source {
 		s := inner
 		s.done = !s.setRoot(root)
 
-		if sources = append(sources, c.measured(&s)); c.values > maxValues {
+		if sources = append(sources, c.limitSize(&s)); c.values > maxValues {
 			break
 		}
 	}

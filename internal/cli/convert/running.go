@@ -5,6 +5,7 @@ package convert
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -19,11 +20,12 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// respell rewrites a running config, without changing its meaning, so that a patch for the base config can express it.
-func respell(file []*source, running, base machineryconfig.Provider) {
+// normalizeRunning rewrites a running config, without changing its meaning, so that a patch for the base config can express it.
+func normalizeRunning(file []*source, running, base machineryconfig.Provider) {
 	for _, s := range file {
 		s.pruned = true
 
@@ -31,9 +33,9 @@ func respell(file []*source, running, base machineryconfig.Provider) {
 		case owned:
 			s.done = true
 		case s.id.Kind == merge.LegacyKind:
-			s.respellLegacy(running, base)
+			s.normalizeLegacy(running, base)
 		case s.id.Kind == k8s.KubeStaticPodConfig:
-			dropStrayFields(find(s.root, "/pod"))
+			dropUnknownPodFields(find(s.root, "/pod"))
 		case s.id.Kind == runtime.UnattendedInstallConfigKind:
 			// Ichor's default differs from that of Talos.
 			s.setDefault("/provisioning/wipe", boolean(running.UnattendedInstallConfig().VolumeWipe()))
@@ -41,27 +43,27 @@ func respell(file []*source, running, base machineryconfig.Provider) {
 	}
 }
 
-func (s *source) respellLegacy(running, base machineryconfig.Provider) {
+func (s *source) normalizeLegacy(running, base machineryconfig.Provider) {
 	for _, field := range machineconfigv1alpha1.OwnedFields() {
 		prune(s.root, field.Pointer)
 	}
 
 	if pods := find(s.root, "/machine/pods"); pods != nil {
 		for _, pod := range pods.Content {
-			dropStrayFields(pod)
+			dropUnknownPodFields(pod)
 		}
 	}
 
 	if _, hasDocuments := merge.Find[*k8s.KubeletConfigV1Alpha1](base.Documents()); hasDocuments {
-		s.leaveToFallback(running, base)
+		s.prepareLegacyFallback(running, base)
 	}
 }
 
-// leaveToFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in their images and
+// prepareLegacyFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in their images and
 // networks, which then follow the Machine and the Cluster.
 //
 //nolint:staticcheck // It reads the legacy fields.
-func (s *source) leaveToFallback(running, base machineryconfig.Provider) {
+func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
 	generated := []string{base.K8sKubeletConfig().Image()}
 	if base.Machine().Type().IsControlPlane() {
 		generated = append(generated, base.K8sAPIServerConfig().Image(), base.K8sControllerManagerConfig().Image(), base.K8sSchedulerConfig().Image())
@@ -102,8 +104,8 @@ func boolean(value bool) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: strconv.FormatBool(value)}
 }
 
-// dropStrayFields removes the fields of a static pod that the kubelet ignores. The conversion reports any other problem of the pod.
-func dropStrayFields(pod *yaml.Node) {
+// dropUnknownPodFields removes the fields of a static pod that the kubelet ignores. The conversion reports any other problem of the pod.
+func dropUnknownPodFields(pod *yaml.Node) {
 	if pod == nil {
 		return
 	}
@@ -116,4 +118,43 @@ func dropStrayFields(pod *yaml.Node) {
 			prune(pod, "/"+strings.Join(yamlsyntax.PathTokens(field.FieldPath()), "/"))
 		}
 	}
+}
+
+// maxInline is the size in bytes above which a file or manifest of a running config would bury the other settings of its patch.
+const maxInline = 2 << 10
+
+var errSuspect = errors.New("appears to be a credential, and cannot move to a Secret: to write it to the manifests as it is, pass --allow " +
+	string(rules.PossibleSecret))
+
+// findSuspects marks what may be a credential, so that it moves to the Secret.
+func (w *walker) findSuspects() {
+	w.suspects = map[string]bool{}
+
+	for _, pointer := range rules.Suspects(w.s.document) {
+		if w.plain[pointer] == nil {
+			w.named[pointer], w.suspects[pointer] = true, true
+		}
+	}
+}
+
+// reportSuspects keeps the suspects in fields without references out of Git.
+func (w *walker) reportSuspects() {
+	if slices.Contains(w.s.policy.Allowed, rules.PossibleSecret) {
+		return
+	}
+
+	for _, pointer := range slices.Sorted(maps.Keys(w.suspects)) {
+		w.s.addErrorAt(pointer, errSuspect.Error())
+	}
+}
+
+func (w *walker) isLarge(node *yaml.Node) bool {
+	return w.secret.running && len(node.Value) > maxInline
+}
+
+// isPublic reports whether a value of a running config has no sign of a credential.
+func (w *walker) isPublic(pointer string) bool {
+	credentials := slices.AppendSeq(slices.Collect(maps.Keys(w.plain)), maps.Keys(w.named))
+
+	return w.secret.running && !slices.ContainsFunc(credentials, func(each string) bool { return merge.Within(each, pointer) })
 }

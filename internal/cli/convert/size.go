@@ -14,53 +14,45 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// measure counts a document's values. If they exceed the limits of a patch, it records an error and returns false.
-func (c *converter) measure(s *source) bool {
-	var count func(node *yaml.Node, pointer string, line int) bool
+// checkLimits counts a document's values. If they exceed the limits of a patch, it records an error and returns false.
+func (c *converter) checkLimits(s *source) bool {
+	s.id = documentID(s.root)
 
-	count = func(node *yaml.Node, pointer string, line int) bool {
-		step := 1
-
-		switch node.Kind {
-		case yaml.MappingNode:
-			step = 2
-		case yaml.SequenceNode:
-		default:
-			c.values++
-
-			return true
-		}
-
-		if entries := len(node.Content) / step; entries > maxEntries {
-			s.fault(pointer, line, fmt.Sprintf("has %d entries, and no list or map of a TalosConfigPatch can have more than %d", entries, maxEntries))
-
-			return false
-		}
-
-		for i := 0; i < len(node.Content); i += step {
-			below, value := strconv.Itoa(i), node.Content[i]
-			if step == 2 {
-				below, value = merge.EscapePointer(value.Value), node.Content[i+1]
-			}
-
-			if !count(value, pointer+"/"+below, node.Content[i].Line) {
-				return false
-			}
-		}
-
-		return true
-	}
-
-	s.id = headOf(s.root)
-
-	if !count(s.root, "", 0) {
+	if !c.countValues(s, s.root, "") {
 		return false
 	}
 
 	if c.values > maxValues {
-		s.fault("", 0, fmt.Sprintf("with this document there are more than %d values, too many for one patch: convert the documents in several parts", maxValues))
+		s.addError("", 0, fmt.Sprintf("with this document there are more than %d values, too many for one patch: convert the documents in several parts", maxValues))
 
 		return false
+	}
+
+	return true
+}
+
+// countValues adds the scalars below a node to c.values. It returns false at the first list or map with too many entries.
+func (c *converter) countValues(s *source, node *yaml.Node, pointer string) bool {
+	entries := len(node.Content)
+
+	switch node.Kind {
+	case yaml.MappingNode:
+		entries /= 2
+	case yaml.SequenceNode:
+	default:
+		c.values++
+	}
+
+	if entries > maxEntries {
+		s.addErrorAt(pointer, fmt.Sprintf("has %d entries, and no list or map of a TalosConfigPatch can have more than %d", entries, maxEntries))
+
+		return false
+	}
+
+	for below, value := range children(node, pointer) {
+		if !c.countValues(s, value, below) {
+			return false
+		}
 	}
 
 	return true
@@ -104,12 +96,12 @@ func (r *Result) checkSize() error {
 	for what, object := range map[string]any{"patch": r.Patch, "Secret": r.Secret} {
 		data, err := json.Marshal(object)
 		if err != nil {
-			return &Error{[]Fault{{Message: fmt.Sprintf("the %s cannot be encoded", what)}}}
+			return errorf(Place{}, "the %s cannot be encoded", what)
 		}
 
 		if len(data) > maxObject {
-			return &Error{[]Fault{{Message: fmt.Sprintf("the %s would have %d KiB, above the safe API server limit of %d KiB: convert the documents in several parts",
-				what, len(data)>>10, maxObject>>10)}}}
+			return errorf(Place{}, "the %s would have %d KiB, above the safe API server limit of %d KiB: convert the documents in several parts",
+				what, len(data)>>10, maxObject>>10)
 		}
 	}
 

@@ -4,11 +4,8 @@ package convert
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
-	"fmt"
 	"io"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -52,7 +49,7 @@ type source struct {
 	done bool
 }
 
-func (s *source) fault(pointer string, line int, message string) {
+func (s *source) addError(pointer string, line int, message string) {
 	place := s.place
 	place.Pointer = pointer
 
@@ -69,6 +66,11 @@ func (s *source) fault(pointer string, line int, message string) {
 	}
 }
 
+// addErrorAt records an error at the line of a field's key.
+func (s *source) addErrorAt(pointer, message string) {
+	s.addError(pointer, s.at(pointer).Line, message)
+}
+
 // parse reads the YAML and reports whether it succeeded. An empty document is not an error and leaves root nil.
 func (s *source) parse(data []byte) bool {
 	documents, ok := s.readStream(data)
@@ -77,7 +79,7 @@ func (s *source) parse(data []byte) bool {
 	}
 
 	if len(documents) > 1 {
-		s.fault("", documents[1].Line, `a second document begins here: put a line with "---" before it`)
+		s.addError("", documents[1].Line, `a second document begins here: put a line with "---" before it`)
 
 		return false
 	}
@@ -90,7 +92,7 @@ func (s *source) readStream(data []byte) (documents []*yaml.Node, ok bool) {
 	// The parser has been known to panic on malformed input.
 	defer func() {
 		if recover() != nil {
-			s.fault("", 0, "cannot be read: the YAML parser failed on it")
+			s.addError("", 0, "cannot be read: the YAML parser failed on it")
 
 			ok = false
 		}
@@ -108,7 +110,7 @@ func (s *source) readStream(data []byte) (documents []*yaml.Node, ok bool) {
 
 		if err != nil {
 			broken := yamlsyntax.Explain(data, err)
-			s.fault("", broken.Line, broken.Message)
+			s.addError("", broken.Line, broken.Message)
 
 			return nil, false
 		}
@@ -127,7 +129,7 @@ func (s *source) setRoot(node *yaml.Node) bool {
 
 	root, err := e.copy(node, 0)
 	if err != nil {
-		s.fault("", e.line, err.Error())
+		s.addError("", e.line, err.Error())
 
 		return false
 	}
@@ -139,15 +141,15 @@ func (s *source) setRoot(node *yaml.Node) bool {
 
 // load decodes the Talos document. It returns false if there are errors.
 func (s *source) load() bool {
-	if reason := foreign(s.root); reason != "" {
+	if reason := describeForeign(s.root); reason != "" {
 		s.id = merge.ID{}
-		s.fault("", 0, reason)
+		s.addError("", 0, reason)
 
 		return false
 	}
 
-	if reason := denied(s.id.Kind); reason != "" {
-		s.fault("", 0, reason)
+	if reason := describeDeniedKind(s.id.Kind); reason != "" {
+		s.addError("", 0, reason)
 
 		return false
 	}
@@ -156,11 +158,11 @@ func (s *source) load() bool {
 		return false
 	}
 
-	s.findLeftovers(s.root, "")
+	s.reportPlaceholders(s.root, "")
 
 	patch, err := s.decode()
 	if err != nil {
-		patch = s.tellAll(err)
+		patch = s.reportLoadErrors(err)
 	}
 
 	if patch == nil || len(patch.Documents()) != 1 {
@@ -172,7 +174,7 @@ func (s *source) load() bool {
 
 	deletions, err := merge.TakeDeletions(s.root)
 	if err != nil {
-		s.fault("", s.root.Line, err.Error())
+		s.addError("", s.root.Line, err.Error())
 
 		return false
 	}
@@ -207,7 +209,7 @@ func (s *source) decode() (*merge.Patch, error) {
 // report records a finding as an error or a warning, depending on the policy.
 func (s *source) report(found rules.Finding) {
 	if place := s.at(found.Field); s.policy.Blocks(found) {
-		s.fault(found.Field, place.Line, found.Detail().Error())
+		s.addError(found.Field, place.Line, found.Detail().Error())
 	} else {
 		s.warnings = append(s.warnings, Fault{Place: place, Message: found.Detail().Error()})
 	}
@@ -215,11 +217,9 @@ func (s *source) report(found rules.Finding) {
 
 // findEscapedPatch reports each $$patch key, and returns whether there was one.
 func (s *source) findEscapedPatch() (found bool) {
-	_, pointers := clone(s.root)
-
-	for _, pointer := range slices.Sorted(maps.Values(pointers)) {
+	for _, pointer := range pointersIn(s.root) {
 		if strings.HasSuffix(pointer, "/$$patch") {
-			s.fault(pointer, s.at(pointer).Line, "$$patch is talhelper's spelling of $patch: write it with one $")
+			s.addErrorAt(pointer, "$$patch is talhelper's spelling of $patch: write it with one $")
 
 			found = true
 		}
@@ -228,15 +228,15 @@ func (s *source) findEscapedPatch() (found bool) {
 	return found
 }
 
-// tellAll records a load error and any further ones. merge.Load stops at the first error, so tellAll removes the invalid
+// reportLoadErrors records a load error and any further ones. merge.Load stops at the first error, so reportLoadErrors removes the invalid
 // field and retries. It returns the remaining patch, or nil if that cannot be loaded.
-func (s *source) tellAll(err error) *merge.Patch {
+func (s *source) reportLoadErrors(err error) *merge.Patch {
 	tree, pointers := clone(s.root)
 
 	for {
 		detail, ok := errors.AsType[*merge.Error](err)
 		if !ok {
-			s.fault("", 0, err.Error())
+			s.addError("", 0, err.Error())
 
 			return nil
 		}
@@ -254,11 +254,11 @@ func (s *source) tellAll(err error) *merge.Patch {
 		message := detail.Err.Error() + hint(s.root, s.id, detail)
 
 		// If the field is forbidden, report that instead of its invalid format.
-		if above, why := refusedAt(s.id, pointer); why != "" {
+		if above, why := rejectedAt(s.id, pointer); why != "" {
 			pointer, message = above, why
 		}
 
-		s.fault(pointer, line, message)
+		s.addError(pointer, line, message)
 
 		if detail.Pointer == "" || len(s.faults) >= maxFaults || !prune(tree, detail.Pointer) {
 			return nil
@@ -280,32 +280,21 @@ func (s *source) tellAll(err error) *merge.Patch {
 	}
 }
 
-// findLeftovers finds placeholders: template braces, masked values, and the YAML tags of other tools, which Talos ignores.
-func (s *source) findLeftovers(node *yaml.Node, pointer string) {
-	if tag := node.ShortTag(); strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!" {
-		s.fault(pointer, node.Line, "has the tag "+tag+", which another tool resolves: run that tool first, and convert the output")
-
-		return
-	}
-
-	switch node.Kind { //nolint:exhaustive // aliases are gone, and a document node was taken off
-	case yaml.MappingNode:
-		for i := 0; i+1 < len(node.Content); i += 2 {
-			s.findLeftovers(node.Content[i+1], pointer+"/"+merge.EscapePointer(node.Content[i].Value))
+// reportPlaceholders finds placeholders: template braces, masked values, and the YAML tags of other tools, which Talos ignores.
+func (s *source) reportPlaceholders(node *yaml.Node, pointer string) {
+	switch tag := node.ShortTag(); {
+	case strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!":
+		s.addError(pointer, node.Line, "has the tag "+tag+", which another tool resolves: run that tool first, and convert the output")
+	case node.Kind != yaml.ScalarNode:
+		for below, value := range children(node, pointer) {
+			s.reportPlaceholders(value, below)
 		}
-	case yaml.SequenceNode:
-		for i, item := range node.Content {
-			s.findLeftovers(item, fmt.Sprintf("%s/%d", pointer, i))
-		}
-	case yaml.ScalarNode:
-		switch {
-		case node.Value == merge.Mask:
-			s.fault(pointer, node.Line, "is masked: use the real value (render --show-secrets prints it)")
-		case strings.HasPrefix(node.Value, "ENC[AES256_GCM,"):
-			s.fault(pointer, node.Line, "is encrypted with SOPS: decrypt the file first (sops --decrypt FILE), and convert the output")
-		case isTemplate(node.Value):
-			s.report(rules.Finding{Rule: rules.TemplateSyntax, Field: pointer, Err: errTemplate})
-		}
+	case node.Value == merge.Mask:
+		s.addError(pointer, node.Line, "is masked: use the real value (render --show-secrets prints it)")
+	case strings.HasPrefix(node.Value, "ENC[AES256_GCM,"):
+		s.addError(pointer, node.Line, "is encrypted with SOPS: decrypt the file first (sops --decrypt FILE), and convert the output")
+	case isTemplate(node.Value):
+		s.report(rules.Finding{Rule: rules.TemplateSyntax, Field: pointer, Err: errTemplate})
 	}
 }
 
@@ -323,7 +312,7 @@ func (s *source) at(pointer string) Place {
 	node := s.root
 
 	for _, token := range merge.PointerTokens(pointer) {
-		key, next := child(node, token)
+		key, next := yamlsyntax.Child(node, token)
 		if next == nil {
 			break
 		}
@@ -351,8 +340,8 @@ func (s *source) isEmpty() bool {
 		return false
 	}
 
-	for i := 0; i+1 < len(s.root.Content); i += 2 {
-		if s.root.Content[i].Value != "version" && !isNull(s.root.Content[i+1]) {
+	for pair := range slices.Chunk(s.root.Content, 2) {
+		if pair[0].Value != "version" && !isNull(pair[1]) {
 			return false
 		}
 	}
@@ -360,21 +349,14 @@ func (s *source) isEmpty() bool {
 	return true
 }
 
-// inOrder returns the errors sorted by line.
-func (s *source) inOrder() []Fault {
-	slices.SortStableFunc(s.faults, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
-
-	return s.faults
-}
-
-// headOf determines a document's kind and name as Talos does.
-func headOf(root *yaml.Node) merge.ID {
+// documentID determines a document's kind and name as Talos does.
+func documentID(root *yaml.Node) merge.ID {
 	if root.Kind != yaml.MappingNode {
 		return merge.ID{}
 	}
 
-	kind, name, apiVersion := textOf(root, "kind"), textOf(root, "name"), textOf(root, "apiVersion")
-	if kind == "" && apiVersion == "" && slices.ContainsFunc(legacyKeys, func(key string) bool { _, value := child(root, key); return value != nil }) {
+	kind, name, apiVersion := scalarField(root, "kind"), scalarField(root, "name"), scalarField(root, "apiVersion")
+	if kind == "" && apiVersion == "" && slices.ContainsFunc(legacyKeys, func(key string) bool { return has(root, key) }) {
 		return merge.ID{Kind: merge.LegacyKind}
 	}
 

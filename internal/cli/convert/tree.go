@@ -4,12 +4,15 @@ package convert
 
 import (
 	"errors"
+	"iter"
+	"maps"
 	"slices"
 	"strconv"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 const (
@@ -25,10 +28,10 @@ type expander struct {
 }
 
 var (
-	errTooMuch   = errors.New("the document is nested too deeply, or too large once aliases are expanded")
-	errBraces    = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
-	errKey       = errors.New("a key must be a string")
-	errMergeNode = errors.New("the merge key << needs a map")
+	errTooComplex = errors.New("the document is nested too deeply, or too large once aliases are expanded")
+	errBraces     = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
+	errKey        = errors.New("a key must be a string")
+	errMergeNode  = errors.New("the merge key << needs a map")
 )
 
 func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
@@ -36,7 +39,7 @@ func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 	e.line = node.Line
 
 	if e.nodes > maxNodes || depth > maxDepth {
-		return nil, errTooMuch
+		return nil, errTooComplex
 	}
 
 	if node.Kind == yaml.AliasNode {
@@ -120,7 +123,7 @@ func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
 		return nil
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(copied.Content); i += 2 {
-			if _, there := child(out, copied.Content[i].Value); there == nil {
+			if !has(out, copied.Content[i].Value) {
 				out.Content = append(out.Content, copied.Content[i], copied.Content[i+1])
 			}
 		}
@@ -129,6 +132,28 @@ func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
 	default:
 		return errMergeNode
 	}
+}
+
+// children yields the values of a map or the items of a list, each with its JSON Pointer.
+func children(node *yaml.Node, pointer string) iter.Seq2[string, *yaml.Node] {
+	return func(yield func(string, *yaml.Node) bool) {
+		for i, each := range node.Content {
+			if node.Kind == yaml.SequenceNode && !yield(pointer+"/"+strconv.Itoa(i), each) {
+				return
+			}
+
+			if node.Kind == yaml.MappingNode && i%2 == 1 && !yield(pointer+"/"+merge.EscapePointer(node.Content[i-1].Value), each) {
+				return
+			}
+		}
+	}
+}
+
+// pointersIn returns the sorted JSON Pointers of a node and of all values below it.
+func pointersIn(root *yaml.Node) []string {
+	_, pointers := clone(root)
+
+	return slices.Sorted(maps.Values(pointers))
 }
 
 // clone copies an alias-free tree and returns the JSON Pointer of each copied node.
@@ -158,27 +183,9 @@ func clone(root *yaml.Node) (*yaml.Node, map[*yaml.Node]string) {
 	return walk(root, ""), pointers
 }
 
-// child returns a child's key and value nodes. A list item serves as its own key, and the last duplicate key wins.
-func child(node *yaml.Node, token string) (key, value *yaml.Node) {
-	switch node.Kind { //nolint:exhaustive // the others have nothing below them
-	case yaml.MappingNode:
-		for i := len(node.Content) - 2; i >= 0; i -= 2 {
-			if node.Content[i].Value == token {
-				return node.Content[i], node.Content[i+1]
-			}
-		}
-	case yaml.SequenceNode:
-		if i, err := strconv.Atoi(token); err == nil && i >= 0 && i < len(node.Content) {
-			return node.Content[i], node.Content[i]
-		}
-	}
-
-	return nil, nil
-}
-
 func find(node *yaml.Node, pointer string) *yaml.Node {
 	for _, token := range merge.PointerTokens(pointer) {
-		if _, node = child(node, token); node == nil {
+		if _, node = yamlsyntax.Child(node, token); node == nil {
 			return nil
 		}
 	}
@@ -190,14 +197,12 @@ func find(node *yaml.Node, pointer string) *yaml.Node {
 func prune(root *yaml.Node, pointer string) bool {
 	tokens := merge.PointerTokens(pointer)
 
-	parent := root
-	for _, token := range tokens[:len(tokens)-1] {
-		if _, parent = child(parent, token); parent == nil {
-			return false
-		}
+	parent := find(root, merge.JoinPointer(tokens[:len(tokens)-1]))
+	if parent == nil {
+		return false
 	}
 
-	key, value := child(parent, tokens[len(tokens)-1])
+	key, value := yamlsyntax.Child(parent, tokens[len(tokens)-1])
 	if value == nil {
 		return false
 	}
@@ -212,9 +217,9 @@ func prune(root *yaml.Node, pointer string) bool {
 	return true
 }
 
-// textOf returns the value of a scalar field, or "".
-func textOf(node *yaml.Node, key string) string {
-	if _, value := child(node, key); value != nil && value.Kind == yaml.ScalarNode && !isNull(value) {
+// scalarField returns the value of a scalar field, or "".
+func scalarField(node *yaml.Node, key string) string {
+	if _, value := yamlsyntax.Child(node, key); value != nil && value.Kind == yaml.ScalarNode && !isNull(value) {
 		return value.Value
 	}
 

@@ -3,7 +3,7 @@
 package convert
 
 import (
-	"encoding/base64"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +23,7 @@ import (
 )
 
 // newWalker finds the credentials of a document.
-func newWalker(s *source, secret *vault) *walker {
+func newWalker(s *source, secret *valueStore) *walker {
 	w := &walker{s: s, secret: secret, plain: rules.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
 	for _, pointer := range rules.NamedSecrets(s.document) {
 		w.named[pointer] = true
@@ -44,16 +44,16 @@ func newWalker(s *source, secret *vault) *walker {
 	return w
 }
 
-// typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
+// toAPIDocument converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
 // explicit zeros.
-func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
-	var made machineconfigv1alpha1.Document
+func (s *source) toAPIDocument(secret *valueStore) (machineconfigv1alpha1.Document, bool) {
+	var converted machineconfigv1alpha1.Document
 
 	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(s.id.Kind)
 	if !ok || s.id.Kind == "Kind" {
-		s.fault("", 0, errNotOffered.Error())
+		s.addError("", 0, "documents of this kind are not supported in a TalosConfigPatch")
 
-		return made, false
+		return converted, false
 	}
 
 	w := newWalker(s, secret)
@@ -76,34 +76,32 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	w.reportSuspects()
 
 	if len(s.faults) > 0 {
-		return made, false
+		return converted, false
 	}
 
 	name, _, _ := strings.Cut(member.Tag.Get("json"), ",")
 
 	data, err := json.Marshal(map[string]any{"kind": s.id.Kind, name: content})
 	if err == nil {
-		var strict []error
-		if strict, err = kjson.UnmarshalStrict(data, &made); err == nil && len(strict) > 0 {
-			err = strict[0]
-		}
+		strict, decodeErr := kjson.UnmarshalStrict(data, &converted)
+		err = cmp.Or(decodeErr, cmp.Or(strict...))
 	}
 
 	if err != nil {
-		s.fault("", 0, "does not fit the fields of a TalosConfigPatch: "+err.Error())
+		s.addError("", 0, "does not fit the fields of a TalosConfigPatch: "+err.Error())
 
-		return made, false
+		return converted, false
 	}
 
-	w.compare(&made)
+	w.verifyRoundTrip(&converted)
 
-	return made, len(s.faults) == 0
+	return converted, len(s.faults) == 0
 }
 
 // walker converts YAML nodes to the JSON values of API types.
 type walker struct {
 	s      *source
-	secret *vault
+	secret *valueStore
 
 	// plain holds the plaintext secrets that have not been moved yet, by pointer.
 	plain map[string]error
@@ -141,7 +139,7 @@ func (w *walker) root(t reflect.Type) any {
 		key, value := w.s.root.Content[i], w.s.root.Content[i+1]
 
 		if key.Value == "version" && w.s.id.Kind == merge.LegacyKind && value.Value != "v1alpha1" && !isNull(value) {
-			w.s.fault("/version", key.Line, "is not v1alpha1, the only supported version")
+			w.s.addError("/version", key.Line, "is not v1alpha1, the only supported version")
 		}
 
 		if !slices.Contains(identity, key.Value) {
@@ -154,10 +152,10 @@ func (w *walker) root(t reflect.Type) any {
 
 // value returns the JSON value of a node for type t. A type with a custom unmarshaler can take a scalar as a string.
 func (w *walker) value(node *yaml.Node, t reflect.Type, pointer string) any {
-	t = target(t)
+	t = dereference(t)
 
 	if reflect.PointerTo(t).Implements(unmarshaler) {
-		return w.own(node, t, pointer)
+		return w.customValue(node, t, pointer)
 	}
 
 	switch t.Kind() {
@@ -189,8 +187,8 @@ var sizeTypes = []reflect.Type{
 
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
-// own handles types with a custom JSON unmarshaler: quantities, named numbers and arguments.
-func (w *walker) own(node *yaml.Node, t reflect.Type, pointer string) any {
+// customValue handles types with a custom JSON unmarshaler: quantities, named numbers and arguments.
+func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) any {
 	switch {
 	case node.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
 		if len(node.Content) == 1 && node.Content[0].Kind == yaml.ScalarNode {
@@ -232,28 +230,24 @@ func (w *walker) text(node *yaml.Node, t reflect.Type, pointer string) any {
 func (w *walker) scalar(node *yaml.Node, t reflect.Type, pointer string) any {
 	value := reflect.New(t)
 	if err := node.Decode(value.Interface()); err != nil {
-		w.s.fault(pointer, node.Line, wanted(node, t.Kind()))
+		w.s.addError(pointer, node.Line, typeMismatchMessage(node, t.Kind()))
 	}
 
 	return value.Elem().Interface()
 }
 
-// wanted describes the values that a primitive type accepts.
-func wanted(node *yaml.Node, kind reflect.Kind) string {
-	var (
-		want  string
-		plain any
-	)
+// typeMismatchMessage describes the values that a primitive type accepts.
+func typeMismatchMessage(node *yaml.Node, kind reflect.Kind) string {
+	want := "a whole number"
 
 	switch kind {
 	case reflect.Bool:
 		want = "true or false"
 	case reflect.Float32, reflect.Float64:
 		want = "a number"
-	default:
-		want = "a whole number"
 	}
 
+	var plain any
 	if yaml.Unmarshal([]byte(node.Value), &plain) == nil && node.ShortTag() == "!!str" {
 		if _, text := plain.(string); !text {
 			return "want " + want + ", and found a string: write it without quotes"
@@ -277,7 +271,7 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 
 		field, ok := fields.byName[key.Value]
 		if !ok {
-			w.s.fault(at, key.Line, notOffered(key.Value, fields))
+			w.s.addError(at, key.Line, unknownFieldMessage(key.Value, fields))
 
 			continue
 		}
@@ -286,8 +280,8 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 			continue
 		}
 
-		if why := refusal(field); why != "" {
-			w.s.fault(at, key.Line, why)
+		if why := rejectionOf(field); why != "" {
+			w.s.addError(at, key.Line, why)
 			w.forget(at)
 
 			continue
@@ -307,10 +301,8 @@ func (w *walker) forget(pointer string) {
 
 func (w *walker) entries(node *yaml.Node, t reflect.Type, pointer string) any {
 	out := map[string]any{}
-
-	for i := 0; i+1 < len(node.Content); i += 2 {
-		key := node.Content[i].Value
-		out[key] = w.value(node.Content[i+1], t.Elem(), pointer+"/"+merge.EscapePointer(key))
+	for pair := range slices.Chunk(node.Content, 2) {
+		out[pair[0].Value] = w.value(pair[1], t.Elem(), pointer+"/"+merge.EscapePointer(pair[0].Value))
 	}
 
 	return out
@@ -345,41 +337,37 @@ func freeForm(node *yaml.Node) any {
 		return out
 	}
 
-	if node.ShortTag() == "!!timestamp" || node.ShortTag() == "!!binary" {
-		return node.Value
-	}
-
 	var value any
-	if node.Decode(&value) != nil {
+	if tag := node.ShortTag(); tag == "!!timestamp" || tag == "!!binary" || node.Decode(&value) != nil {
 		return node.Value
 	}
 
 	return value
 }
 
-// compare verifies that the converted document and the input decode to the same Talos values.
-func (w *walker) compare(made *machineconfigv1alpha1.Document) {
+// verifyRoundTrip verifies that the converted document and the input decode to the same Talos values.
+func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 	const other = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 
-	data, err := talosJSON(made, w.secret)
+	data, err := talosJSON(converted, w.secret)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
 		for _, each := range unusable.Faults {
 			pointer := plainPointer(yamlsyntax.PathTokens(each.Reference.Path))
-			w.s.fault(pointer, w.s.at(pointer).Line, aboutField(each))
+			w.s.addErrorAt(pointer, explainReference(each))
 		}
 
 		return
 	}
 
 	if err != nil {
-		w.s.fault("", 0, "cannot be written back: "+err.Error())
+		w.s.addError("", 0, "cannot be written back: "+err.Error())
 
 		return
 	}
 
 	patch, err := merge.Load(data)
 	if err != nil || len(patch.Documents()) != 1 || patch.Documents()[0].Document == nil {
-		w.s.fault("", 0, fmt.Sprintf("cannot be decoded by Talos after conversion: %v", err))
+		w.s.addError("", 0, fmt.Sprintf("cannot be decoded by Talos after conversion: %v", err))
 
 		return
 	}
@@ -402,12 +390,6 @@ func (w *walker) compare(made *machineconfigv1alpha1.Document) {
 			message = "is null, which a TalosConfigPatch cannot keep: remove it, or to remove what other patches set, write {$patch: delete} instead"
 		}
 
-		w.s.fault(pointer, w.s.at(pointer).Line, message)
+		w.s.addErrorAt(pointer, message)
 	}
-}
-
-func decodeBase64(text string) (string, bool) {
-	decoded, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
-
-	return string(decoded), err == nil
 }

@@ -4,7 +4,7 @@ package convert
 
 import (
 	"fmt"
-	"maps"
+	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,8 +19,10 @@ const moveLabel = "clusterctl.cluster.x-k8s.io/move"
 // maxKey leaves space for a numeric suffix within the 253-character key limit.
 const maxKey = 240
 
-// vault collects the Secret's data.
-type vault struct {
+var notInKey = regexp.MustCompile(`[^\w.-]`)
+
+// valueStore collects the Secret's data.
+type valueStore struct {
 	allowed, running bool
 	name, namespace  string
 	values           map[string]string
@@ -28,8 +30,8 @@ type vault struct {
 	public map[string]string
 }
 
-func newVault(options Options) *vault {
-	return &vault{
+func newValueStore(options Options) *valueStore {
+	return &valueStore{
 		allowed: options.Secrets, running: options.Running, name: options.Name, namespace: options.Namespace,
 		values: map[string]string{}, public: map[string]string{},
 	}
@@ -46,13 +48,7 @@ func store(values map[string]string, id merge.ID, pointer, value string) string 
 		parts = append([]string{id.Kind}, parts...)
 	}
 
-	stem := strings.Map(func(r rune) rune {
-		if r == '-' || r == '_' || r == '.' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
-			return r
-		}
-
-		return '-'
-	}, strings.Join(parts, "."))
+	stem := notInKey.ReplaceAllString(strings.Join(parts, "."), "-")
 	stem = strings.TrimLeft(stem[:min(len(stem), maxKey)], ".")
 
 	key := stem
@@ -68,25 +64,22 @@ func store(values map[string]string, id merge.ID, pointer, value string) string 
 }
 
 // object returns the Secret, or nil if it would be empty.
-func (v *vault) object() *corev1.Secret {
+func (v *valueStore) object() *corev1.Secret {
 	if len(v.values) == 0 {
 		return nil
 	}
 
-	secret := &corev1.Secret{
+	// Binary values were rejected earlier, because they cannot be referenced.
+	return &corev1.Secret{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
 		ObjectMeta: v.metadata(),
 		Type:       corev1.SecretTypeOpaque,
+		StringData: v.values,
 	}
-
-	// Binary values were rejected earlier, because they cannot be referenced.
-	secret.StringData = maps.Clone(v.values)
-
-	return secret
 }
 
 // configMap returns the ConfigMap, or nil if it would be empty.
-func (v *vault) configMap() *corev1.ConfigMap {
+func (v *valueStore) configMap() *corev1.ConfigMap {
 	if len(v.public) == 0 {
 		return nil
 	}
@@ -94,6 +87,6 @@ func (v *vault) configMap() *corev1.ConfigMap {
 	return &corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: v.metadata(), Data: v.public}
 }
 
-func (v *vault) metadata() metav1.ObjectMeta {
+func (v *valueStore) metadata() metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: v.name, Namespace: v.namespace, Labels: map[string]string{moveLabel: ""}}
 }

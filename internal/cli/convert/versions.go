@@ -4,8 +4,6 @@ package convert
 
 import (
 	"errors"
-	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
@@ -74,8 +72,8 @@ func (w *Whole) chooseVersions(provider machineryconfig.Provider, legacy *source
 	}
 
 	if len(candidates) == 0 {
-		return &Error{[]Fault{{kubeletImage(legacy, file), fmt.Sprintf("%v; change the cluster to a supported version with talosctl upgrade-k8s, and convert its new config",
-			version.CheckKubernetesOfAny(w.Contract, w.Kubernetes))}}}
+		return errorf(kubeletImage(legacy, file), "%v; change the cluster to a supported version with talosctl upgrade-k8s, and convert its new config",
+			version.CheckKubernetesOfAny(w.Contract, w.Kubernetes))
 	}
 
 	installed := installedMinor(provider)
@@ -93,9 +91,7 @@ func supportsAll(talos version.Talos, file []*source) bool {
 			kind = v1alpha1.Version
 		}
 
-		_, pointers := clone(s.root)
-
-		return version.CheckDocument(talos, kind, slices.Collect(maps.Values(pointers))...) != nil
+		return version.CheckDocument(talos, kind, pointersIn(s.root)...) != nil
 	})
 }
 

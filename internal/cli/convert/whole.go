@@ -41,7 +41,7 @@ type Whole struct {
 }
 
 func (s *source) isWholeConfig() bool {
-	if s.done || s.id.Kind != merge.LegacyKind || foreign(s.root) != "" {
+	if s.done || s.id.Kind != merge.LegacyKind || describeForeign(s.root) != "" {
 		return false
 	}
 
@@ -62,7 +62,7 @@ func (c *converter) reduceWholeConfig(sources []*source) {
 	file := slices.DeleteFunc(slices.Clone(sources), func(s *source) bool { return s.place.File != legacy.place.File })
 
 	if next := slices.IndexFunc(sources[index+1:], (*source).isWholeConfig); next >= 0 {
-		sources[index+1+next].fault("", 0, fmt.Sprintf("the input contains more than one complete machine config, and the first is at %s: "+
+		sources[index+1+next].addError("", 0, fmt.Sprintf("the input contains more than one complete machine config, and the first is at %s: "+
 			"convert them one at a time, or pass the output of talosctl get machineconfig -o yaml unchanged", legacy.place))
 	} else {
 		c.replacePlaceholders(file)
@@ -87,17 +87,13 @@ func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
 	}
 
 	err := c.reduce(legacy, file, documents, order)
-	if err == nil {
-		return true
-	}
-
 	if located, ok := errors.AsType[*Error](err); ok {
 		c.faults = append(c.faults, located.Faults...)
-	} else {
-		legacy.fault("", 0, err.Error())
+	} else if err != nil {
+		legacy.addError("", 0, err.Error())
 	}
 
-	return false
+	return err == nil
 }
 
 // dropRepetitions keeps one copy of a complete config that the input repeats, as the spec of talosctl get machineconfig does.
@@ -120,8 +116,8 @@ func (c *converter) dropRepetitions(sources []*source) []*source {
 	return first
 }
 
-// runsIntoConfig reports whether a legacy config follows a document without a separator, as in the output of jq -r .spec.
-func (s *source) runsIntoConfig() bool {
+// lacksSeparator reports whether a legacy config follows a document without a separator, as in the output of jq -r .spec.
+func (s *source) lacksSeparator() bool {
 	return s.root != nil && find(s.root, "/kind") != nil && find(s.root, "/version") != nil && find(s.root, "/machine") != nil
 }
 
@@ -134,15 +130,15 @@ func decodeAll(sources []*source) ([]config.Document, bool) {
 			continue
 		}
 
-		s.findLeftovers(s.root, "")
+		s.reportPlaceholders(s.root, "")
 		s.checkEndpoint()
 
 		switch patch, err := s.decode(); {
 		case len(s.faults) > 0:
 		case err != nil:
-			s.tellAll(err)
+			s.reportLoadErrors(err)
 		case len(patch.Documents()) != 1 || len(patch.Documents()[0].Deletions) > 0:
-			s.fault("", 0, "a complete machine config cannot contain $patch: move the deletion to a separate file")
+			s.addError("", 0, "a complete machine config cannot contain $patch: move the deletion to a separate file")
 		default:
 			documents = append(documents, patch.Documents()[0].Document)
 		}
@@ -161,7 +157,7 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	}
 
 	for _, s := range file {
-		c.takeClusterValues(s)
+		c.extractClusterValues(s)
 	}
 
 	if node := find(legacy.root, "/machine/type"); node != nil && oldMachineTypes[node.Value] != "" {
@@ -180,11 +176,11 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	}
 
 	if c.options.Running {
-		respell(file, provider, base)
+		normalizeRunning(file, provider, base)
 	}
 
 	for _, document := range base.Documents() {
-		d := differ{document: document, removals: removals{id: merge.IDOf(document), place: legacy.place}}
+		d := differ{document: document, id: merge.IDOf(document), place: legacy.place}
 
 		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
 		case c.options.Running && rules.Protected(d.id, "") != nil:
@@ -210,7 +206,7 @@ func (c *converter) addRemovals(d *differ, provider machineryconfig.Provider, or
 			continue
 		}
 
-		each.made, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
+		each.converted, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
 		c.removals = append(c.removals, each)
 	}
 }
@@ -223,7 +219,7 @@ func (c *converter) locate(err error) error {
 	}
 
 	if place, ok := c.out.FindInCluster(failed.Source.Path); ok {
-		return &Error{[]Fault{{place, failed.Err.Error()}}}
+		return errorf(place, "%v", failed.Err)
 	}
 
 	if failed.Source.Path == endpointValue.field {
@@ -289,7 +285,7 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	}
 
 	if whole := c.out.Whole; whole.Role == bootstrapv1.MachineRoleControlPlane {
-		takeEncryptionKey(bundle, provider)
+		extractEncryptionKey(bundle, provider)
 
 		whole.Bundle, err = c.bundleSecret(bundle, whole.Contract)
 	} else {
@@ -301,8 +297,8 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	return bundle, err
 }
 
-// takeEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which machinery skips.
-func takeEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
+// extractEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which machinery skips.
+func extractEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
 	document, found := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
 	if !found || bundle.Secrets.SecretboxEncryptionSecret != "" {
 		return
@@ -332,7 +328,7 @@ func (c *converter) bundleSecret(bundle *secrets.Bundle, contract version.Contra
 		return nil, err
 	}
 
-	holder := vault{name: c.options.Name + "-secrets-bundle", namespace: c.options.Namespace, values: map[string]string{secrets.BundleKey: string(data)}}
+	holder := valueStore{name: c.options.Name + "-secrets-bundle", namespace: c.options.Namespace, values: map[string]string{secrets.BundleKey: string(data)}}
 
 	return holder.object(), nil
 }

@@ -49,12 +49,14 @@ func (l *loader) reserve(size int64) error {
 
 // measure returns the content of r with its size, or errTooLarge. The caller must call release when it has read the content.
 func measure(r io.Reader, limit int64) (content *io.SectionReader, release func(), err error) {
-	if file, size, ok := regularFile(r); ok {
-		if size > limit {
+	if file, ok := r.(*os.File); ok {
+		switch info, err := file.Stat(); {
+		case err != nil || !info.Mode().IsRegular():
+		case info.Size() > limit:
 			return nil, nil, errTooLarge
+		default:
+			return io.NewSectionReader(file, 0, info.Size()), func() {}, nil
 		}
-
-		return io.NewSectionReader(file, 0, size), func() {}, nil
 	}
 
 	start, err := io.ReadAll(io.LimitReader(r, maxPipeBuffer))
@@ -67,19 +69,6 @@ func measure(r io.Reader, limit int64) (content *io.SectionReader, release func(
 	}
 
 	return spool(io.MultiReader(bytes.NewReader(start), r), limit)
-}
-
-func regularFile(r io.Reader) (file *os.File, size int64, ok bool) {
-	if file, ok = r.(*os.File); !ok {
-		return nil, 0, false
-	}
-
-	info, err := file.Stat()
-	if err != nil {
-		return nil, 0, false
-	}
-
-	return file, info.Size(), info.Mode().IsRegular()
 }
 
 // spool copies a pipe to a temporary file. That reaches the limit in seconds, whereas decoding would take minutes.

@@ -46,8 +46,15 @@ type lookup struct {
 	registries Registries
 }
 
-// Add queues the images of one machine.
-func (c *Checker) Add(registries Registries, images []string) {
+// Add queues the images of one machine, for the mirrors of its rendered config.
+func (c *Checker) Add(rendered []byte, images []string) error {
+	config, err := load(rendered)
+	if err != nil {
+		return err
+	}
+
+	registries := Registries{config}
+
 	if c.queued == nil {
 		c.queued = map[string]bool{}
 	}
@@ -62,6 +69,8 @@ func (c *Checker) Add(registries Registries, images []string) {
 			c.queued[key], c.lookups = true, append(c.lookups, lookup{image, registries})
 		}
 	}
+
+	return nil
 }
 
 // Run returns the unavailable images, sorted. It downloads no image, and never contacts a registry that is not configured.

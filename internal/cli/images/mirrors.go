@@ -18,13 +18,6 @@ import (
 // Registries holds the mirrors and credentials of a machine config. Its lookups follow Talos' internal/pkg/containers/image.
 type Registries struct{ config config.Provider }
 
-// RegistriesOf reads a rendered config.
-func RegistriesOf(rendered []byte) (Registries, error) {
-	c, err := load(rendered)
-
-	return Registries{c}, err
-}
-
 // dockerHub is the name of Docker Hub in machine configs.
 const dockerHub = "docker.io"
 

@@ -3,7 +3,10 @@
 package inventory
 
 import (
+	"encoding/base64"
 	"fmt"
+	"regexp"
+	"strings"
 
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
@@ -19,7 +22,7 @@ import (
 type bundle struct {
 	cluster manifest.Ref
 
-	// content is nil for a throwaway bundle until make is called.
+	// content is nil for a throwaway bundle until prepare is called.
 	content *secrets.Bundle
 
 	// rotation is the state of the rotation of its Talos CA.
@@ -39,7 +42,7 @@ type bundle struct {
 // bundleOf returns the secrets bundle of the machine's cluster. It prefers the controller-managed Secret, then the
 // user-provided one, and falls back to a throwaway bundle that is generated later.
 func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterConfig) (*bundle, error) {
-	cluster := manifest.Ref{Kind: machineconfig.KindCluster, Namespace: subject.Cluster.Namespace, Name: subject.Cluster.Name}
+	cluster := manifest.RefTo(machineconfig.KindCluster, subject.Cluster)
 	if known, ok := r.ownBundles[cluster]; ok {
 		return known, nil
 	}
@@ -76,12 +79,18 @@ func (b *bundle) rotatedFrom(other *bundle) bool {
 	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }
 
-func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error {
+func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err error) {
 	own := manifest.Find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
 
-	users, err := r.usersBundle(config)
-	if err != nil {
-		return err
+	users := userSecret(r.set, config)
+	if users == nil && config != nil && config.Spec.SecretsRef != nil && !r.AllowMissing {
+		return &machineconfig.Error{
+			Reason: machineconfig.ReasonInvalidReference,
+			Source: machineconfig.Source{
+				Layer: machineconfig.LayerBase, Kind: machineconfig.KindTalosClusterConfig, Name: config.Name, Path: "spec.secretsRef",
+			},
+			Err: fmt.Errorf("secret %q is not in the input: add its manifest", config.Spec.SecretsRef.Name),
+		}
 	}
 
 	switch {
@@ -97,7 +106,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 
 		b.content, err = secrets.Adopt(b.content, b.cluster.Name, b.supplied...)
 
-		return bundleFault(users.Name, err)
+		return bundleError(users.Name, err)
 	}
 
 	b.knownRules = own.Annotations[bootstrapv1.KnownRulesAnnotation]
@@ -107,11 +116,11 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 	}
 
 	if b.rotation, err = secrets.CARotationOf(own); err != nil {
-		return bundleFault(own.Name, err)
+		return bundleError(own.Name, err)
 	}
 
 	if err = secrets.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
-		return bundleFault(own.Name, err)
+		return bundleError(own.Name, err)
 	}
 
 	other, _, err := decode(users)
@@ -119,7 +128,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 		return err
 	}
 
-	return bundleFault(users.Name, b.rotation.CheckSameBundle(b.content, users.Name, other))
+	return bundleError(users.Name, b.rotation.CheckSameBundle(b.content, users.Name, other))
 }
 
 // userSecret returns the Secret named by the TalosClusterConfig's secretsRef, or nil.
@@ -131,34 +140,14 @@ func userSecret(set *manifest.Set, config *bootstrapv1.TalosClusterConfig) *core
 	return manifest.Find(set.Secrets, config.Namespace, config.Spec.SecretsRef.Name)
 }
 
-// usersBundle is userSecret, and fails if the Secret is missing and may not be.
-func (r *Renderer) usersBundle(config *bootstrapv1.TalosClusterConfig) (*corev1.Secret, error) {
-	if config == nil || config.Spec.SecretsRef == nil {
-		return nil, nil
-	}
-
-	name, secret := config.Spec.SecretsRef.Name, userSecret(r.set, config)
-	if secret == nil && !r.StandIns {
-		return nil, &machineconfig.Error{
-			Reason: machineconfig.ReasonInvalidReference,
-			Source: machineconfig.Source{
-				Layer: machineconfig.LayerBase, Kind: machineconfig.KindTalosClusterConfig, Name: config.Name, Path: "spec.secretsRef",
-			},
-			Err: fmt.Errorf("secret %q is not in the input: add its manifest", name),
-		}
-	}
-
-	return secret, nil
-}
-
 func decode(secret *corev1.Secret) (*secrets.Bundle, version.Contract, error) {
 	content, contract, err := secrets.FromSecret(secret, machinerysecrets.NewClock())
 
-	return content, contract, bundleFault(secret.Name, err)
+	return content, contract, bundleError(secret.Name, err)
 }
 
-// bundleFault wraps err in an Error that names the Secret. It returns nil if err is nil.
-func bundleFault(secret string, err error) error {
+// bundleError wraps err in an Error that names the Secret. It returns nil if err is nil.
+func bundleError(secret string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -170,10 +159,10 @@ func bundleFault(secret string, err error) error {
 	}
 }
 
-// make generates a throwaway bundle or validates a provided one.
-func (b *bundle) make(contract version.Contract) error {
+// prepare generates a throwaway bundle or validates a provided one.
+func (b *bundle) prepare(contract version.Contract) error {
 	if !b.throwaway {
-		return bundleFault(secrets.BundleName(b.cluster.Name), secrets.Check(b.content, contract))
+		return bundleError(secrets.BundleName(b.cluster.Name), secrets.Check(b.content, contract))
 	}
 
 	if b.content != nil {
@@ -188,5 +177,34 @@ func (b *bundle) make(contract version.Contract) error {
 
 	b.content, err = secrets.Adopt(content, b.cluster.Name, b.supplied...)
 
-	return bundleFault(secrets.BundleName(b.cluster.Name), err)
+	return bundleError(secrets.BundleName(b.cluster.Name), err)
+}
+
+const (
+	throwawayCertificate = "(certificate of a throwaway bundle)"
+	throwawayID          = "(id of a throwaway bundle)"
+)
+
+// Steady replaces the random, non-secret values of a throwaway bundle with fixed placeholders, so that output is
+// reproducible. Without a throwaway bundle, it returns text unchanged.
+func (r *Result) Steady(text string) string {
+	if !r.ThrowawayBundle || r.bundle == nil {
+		return text
+	}
+
+	certs := r.bundle.Certs
+
+	for _, certificate := range [][]byte{certs.OS.Crt, certs.K8s.Crt, certs.K8sAggregator.Crt, certs.Etcd.Crt} {
+		text = strings.ReplaceAll(text, base64.StdEncoding.EncodeToString(certificate), throwawayCertificate)
+
+		// In YAML, every line after the first is indented.
+		lines := strings.Split(strings.TrimSpace(string(certificate)), "\n")
+		for i, line := range lines {
+			lines[i] = regexp.QuoteMeta(line)
+		}
+
+		text = regexp.MustCompile(strings.Join(lines, `\n *`)).ReplaceAllLiteralString(text, throwawayCertificate)
+	}
+
+	return strings.ReplaceAll(text, r.bundle.Cluster.ID, throwawayID)
 }

@@ -33,7 +33,7 @@ func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
 		}
 
 		onHost := *subject
-		onHost.Ref = manifest.Ref{Kind: infrastructurev1.TalosHostKind, Namespace: host.Namespace, Name: host.Name}
+		onHost.Ref = manifest.RefTo(infrastructurev1.TalosHostKind, host)
 		onHost.Machine.Name, onHost.Machine.Labels = host.Name, maps.Clone(subject.Machine.Labels)
 		onHost.Machine.Labels[infrastructurev1.HostLabel] = host.Name
 		onHost.TalosConfig = subject.TalosConfig.DeepCopy()

@@ -229,16 +229,16 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	base := cluster + config + machine("m", machineSpec("TalosConfig", "c"))
 
 	for name, tc := range map[string]struct {
-		in       string
-		standIns bool
-		want     string
+		in              string
+		missingEndpoint bool
+		want            string
 	}{
 		"none":                              {in: base},
 		"no key":                            {base + secret("edge-talos", "{a: b}"), false, `secret edge-talos: key "bundle" is missing`},
 		"no bundle":                         {base + secret("edge-talos", "{bundle: 'a: b'}"), false, `secret edge-talos: key "bundle": secrets bundle: line 1: unknown field`},
 		"an incomplete bundle":              {base + secret("edge-talos", "{bundle: 'cluster: {id: a}'}"), false, "Secret edge-talos: secrets bundle: "},
 		"a user's that is absent":           {base + byReference, false, `TalosClusterConfig e spec.secretsRef: secret "mine" is not in the input`},
-		"a user's that is absent, stand-in": {in: base + byReference, standIns: true},
+		"a user's that is absent, stand-in": {in: base + byReference, missingEndpoint: true},
 		"a user's that is none":             {base + byReference + secret("mine", "{bundle: 'a: b'}"), false, "secret mine"},
 		"a certificate authority in halves": {base + secret("edge-ca", "{tls.crt: nonsense}"), false, "edge-ca"},
 	} {
@@ -251,7 +251,7 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 			g.Expect(err).NotTo(HaveOccurred())
 
 			renderer := inventory.NewRenderer(set)
-			renderer.StandIns = tc.standIns
+			renderer.AllowMissing = tc.missingEndpoint
 
 			result, err := renderer.Render(subjects[0], false)
 			if tc.want == "" {

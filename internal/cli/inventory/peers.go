@@ -31,7 +31,7 @@ func linkPeers(subjects []*Subject) {
 
 	for _, subject := range subjects {
 		subject.controlPlanes = controlPlanes[subject.Cluster]
-		subject.countInCluster()
+		subject.completeClusterStatus()
 
 		// A template stands for the Machines that it has already created, so it is only compared with itself.
 		if !subject.isTemplate() {
@@ -44,9 +44,9 @@ func linkPeers(subjects []*Subject) {
 	}
 }
 
-// countInCluster fills in what the status of a Cluster from a file would say about its size: the control plane's replicas, and whether
+// completeClusterStatus fills in what the status of a Cluster from a file would say about its size: the control plane's replicas, and whether
 // there is a worker. It writes only what is missing, because the web view shares a Cluster between requests.
-func (s *Subject) countInCluster() {
+func (s *Subject) completeClusterStatus() {
 	if s.ControlPlane == nil {
 		return
 	}
@@ -88,8 +88,8 @@ func membersOf(set *manifest.Set, cluster *clusterv1.Cluster) []inputs.Member {
 	return members
 }
 
-// showsNodes is false for the files of an adopted cluster: its Machines have nodes, but the files do not show what those run.
-func showsNodes(set *manifest.Set, cluster *clusterv1.Cluster) bool {
+// knowsRunningConfigs is false for the files of an adopted cluster: its Machines have nodes, but the files do not show what those run.
+func knowsRunningConfigs(set *manifest.Set, cluster *clusterv1.Cluster) bool {
 	return set.Live || !slices.ContainsFunc(set.Machines, func(machine *clusterv1.Machine) bool {
 		return isIn(cluster, machine) && machine.Spec.Bootstrap.DataSecretName != nil && !machine.Status.NodeRef.IsDefined()
 	})

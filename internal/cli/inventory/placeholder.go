@@ -19,14 +19,14 @@ import (
 
 // placeholder returns a substitute for a missing object. It derives each value from its reference, so that another reference shows as a
 // change. The values are valid as passphrases, tokens and WireGuard keys.
-func placeholder(object machineconfig.ObjectKey, seen inputs.Observed, bundle *bundle) machineconfig.Object {
+func placeholder(object machineconfig.ObjectKey, observed inputs.Observed, bundle *bundle) machineconfig.Object {
 	data := map[string][]byte{}
-	for _, each := range referencesTo(object, seen) {
+	for _, each := range referencesTo(object, observed) {
 		data[each.key] = fmt.Appendf(nil, placeholderForm(each.field), digestOf(object.Name+"/"+each.key))
 	}
 
-	if seen.ClusterConfig != nil && object.Kind == machineconfig.KindSecret {
-		maps.Copy(data, bundle.standIn(seen.ClusterConfig, object.Name))
+	if observed.ClusterConfig != nil && object.Kind == machineconfig.KindSecret {
+		maps.Copy(data, bundle.placeholderData(observed.ClusterConfig, object.Name))
 	}
 
 	return machineconfig.SecretObject(&corev1.Secret{Data: data})
@@ -50,12 +50,12 @@ func digestOf(text string) string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-const standInEncryption = `apiVersion: v1alpha1
+const placeholderEncryption = `apiVersion: v1alpha1
 kind: KubeEtcdEncryptionConfig
 config: {resources: [{resources: [secrets], providers: [{secretbox: {keys: [{name: key2, secret: %q}]}}]}]}`
 
-// standIn returns placeholder data that satisfies the config's references to a Secret.
-func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
+// placeholderData returns placeholder data that satisfies the config's references to a Secret.
+func (b *bundle) placeholderData(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
 	values := map[string][]byte{}
 	named := func(ref *corev1.LocalObjectReference) bool { return ref != nil && ref.Name == name }
 
@@ -65,7 +65,7 @@ func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) ma
 
 	if named(config.Spec.KeyDocumentsSecretRef) {
 		key := cmp.Or(b.content.Secrets.SecretboxEncryptionSecret, b.content.Secrets.AESCBCEncryptionSecret)
-		values[bootstrapv1.KeyDocumentsKey] = fmt.Appendf(nil, standInEncryption, key)
+		values[bootstrapv1.KeyDocumentsKey] = fmt.Appendf(nil, placeholderEncryption, key)
 	}
 
 	for i := range config.Spec.Registries {

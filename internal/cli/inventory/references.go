@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// gap is a reference from a patch document to an object that is not in the input.
-type gap struct {
+// missingReference is a reference from a patch document to an object that is not in the input.
+type missingReference struct {
 	object     machineconfig.ObjectKey
 	key, field string
 
@@ -24,12 +24,12 @@ type gap struct {
 	digest string
 }
 
-// renderWithGaps renders with the placeholders of missing objects, and omits the documents whose placeholders Talos rejects.
-func (r *Renderer) renderWithGaps(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, gaps []gap, result *Result) error {
+// renderWithPlaceholders renders with the placeholders of missing objects, and omits the documents whose placeholders Talos rejects.
+func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, refs []missingReference, result *Result) error {
 	var omitted []machineconfig.ObjectKey
 
 	if !r.Placeholders {
-		omitted = objectsOf(gaps)
+		omitted = objectsOf(refs)
 	}
 
 	for {
@@ -38,11 +38,11 @@ func (r *Renderer) renderWithGaps(render func(machineconfig.Input) (machineconfi
 		var err error
 
 		result.Config, err = render(result.Input)
-		filled := slices.DeleteFunc(slices.Clone(gaps), func(each gap) bool { return slices.Contains(omitted, each.object) })
+		filled := slices.DeleteFunc(slices.Clone(refs), func(each missingReference) bool { return slices.Contains(omitted, each.object) })
 
-		suspects := suspectsOf(filled, result.Warnings, err)
+		suspects := failingReferences(filled, result.Warnings, err)
 		if len(suspects) == 0 {
-			r.recordGaps(input.Cluster.Namespace, gaps, omitted, result)
+			r.recordMissing(input.Cluster.Namespace, refs, omitted, result)
 
 			return err
 		}
@@ -51,10 +51,10 @@ func (r *Renderer) renderWithGaps(render func(machineconfig.Input) (machineconfi
 	}
 }
 
-// resolve looks up the referenced objects. With StandIns, it substitutes each missing one, records those of the TalosClusterConfig in the
+// resolve looks up the referenced objects. With AllowMissing, it substitutes each missing one, records those of the TalosClusterConfig in the
 // result, and returns the patches' references to them.
-func (r *Renderer) resolve(seen inputs.Observed, bundle *bundle, result *Result) (machineconfig.Input, []gap, error) {
-	namespace, config := seen.Cluster.Namespace, seen.ClusterConfig
+func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Result) (machineconfig.Input, []missingReference, error) {
+	namespace, config := observed.Cluster.Namespace, observed.ClusterConfig
 
 	if config != nil && config.Spec.SecretsRef != nil && userSecret(r.set, config) == nil {
 		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Spec.SecretsRef.Name}
@@ -63,8 +63,8 @@ func (r *Renderer) resolve(seen inputs.Observed, bundle *bundle, result *Result)
 
 	missing := map[machineconfig.ObjectKey]bool{}
 
-	input, err := seen.Resolve(func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
-		if value, ok := content(r.set, namespace, key); ok || !r.StandIns {
+	input, err := observed.Resolve(func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
+		if value, ok := content(r.set, namespace, key); ok || !r.AllowMissing {
 			return value, ok, nil
 		}
 
@@ -74,13 +74,13 @@ func (r *Renderer) resolve(seen inputs.Observed, bundle *bundle, result *Result)
 			return value, true, nil
 		}
 
-		return placeholder(key, seen, bundle), true, nil
+		return placeholder(key, observed, bundle), true, nil
 	})
 
 	for _, name := range machineconfig.SecretNames(config) {
 		if key := (machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}); missing[key] {
 			result.Unread = append(result.Unread, r.unreadObject(namespace, key))
-			result.StandIns = append(result.StandIns, StandIn{
+			result.Missing = append(result.Missing, MissingInput{
 				Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: namespace, Name: config.Name},
 				Field:   "spec",
 				Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
@@ -88,44 +88,38 @@ func (r *Renderer) resolve(seen inputs.Observed, bundle *bundle, result *Result)
 		}
 	}
 
-	var gaps []gap
+	var refs []missingReference
 
 	for _, key := range machineconfig.ReferencedObjects(input) {
 		if missing[key] {
-			gaps = append(gaps, referencesTo(key, seen)...)
+			refs = append(refs, referencesTo(key, observed)...)
 		}
 	}
 
-	return input, gaps, err
+	return input, refs, err
 }
 
 // content returns the data of a Secret or ConfigMap.
 func content(set *manifest.Set, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
-	if set == nil {
-		return machineconfig.Object{}, false
-	}
-
-	if object.Kind == machineconfig.KindSecret {
-		secret := manifest.Find(set.Secrets, namespace, object.Name)
-		if secret == nil {
-			return machineconfig.Object{}, false
+	switch {
+	case set == nil:
+	case object.Kind == machineconfig.KindSecret:
+		if secret := manifest.Find(set.Secrets, namespace, object.Name); secret != nil {
+			return machineconfig.SecretObject(secret), true
 		}
-
-		return machineconfig.SecretObject(secret), true
+	default:
+		if configMap := manifest.Find(set.ConfigMaps, namespace, object.Name); configMap != nil {
+			return machineconfig.ConfigMapObject(configMap), true
+		}
 	}
 
-	configMap := manifest.Find(set.ConfigMaps, namespace, object.Name)
-	if configMap == nil {
-		return machineconfig.Object{}, false
-	}
-
-	return machineconfig.ConfigMapObject(configMap), true
+	return machineconfig.Object{}, false
 }
 
-func referencesTo(object machineconfig.ObjectKey, seen inputs.Observed) []gap {
-	var gaps []gap
+func referencesTo(object machineconfig.ObjectKey, observed inputs.Observed) []missingReference {
+	var refs []missingReference
 
-	patches, _ := seen.Applied() // The render reports a selection error.
+	patches, _ := observed.Applied() // The render reports a selection error.
 
 	for _, patch := range patches {
 		spec := &patch.Object().Spec
@@ -138,17 +132,17 @@ func referencesTo(object machineconfig.ObjectKey, seen inputs.Observed) []gap {
 
 				encoded, _ := json.Marshal(&spec.Documents[i]) // API types always encode.
 				source := machineconfig.Source{Kind: machineconfig.KindTalosConfigPatch, Name: patch.Object().Name, Path: fmt.Sprintf("spec.documents[%d]", i)}
-				gaps = append(gaps, gap{object, reference.Source.Key, reference.Field, source, digestOf(string(encoded))})
+				refs = append(refs, missingReference{object, reference.Source.Key, reference.Field, source, digestOf(string(encoded))})
 			}
 		}
 	}
 
-	return gaps
+	return refs
 }
 
-// suspectsOf returns the references whose placeholders may have caused a warning or an error. If an error names none, all are suspects.
-func suspectsOf(filled []gap, warnings []string, err error) []gap {
-	suspects := slices.DeleteFunc(slices.Clone(filled), func(each gap) bool {
+// failingReferences returns the references whose placeholders may have caused a warning or an error. If an error names none, all are suspects.
+func failingReferences(filled []missingReference, warnings []string, err error) []missingReference {
+	suspects := slices.DeleteFunc(slices.Clone(filled), func(each missingReference) bool {
 		failed := slices.ContainsFunc(machineconfig.Errors(err), func(fault *machineconfig.Error) bool {
 			return fault.Source.Kind == each.source.Kind && fault.Source.Name == each.source.Name && fault.Source.Path == each.source.Path
 		})
@@ -166,9 +160,9 @@ func suspectsOf(filled []gap, warnings []string, err error) []gap {
 	return suspects
 }
 
-func objectsOf(gaps []gap) []machineconfig.ObjectKey {
-	objects := make([]machineconfig.ObjectKey, len(gaps))
-	for i, each := range gaps {
+func objectsOf(refs []missingReference) []machineconfig.ObjectKey {
+	objects := make([]machineconfig.ObjectKey, len(refs))
+	for i, each := range refs {
 		objects[i] = each.object
 	}
 
@@ -187,18 +181,21 @@ func without(input machineconfig.Input, objects []machineconfig.ObjectKey) machi
 	return input
 }
 
-func (r *Renderer) recordGaps(namespace string, gaps []gap, omitted []machineconfig.ObjectKey, result *Result) {
-	for _, each := range gaps {
+func (r *Renderer) recordMissing(namespace string, refs []missingReference, omitted []machineconfig.ObjectKey, result *Result) {
+	for _, each := range refs {
 		unchecked := "its values are not checked"
 		result.Unread = append(result.Unread, r.unreadObject(namespace, each.object))
 
-		if slices.ContainsFunc(gaps, func(other gap) bool { return other.source == each.source && slices.Contains(omitted, other.object) }) {
+		omitsDocument := func(other missingReference) bool {
+			return other.source == each.source && slices.Contains(omitted, other.object)
+		}
+		if slices.ContainsFunc(refs, omitsDocument) {
 			result.Omitted = each.object
 			unchecked = "the document is not checked"
 			result.Unread = append(result.Unread, each.digest)
 		}
 
-		result.StandIns = append(result.StandIns, StandIn{
+		result.Missing = append(result.Missing, MissingInput{
 			Ref:     manifest.Ref{Kind: each.source.Kind, Namespace: namespace, Name: each.source.Name},
 			Field:   each.source.Path,
 			Message: fmt.Sprintf("refers to %s %q, which is not in the input: %s", each.object.Kind, each.object.Name, unchecked),
@@ -206,7 +203,7 @@ func (r *Renderer) recordGaps(namespace string, gaps []gap, omitted []machinecon
 	}
 
 	slices.Sort(result.Unread)
-	result.Unread, result.StandIns = slices.Compact(result.Unread), slices.Compact(result.StandIns)
+	result.Unread, result.Missing = slices.Compact(result.Unread), slices.Compact(result.Missing)
 }
 
 func (r *Renderer) unreadObject(namespace string, object machineconfig.ObjectKey) string {

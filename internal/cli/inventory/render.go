@@ -22,9 +22,9 @@ type Renderer struct {
 	// bundles are shared with the other side of a comparison. ownBundles were read from this one.
 	bundles, ownBundles map[manifest.Ref]*bundle
 
-	// StandIns allows placeholders for inputs that manifests often lack: Secrets, and an endpoint that the infrastructure
-	// provider sets. Result.StandIns lists the placeholders used.
-	StandIns bool
+	// AllowMissing allows placeholders for inputs that manifests often lack: Secrets, and an endpoint that the infrastructure
+	// provider sets. Result.Missing lists the placeholders used.
+	AllowMissing bool
 
 	// Stored treats files as objects that a cluster has already accepted.
 	Stored bool
@@ -35,7 +35,7 @@ type Renderer struct {
 	// FirstInstall checks each machine that has no bootstrap data yet as the controller would.
 	FirstInstall bool
 
-	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs StandIns.
+	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs AllowMissing.
 	Placeholders bool
 
 	// counterpart is the other side of a comparison. It supplies the Secrets and ConfigMaps that only it has.
@@ -55,8 +55,8 @@ type Result struct {
 	// ThrowawayBundle is true if the secrets bundle was generated only for this output.
 	ThrowawayBundle bool
 
-	// StandIns lists the placeholders used, and why.
-	StandIns []StandIn
+	// Missing lists the placeholders used, and why.
+	Missing []MissingInput
 
 	// Unread identifies what the config lacks: each missing object, with the digest of its encrypted form, and each omitted document.
 	// If it differs between two results, so may the real configs.
@@ -68,8 +68,8 @@ type Result struct {
 	bundle *secrets.Bundle
 }
 
-// StandIn describes a placeholder for something missing from the input.
-type StandIn struct {
+// MissingInput describes a placeholder for something missing from the input.
+type MissingInput struct {
 	Ref     manifest.Ref
 	Field   string
 	Message string
@@ -89,7 +89,7 @@ func NewRenderer(set *manifest.Set) *Renderer {
 // NewPreviewRenderer returns a Renderer for objects that a cluster has accepted. It needs no Secrets.
 func NewPreviewRenderer(set *manifest.Set) *Renderer {
 	r := NewRenderer(set)
-	r.StandIns, r.Placeholders, r.Stored = true, true, true
+	r.AllowMissing, r.Placeholders, r.Stored = true, true, true
 
 	return r
 }
@@ -110,37 +110,37 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		ClusterConfigs: manifest.In(r.set.TalosClusterConfigs, namespace), Storages: manifest.In(r.set.TalosStorages, namespace), Patches: r.patches[namespace],
 	}
 
-	cluster, standIns := r.cluster(subject)
+	cluster, missingEndpoint := r.cluster(subject)
 	owner := &metav1.ObjectMeta{Name: subject.Machine.Name}
-	seen := settings.Observe(inputs.Subject{TalosConfig: subject.TalosConfig, Cluster: cluster, Owner: owner, Machine: subject.Machine}, subject.controlPlanes)
-	result := Result{ClusterConfig: seen.ClusterConfig}
+	observed := settings.Observe(inputs.Subject{TalosConfig: subject.TalosConfig, Cluster: cluster, Owner: owner, Machine: subject.Machine}, subject.controlPlanes)
+	result := Result{ClusterConfig: observed.ClusterConfig}
 
-	if err := seen.Err(); err != nil {
+	if err := observed.Err(); err != nil {
 		return result, err
 	}
 
-	bundle, err := r.bundleOf(subject, seen.ClusterConfig)
+	bundle, err := r.bundleOf(subject, observed.ClusterConfig)
 	if err != nil {
 		return result, err
 	}
 
-	contract, err := seen.Contract(bundle.contract.String())
+	contract, err := observed.Contract(bundle.contract.String())
 	if err != nil {
 		return result, err
 	}
 
-	if err = bundle.make(contract); err != nil {
+	if err = bundle.prepare(contract); err != nil {
 		return result, err
 	}
 
 	result.ThrowawayBundle, result.bundle = bundle.throwaway, bundle.content
 
-	input, gaps, err := r.resolve(seen, bundle, &result)
+	input, refs, err := r.resolve(observed, bundle, &result)
 	if err != nil {
 		return result, err
 	}
 
-	result.StandIns = append(result.StandIns, standIns...)
+	result.Missing = append(result.Missing, missingEndpoint...)
 
 	input.Bundle, input.CARotation, input.Contract = bundle.content, bundle.rotation, contract
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
@@ -148,29 +148,29 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	input.Strict, input.Proposed = !r.set.Live && !r.Stored, r.Proposed && !r.set.Live
 
 	render := machineconfig.Render
-	if r.FirstInstall && subject.isNew && showsNodes(r.set, cluster) {
+	if r.FirstInstall && subject.isNew && knowsRunningConfigs(r.set, cluster) {
 		render = func(input machineconfig.Input) (machineconfig.Config, error) {
-			return seen.RenderNew(input, func() ([]inputs.Member, error) { return membersOf(r.set, cluster), nil })
+			return observed.RenderNew(input, func() ([]inputs.Member, error) { return membersOf(r.set, cluster), nil })
 		}
 	}
 
-	err = r.renderWithGaps(render, input, gaps, &result)
+	err = r.renderWithPlaceholders(render, input, refs, &result)
 
 	return result, err
 }
 
 // cluster returns the machine's Cluster, with a placeholder endpoint if needed and allowed.
-func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []StandIn) {
+func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []MissingInput) {
 	endpoint := subject.Cluster.Spec.ControlPlaneEndpoint
-	if !r.StandIns || endpoint.Host != "" || endpoint.Port != 0 {
+	if !r.AllowMissing || endpoint.Host != "" || endpoint.Port != 0 {
 		return subject.Cluster, nil
 	}
 
 	cluster := subject.Cluster.DeepCopy()
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}
 
-	return cluster, []StandIn{{
-		Ref:     manifest.Ref{Kind: machineconfig.KindCluster, Namespace: cluster.Namespace, Name: cluster.Name},
+	return cluster, []MissingInput{{
+		Ref:     manifest.RefTo(machineconfig.KindCluster, cluster),
 		Field:   "spec.controlPlaneEndpoint",
 		Message: "is not set: machine configs are checked with a placeholder endpoint; the controller waits for the real one",
 	}}

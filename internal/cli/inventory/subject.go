@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
 
 // Kinds that machines derive from, in addition to those in package machineconfig.
@@ -86,6 +87,19 @@ func (m *MissingError) Error() string {
 	return fmt.Sprintf("%s is not in the input: add its manifest, or correct the reference", m.Ref)
 }
 
+// MissingErrors splits the error of Subjects.
+func MissingErrors(err error) (all []*MissingError) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, each := range joined.Unwrap() {
+			if missing, ok := errors.AsType[*MissingError](each); ok {
+				all = append(all, missing)
+			}
+		}
+	}
+
+	return all
+}
+
 // origin is the object or template that a machine derives from.
 type origin struct {
 	ref         manifest.Ref
@@ -109,7 +123,7 @@ type origin struct {
 // Subjects returns the set's machines, sorted by namespace, kind and name. Machines that Ichor does not configure are
 // returned in others. The error joins a MissingError for each machine omitted because of an unresolved reference.
 func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, err error) {
-	var faults []error
+	var errs []error
 
 	for _, each := range origins(set) {
 		ref := each.bootstrap.ConfigRef
@@ -121,7 +135,7 @@ func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, er
 
 		subject, missing := each.subject(set)
 		if missing != nil {
-			faults = append(faults, missing)
+			errs = append(errs, missing)
 
 			continue
 		}
@@ -135,7 +149,7 @@ func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, er
 
 	linkPeers(subjects)
 
-	return subjects, others, errors.Join(faults...)
+	return subjects, others, errors.Join(errs...)
 }
 
 func origins(set *manifest.Set) []origin {
@@ -144,10 +158,10 @@ func origins(set *manifest.Set) []origin {
 	for _, machine := range set.Machines {
 		withDefaults := machine.DeepCopy()
 		withDefaults.Spec.Version = versionOf(set, machine)
-		complete(&withDefaults.ObjectMeta.Labels, &withDefaults.Spec, machine.Spec.ClusterName, nil)
+		applyMachineDefaults(&withDefaults.ObjectMeta.Labels, &withDefaults.Spec, machine.Spec.ClusterName, nil)
 
 		all = append(all, origin{
-			ref:         manifest.Ref{Kind: machineconfig.KindMachine, Namespace: machine.Namespace, Name: machine.Name},
+			ref:         manifest.RefTo(machineconfig.KindMachine, machine),
 			clusterName: machine.Spec.ClusterName, field: "spec.bootstrap.configRef", bootstrap: machine.Spec.Bootstrap,
 			machine:   machineconfig.NewMachine(withDefaults),
 			installed: machine.Spec.Bootstrap.DataSecretName != nil || machine.Status.NodeRef.IsDefined(),
@@ -157,25 +171,21 @@ func origins(set *manifest.Set) []origin {
 	for _, pool := range set.MachinePools {
 		withDefaults := pool.DeepCopy()
 		template := &withDefaults.Spec.Template
-		complete(&template.ObjectMeta.Labels, &template.Spec, pool.Spec.ClusterName, nil)
+		applyMachineDefaults(&template.ObjectMeta.Labels, &template.Spec, pool.Spec.ClusterName, nil)
 
 		all = append(all, origin{
-			ref:         manifest.Ref{Kind: machineconfig.KindMachinePool, Namespace: pool.Namespace, Name: pool.Name},
+			ref:         manifest.RefTo(machineconfig.KindMachinePool, pool),
 			clusterName: pool.Spec.ClusterName, field: "spec.template.spec.bootstrap.configRef", bootstrap: template.Spec.Bootstrap,
 			machine: machineconfig.NewMachinePool(withDefaults),
 		})
 	}
 
 	for _, set := range set.MachineSets {
-		each := templated(KindMachineSet, set.ObjectMeta, set.Spec.ClusterName, set.Spec.Template, clusterv1.MachineSetNameLabel)
-		each.replicas = set.Spec.Replicas
-		all = append(all, each)
+		all = append(all, templated(KindMachineSet, set, set.Spec.ClusterName, set.Spec.Template, set.Spec.Replicas, clusterv1.MachineSetNameLabel))
 	}
 
-	for _, deployment := range set.MachineDeployments {
-		each := templated(KindMachineDeployment, deployment.ObjectMeta, deployment.Spec.ClusterName, deployment.Spec.Template, clusterv1.MachineDeploymentNameLabel)
-		each.replicas = deployment.Spec.Replicas
-		all = append(all, each)
+	for _, d := range set.MachineDeployments {
+		all = append(all, templated(KindMachineDeployment, d, d.Spec.ClusterName, d.Spec.Template, d.Spec.Replicas, clusterv1.MachineDeploymentNameLabel))
 	}
 
 	for _, controlPlane := range set.TalosControlPlanes {
@@ -200,8 +210,7 @@ func UsesTemplate(set *manifest.Set, template *bootstrapv1.TalosConfigTemplate) 
 // ClusterOf returns the Cluster that references the TalosControlPlane, or nil if the set has none.
 func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane) *clusterv1.Cluster {
 	for _, cluster := range set.Clusters {
-		ref := cluster.Spec.ControlPlaneRef
-		if cluster.Namespace == controlPlane.Namespace && ref.Name == controlPlane.Name && isTalosControlPlane(ref) {
+		if ControlPlaneOf(set, cluster) == controlPlane {
 			return cluster
 		}
 	}
@@ -209,8 +218,13 @@ func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane
 	return nil
 }
 
-func isTalosControlPlane(ref clusterv1.ContractVersionedObjectReference) bool {
-	return ref.Kind == KindTalosControlPlane && ref.APIGroup == controlplanev1.GroupVersion.Group
+// ControlPlaneOf returns the TalosControlPlane that a Cluster references, or nil if the set has none.
+func ControlPlaneOf(set *manifest.Set, cluster *clusterv1.Cluster) *controlplanev1.TalosControlPlane {
+	if ref := cluster.Spec.ControlPlaneRef; ref.Kind == KindTalosControlPlane && ref.APIGroup == controlplanev1.GroupVersion.Group {
+		return manifest.Find(set.TalosControlPlanes, cluster.Namespace, ref.Name)
+	}
+
+	return nil
 }
 
 // ofControlPlane returns the machine that a TalosControlPlane would create.
@@ -220,35 +234,35 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	machine.Labels = maps.Clone(controlPlane.Spec.MachineTemplate.ObjectMeta.Labels)
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
-	complete(&machine.Labels, &machine.Spec, cluster, map[string]string{
+	applyMachineDefaults(&machine.Labels, &machine.Spec, cluster, map[string]string{
 		clusterv1.MachineControlPlaneLabel: "", clusterv1.MachineControlPlaneNameLabel: format.MustFormatValue(controlPlane.Name),
 	})
 
 	return origin{
-		ref:         manifest.Ref{Kind: KindTalosControlPlane, Namespace: controlPlane.Namespace, Name: controlPlane.Name},
+		ref:         manifest.RefTo(KindTalosControlPlane, controlPlane),
 		clusterName: cluster, machine: machineconfig.NewMachine(machine), config: &controlPlane.Spec.TalosConfigSpec,
 		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef, replicas: controlPlane.Spec.Replicas,
 	}
 }
 
 // templated returns the machine that Cluster API would create from a template.
-func templated(kind string, owner metav1.ObjectMeta, clusterName string, template clusterv1.MachineTemplateSpec, ownerLabel string) origin {
+func templated(kind string, owner metav1.Object, clusterName string, template clusterv1.MachineTemplateSpec, replicas *int32, ownerLabel string) origin {
 	machine := &clusterv1.Machine{Spec: *template.Spec.DeepCopy()}
-	machine.Name, machine.Namespace = owner.Name+"-template", owner.Namespace
+	machine.Name, machine.Namespace = owner.GetName()+"-template", owner.GetNamespace()
 	machine.Labels = maps.Clone(template.Labels)
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
-	complete(&machine.Labels, &machine.Spec, clusterName, map[string]string{ownerLabel: owner.Name})
+	applyMachineDefaults(&machine.Labels, &machine.Spec, clusterName, map[string]string{ownerLabel: owner.GetName()})
 
 	return origin{
-		ref:         manifest.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name},
+		ref: manifest.RefTo(kind, owner), replicas: replicas,
 		clusterName: clusterName, field: "spec.template.spec.bootstrap.configRef", bootstrap: template.Spec.Bootstrap,
 		machine: machineconfig.NewMachine(machine), infrastructure: template.Spec.InfrastructureRef, failureDomain: template.Spec.FailureDomain,
 	}
 }
 
-// complete adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the "v" of the version.
-func complete(labels *map[string]string, spec *clusterv1.MachineSpec, clusterName string, more map[string]string) {
+// applyMachineDefaults adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the "v" of the version.
+func applyMachineDefaults(labels *map[string]string, spec *clusterv1.MachineSpec, clusterName string, more map[string]string) {
 	if *labels == nil {
 		*labels = map[string]string{}
 	}
@@ -273,13 +287,9 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 
 	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1), isNew: !o.installed}
 	subject.Infrastructure = o.infrastructure.Kind + "/" + o.infrastructure.Name + "/" + o.failureDomain
-	ref := o.bootstrap.ConfigRef
+	subject.ControlPlane = ControlPlaneOf(set, cluster)
 
-	if controlPlane := cluster.Spec.ControlPlaneRef; isTalosControlPlane(controlPlane) {
-		subject.ControlPlane = manifest.Find(set.TalosControlPlanes, cluster.Namespace, controlPlane.Name)
-	}
-
-	spec := o.config
+	ref, spec := o.bootstrap.ConfigRef, o.config
 
 	if ref.Kind == KindTalosConfigTemplate {
 		template := manifest.Find(set.TalosConfigTemplates, o.ref.Namespace, ref.Name)
@@ -328,25 +338,24 @@ func (s *Subject) Owner() manifest.Ref { return s.owner }
 
 // Object maps a source to an input object and path. Values from a template are attributed to the template.
 func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path string) {
-	ref = manifest.Ref{Kind: source.Kind, Namespace: s.Ref.Namespace, Name: source.Name}
+	ofControlPlane := s.owner.Kind == KindTalosControlPlane
+	isMachine := source.Kind == s.Machine.Kind && source.Name == s.Machine.Name
+	isConfig := source.Kind == machineconfig.KindTalosConfig
 
 	switch {
-	case s.owner.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == machineconfig.KindTalosConfig:
-		ref, path = s.owner, strings.Replace(source.Path, "spec", "spec.talosConfigSpec", 1)
-	case s.owner.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == s.Machine.Kind:
-		ref, path = s.owner, inControlPlane(source.Path)
-	case source.Kind == s.Machine.Kind && source.Name == s.Machine.Name:
-		ref, path = s.owner, source.Path
-		if ref.Kind != source.Kind || ref.Kind == machineconfig.KindMachinePool {
-			path = inTemplate(path)
-		}
-	case source.Kind == machineconfig.KindTalosConfig && s.Template != "" && source.Name == s.TalosConfig.Name:
-		ref.Kind, ref.Name, path = KindTalosConfigTemplate, s.Template, inTemplate(source.Path)
+	case ofControlPlane && isConfig && source.Name == s.Machine.Name:
+		return s.owner, strings.Replace(source.Path, "spec", "spec.talosConfigSpec", 1)
+	case ofControlPlane && isMachine:
+		return s.owner, inControlPlane(source.Path)
+	case isMachine && s.owner.Kind == machineconfig.KindMachine:
+		return s.owner, source.Path
+	case isMachine:
+		return s.owner, inTemplate(source.Path)
+	case isConfig && s.Template != "" && source.Name == s.TalosConfig.Name:
+		return manifest.Ref{Kind: KindTalosConfigTemplate, Namespace: s.Ref.Namespace, Name: s.Template}, inTemplate(source.Path)
 	default:
-		path = source.Path
+		return manifest.Ref{Kind: source.Kind, Namespace: s.Ref.Namespace, Name: source.Name}, source.Path
 	}
-
-	return ref, path
 }
 
 // inControlPlane maps a Machine field path to the corresponding TalosControlPlane path.
@@ -364,4 +373,23 @@ func inTemplate(path string) string {
 	}
 
 	return "spec.template." + path
+}
+
+// versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it has none of its
+// own, and for the control-plane Machines in the files of an adopted cluster, which are applied only once.
+func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
+	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
+	if cluster == nil {
+		return machine.Spec.Version
+	}
+
+	controlPlane := ControlPlaneOf(set, cluster)
+	_, isControlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
+	adopted := controlPlane != nil && controlPlane.Spec.Origin == controlplanev1.OriginAdopted
+
+	if isControlPlane && adopted && !set.Live {
+		return controlPlane.Spec.Version
+	}
+
+	return upgradepath.KubernetesOf(controlPlane, machine)
 }

@@ -5,7 +5,6 @@ package local
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -28,27 +27,13 @@ func (s *State) RotateLogs() {
 			path := filepath.Join(s.Path(LogDirectory), entry.Name())
 
 			// On a full disk, truncating matters more than the copy.
-			_ = copyFile(path, path+".1")
+			if content, err := os.ReadFile(path); err == nil {
+				_ = os.WriteFile(path+".1", content, 0o600)
+			}
+
 			_ = os.Truncate(path, 0)
 		}
 	}
-}
-
-func copyFile(from, to string) error {
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close() //nolint:errcheck // It is only read.
-
-	target, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-
-	_, err = io.Copy(target, source)
-
-	return errors.Join(err, target.Close())
 }
 
 // Explain adds the remedy to a failure on a full disk, where a process cannot even log its cause.

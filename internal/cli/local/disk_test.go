@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestFullDiskLeavesTheStateWholeAndIsNamed(t *testing.T) {
+func TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
 		t.Skip("the system has no /dev/full")
 	}

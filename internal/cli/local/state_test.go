@@ -82,7 +82,7 @@ func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) 
 	g.Expect(Components(dir).check()).To(Succeed())
 }
 
-func TestStateOfTheSameClusterWithAnotherEndpointIsASibling(t *testing.T) {
+func TestSiblingsListsStatesOfTheSameClusterWithAnotherEndpoint(t *testing.T) {
 	g, root := NewWithT(t), t.TempDir()
 	t.Setenv("XDG_STATE_HOME", root)
 

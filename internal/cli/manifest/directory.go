@@ -30,7 +30,7 @@ func (f Files) expand(name string) (listing, error) {
 
 	info, err := os.Stat(name)
 	if err != nil {
-		return listing{}, unreadable("%s: %w", name, cause(err))
+		return listing{}, unreadable("%s: %w", name, withoutPath(err))
 	}
 
 	if !info.IsDir() {

@@ -4,25 +4,18 @@ package manifest
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"regexp"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // normalize converts file content to UTF-8 without a byte order mark and with line feeds, so that it can be split by lines.
 func normalize(data []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(data) < 2 || len(data)%2 != 0 || order.Uint16(data) != 0xfeff {
-			continue
-		}
-
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
-		}
-
-		data = []byte(string(utf16.Decode(units)))
+	// UTF-16 with an odd length is damaged, which the parser reports.
+	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data); err == nil && len(data)%2 == 0 {
+		data = decoded
 	}
 
 	if !bytes.Contains(data, []byte("\n")) {

@@ -17,6 +17,15 @@ import (
 // Stdin is the file name that selects standard input.
 const Stdin = "-"
 
+// DisplayName returns how messages name a file.
+func DisplayName(name string) string {
+	if name == Stdin {
+		return "standard input"
+	}
+
+	return name
+}
+
 // UnreadableError reports input that could not be read, such as a missing file or invalid YAML or JSON.
 type UnreadableError struct{ Err error }
 
@@ -68,7 +77,7 @@ func (f Files) Read() ([]Document, error) {
 		documents []Document
 		skipped   []string
 		seen      = map[string]bool{}
-		faults    []error
+		errs      []error
 	)
 
 	for _, name := range f.Names {
@@ -76,7 +85,7 @@ func (f Files) Read() ([]Document, error) {
 		skipped = append(skipped, found.skipped...)
 
 		if err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 
 			continue
 		}
@@ -87,7 +96,7 @@ func (f Files) Read() ([]Document, error) {
 			}
 
 			if seen[filepath.Clean(file)] {
-				faults = append(faults, unreadable("%s: is specified more than once", file))
+				errs = append(errs, unreadable("%s: is specified more than once", file))
 
 				continue
 			}
@@ -96,7 +105,7 @@ func (f Files) Read() ([]Document, error) {
 
 			data, err := Read(file, f.Stdin)
 			if err != nil {
-				faults = append(faults, err)
+				errs = append(errs, err)
 
 				continue
 			}
@@ -113,7 +122,7 @@ func (f Files) Read() ([]Document, error) {
 		f.noteUnread(directory, seen)
 	}
 
-	return documents, errors.Join(faults...)
+	return documents, errors.Join(errs...)
 }
 
 // maxFile limits the size of one file. No real manifest is larger, and parsing needs many times as much memory.
@@ -122,14 +131,12 @@ const maxFile = 64 << 20
 // Read returns the content of a file, or of standard input if name is Stdin. It returns an UnreadableError if reading fails
 // or the input is too large.
 func Read(name string, stdin io.Reader) ([]byte, error) {
-	shown, source := name, stdin
+	shown, source := DisplayName(name), stdin
 
-	if name == Stdin {
-		shown = "standard input"
-	} else {
+	if name != Stdin {
 		file, err := os.Open(name)
 		if err != nil {
-			return nil, unreadable("%s: %w", name, cause(err))
+			return nil, unreadable("%s: %w", name, withoutPath(err))
 		}
 		defer file.Close() //nolint:errcheck // it is only read
 
@@ -138,7 +145,7 @@ func Read(name string, stdin io.Reader) ([]byte, error) {
 
 	data, err := io.ReadAll(io.LimitReader(source, maxFile+1))
 	if err != nil {
-		return nil, unreadable("%s: %w", shown, cause(err))
+		return nil, unreadable("%s: %w", shown, withoutPath(err))
 	}
 
 	if len(data) > maxFile {
@@ -148,8 +155,8 @@ func Read(name string, stdin io.Reader) ([]byte, error) {
 	return normalize(data), nil
 }
 
-// cause strips the path from a PathError, because the caller already includes it.
-func cause(err error) error {
+// withoutPath strips the path from a PathError, because the caller already includes it.
+func withoutPath(err error) error {
 	if detail, ok := errors.AsType[*fs.PathError](err); ok {
 		return detail.Err
 	}

@@ -76,10 +76,6 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 	return set
 }
 
-func objectOf(item *unstructured.Unstructured) *Object {
-	return &Object{Ref: Ref{item.GetKind(), item.GetNamespace(), item.GetName()}, GVK: item.GroupVersionKind(), content: item.Object}
-}
-
 // addLive skips admission, which a stored object has passed.
 func (s *Set) addLive(item *unstructured.Unstructured) {
 	// These get no new configs, and what they refer to may be gone. A MachineDeployment represents its MachineSets.
@@ -88,4 +84,8 @@ func (s *Set) addLive(item *unstructured.Unstructured) {
 	}
 
 	s.decode(objectOf(item), false)
+}
+
+func objectOf(item *unstructured.Unstructured) *Object {
+	return &Object{Ref: RefTo(item.GetKind(), item), GVK: item.GroupVersionKind(), content: item.Object}
 }

@@ -4,7 +4,6 @@ package manifest
 
 import (
 	"fmt"
-	"strconv"
 
 	"go.yaml.in/yaml/v4"
 
@@ -42,49 +41,31 @@ func lineOf(node *yaml.Node, path string) int {
 			node = node.Alias
 		}
 
-		next, at := child(node, token)
+		key, next := yamlsyntax.Child(node, token)
+		if next == nil && node.Kind == yaml.SequenceNode {
+			next = itemByName(node, token)
+			key = next
+		}
+
 		if next == nil {
 			return line
 		}
 
-		node, line = next, at
+		node, line = next, key.Line
 	}
 
 	return line
 }
 
-// child returns a child node and the line of its key, or its own line for a list item.
-func child(node *yaml.Node, token string) (*yaml.Node, int) {
-	switch node.Kind { //nolint:exhaustive // the others have nothing below them
-	case yaml.MappingNode:
-		for i := 0; i+1 < len(node.Content); i += 2 {
-			if node.Content[i].Value == token {
-				return node.Content[i+1], node.Content[i].Line
-			}
-		}
-	case yaml.SequenceNode:
-		index, err := strconv.Atoi(token)
-		if err != nil {
-			return keyed(node, token)
-		}
-
-		if index >= 0 && index < len(node.Content) {
-			return node.Content[index], node.Content[index].Line
-		}
-	}
-
-	return nil, 0
-}
-
-// keyed finds the item of a list that a path names by its key, as in "spec.registries[docker.io]".
-func keyed(list *yaml.Node, key string) (*yaml.Node, int) {
+// itemByName finds the item of a list that a path names by its key, as in "spec.registries[docker.io]".
+func itemByName(list *yaml.Node, key string) *yaml.Node {
 	for _, item := range list.Content {
 		for _, name := range []string{"name", "host"} {
-			if value, _ := child(item, name); value != nil && value.Value == key {
-				return item, item.Line
+			if _, value := yamlsyntax.Child(item, name); value != nil && value.Value == key {
+				return item
 			}
 		}
 	}
 
-	return nil, 0
+	return nil
 }

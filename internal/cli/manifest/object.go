@@ -4,6 +4,7 @@ package manifest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
@@ -29,6 +31,11 @@ type Ref struct {
 
 // String formats the reference as "TalosConfigPatch default/gpu".
 func (r Ref) String() string { return r.Kind + " " + r.Namespace + "/" + r.Name }
+
+// RefTo names an object of a kind.
+func RefTo(kind string, object metav1.Object) Ref {
+	return Ref{kind, object.GetNamespace(), object.GetName()}
+}
 
 // Object is one object of a document.
 type Object struct {
@@ -93,12 +100,11 @@ func (d Document) parse() (*yaml.Node, error) {
 
 // parse returns a document's object, or the items of a List. namespace is the default for objects without one.
 func parse(document Document, namespace string) ([]*Object, error) {
-	root, err := document.parse()
+	node, err := document.parse()
 	if err != nil {
 		return nil, err
 	}
 
-	node := root
 	if node.Kind == yaml.DocumentNode && len(node.Content) == 1 {
 		node = node.Content[0]
 	}
@@ -166,23 +172,18 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 
 	items, hasItems := content["items"].([]any)
 	if !hasItems || !isList(gvk) {
-		object := &Object{Location: location, GVK: gvk, content: content, node: node}
-		object.Ref = Ref{Kind: gvk.Kind, Namespace: u.GetNamespace(), Name: u.GetName()}
+		ref := Ref{Kind: gvk.Kind, Namespace: cmp.Or(u.GetNamespace(), namespace), Name: u.GetName()}
+		u.SetNamespace(ref.Namespace)
 
-		if object.Namespace == "" {
-			object.Namespace = namespace
-			u.SetNamespace(namespace)
-		}
-
-		return []*Object{object}, nil
+		return []*Object{{Location: location, Ref: ref, GVK: gvk, content: content, node: node}}, nil
 	}
 
 	var (
-		all    []*Object
-		faults []error
+		all  []*Object
+		errs []error
 	)
 
-	list, _ := child(node, "items")
+	_, list := yamlsyntax.Child(node, "items")
 
 	for i, item := range items {
 		at, below := location, node
@@ -194,7 +195,7 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 
 		itemContent, ok := item.(map[string]any)
 		if !ok {
-			faults = append(faults, unreadable("%s: items[%d]: want a Kubernetes object", at, i))
+			errs = append(errs, unreadable("%s: items[%d]: want a Kubernetes object", at, i))
 
 			continue
 		}
@@ -203,13 +204,13 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 
 		found, err := objects(at, itemContent, below, namespace)
 		if err != nil {
-			faults = append(faults, fmt.Errorf("items[%d]: %w", i, err))
+			errs = append(errs, fmt.Errorf("items[%d]: %w", i, err))
 		}
 
 		all = append(all, found...)
 	}
 
-	return all, errors.Join(faults...)
+	return all, errors.Join(errs...)
 }
 
 // isList reports whether a kind is List, or the typed list of a kind that is read, such as MachineList.

@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -83,6 +84,22 @@ func (s *Set) All() []*Object { return s.all }
 // Object finds an object that was read, with or without problems.
 func (s *Set) Object(ref Ref) *Object { return s.objects[ref] }
 
+// Locate returns the position of an object's field in the files, or nil if they do not have the object.
+func (s *Set) Locate(ref Ref, path string) *Location {
+	if object := s.objects[ref]; object != nil {
+		return new(object.At(path))
+	}
+
+	return nil
+}
+
+// ClusterConfigOf returns the TalosClusterConfig of a Cluster, or nil. It ignores a selection error, which rendering reports.
+func (s *Set) ClusterConfigOf(cluster *clusterv1.Cluster) *bootstrapv1.TalosClusterConfig {
+	config, _ := machineconfig.SelectClusterConfig(cluster, In(s.TalosClusterConfigs, cluster.Namespace))
+
+	return config
+}
+
 // Ciphertext returns a digest of the encrypted objects that may be the referenced one, because they have its name or an encrypted name.
 func (s *Set) Ciphertext(ref Ref) string {
 	digest := sha256.New()
@@ -105,7 +122,7 @@ func (s *Set) Failed() bool {
 // The error joins an UnreadableError for each input that could not be read.
 func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 	documents, err := files.Read()
-	faults := []error{err}
+	errs := []error{err}
 	set := &Set{objects: map[Ref]*Object{}}
 
 	for _, document := range documents {
@@ -114,7 +131,7 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 		}
 
 		objects, err := parse(document, namespace)
-		faults = append(faults, err)
+		errs = append(errs, err)
 
 		for _, object := range objects {
 			if object.GVK.Group == "kustomize.config.k8s.io" {
@@ -129,27 +146,29 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 		}
 	}
 
-	return set, errors.Join(faults...)
+	return set, errors.Join(errs...)
 }
 
 func (s *Set) problem(object *Object, field, format string, args ...any) {
 	s.Problems = append(s.Problems, Problem{Object: object, Field: field, Message: fmt.Sprintf(format, args...)})
 }
 
+func (s *Set) warning(object *Object, field, format string, args ...any) {
+	s.Problems = append(s.Problems, Problem{Object: object, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
+}
+
 // add validates an object and adds it to the set. An error means that its CRD is invalid.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
 	if isEncrypted(object.content) && object.GVK.Group == "" {
 		s.encrypted = append(s.encrypted, object)
-		s.Problems = append(s.Problems, Problem{
-			Object: object, Warning: true, Message: "is encrypted with SOPS and is treated as absent: decrypt it to check its content",
-		})
+		s.warning(object, "", "is encrypted with SOPS and is treated as absent: decrypt it to check its content")
 
 		return nil
 	}
 
 	k, relevant := kinds[object.GVK]
 	if !relevant {
-		s.other(object, rules)
+		s.addUnknownKind(object, rules)
 
 		return nil
 	}
@@ -237,15 +256,13 @@ func (s *Set) decode(object *Object, strict bool) {
 
 	unknown, err := kjson.UnmarshalStrict(data, into)
 	if err != nil {
-		if object.Kind == "Secret" {
+		switch advice := yamlsyntax.Leftovers(data); {
+		case object.Kind == "Secret":
 			s.problem(object, "", "is not a valid Secret: the values of data must be base64, and those of stringData strings")
-		} else {
-			message := "does not decode: " + err.Error()
-			if advice := yamlsyntax.Leftovers(data); advice != "" {
-				message += " (" + advice + ")"
-			}
-
-			s.problem(object, "", "%s", message)
+		case advice != "":
+			s.problem(object, "", "does not decode: %v (%s)", err, advice)
+		default:
+			s.problem(object, "", "does not decode: %v", err)
 		}
 
 		return
@@ -266,14 +283,14 @@ func (s *Set) decode(object *Object, strict bool) {
 	}
 
 	if secret, isSecret := into.(*corev1.Secret); isSecret {
-		mergeStringData(secret)
+		MergeStringData(secret)
 	}
 
 	kinds[object.GVK].keep(s, into)
 }
 
-// mergeStringData does what the API server does when it stores a Secret.
-func mergeStringData(secret *corev1.Secret) {
+// MergeStringData does what the API server does when it stores a Secret.
+func MergeStringData(secret *corev1.Secret) {
 	for key, value := range secret.StringData {
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
@@ -285,8 +302,8 @@ func mergeStringData(secret *corev1.Secret) {
 	secret.StringData = nil
 }
 
-// other ignores irrelevant kinds and reports those with a likely wrong kind or apiVersion.
-func (s *Set) other(object *Object, rules *admission.Rules) {
+// addUnknownKind ignores irrelevant kinds and reports those with a likely wrong kind or apiVersion.
+func (s *Set) addUnknownKind(object *Object, rules *admission.Rules) {
 	_, known := kinds[clusterv1.GroupVersion.WithKind(object.Kind)]
 
 	switch {
@@ -296,19 +313,16 @@ func (s *Set) other(object *Object, rules *admission.Rules) {
 			object.GVK.Group, object.Kind, object.GVK.Version, strings.Join(names, ", "), version)
 	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && known:
 		s.problem(object, "apiVersion", "is %s, but only %s is supported: convert the object", object.GVK.GroupVersion(), clusterv1.GroupVersion)
-	case foreign(object.GVK):
-		s.Problems = append(s.Problems, Problem{
-			Object: object, Field: "apiVersion", Warning: true,
-			Message: fmt.Sprintf("is %s, which belongs to another provider: Ichor's kinds are in %s and %s",
-				object.GVK.GroupVersion(), bootstrapv1.GroupVersion, controlplanev1.GroupVersion),
-		})
+	case isOtherProvider(object.GVK):
+		s.warning(object, "apiVersion", "is %s, which belongs to another provider: Ichor's kinds are in %s and %s",
+			object.GVK.GroupVersion(), bootstrapv1.GroupVersion, controlplanev1.GroupVersion)
 	default:
 		s.Ignored = append(s.Ignored, object)
 	}
 }
 
-// foreign reports whether the kind belongs to another provider and could be mistaken for one of Ichor's.
-func foreign(gvk schema.GroupVersionKind) bool {
+// isOtherProvider reports whether the kind belongs to another provider and could be mistaken for one of Ichor's.
+func isOtherProvider(gvk schema.GroupVersionKind) bool {
 	return (gvk.Group == "bootstrap.cluster.x-k8s.io" || gvk.Group == "controlplane.cluster.x-k8s.io") && !strings.HasPrefix(gvk.Kind, "Kubeadm")
 }
 
@@ -321,4 +335,31 @@ func kindsOf(group string, rules *admission.Rules) (names []string, version stri
 	}
 
 	return names, version
+}
+
+// Find returns an object by namespace and name, or nil.
+func Find[T metav1.Object](objects []T, namespace, name string) (found T) {
+	for _, object := range objects {
+		if object.GetName() == name && object.GetNamespace() == namespace {
+			return object
+		}
+	}
+
+	return found
+}
+
+// In returns copies of the objects in a namespace.
+func In[S any, T interface {
+	*S
+	metav1.Object
+}](objects []T, namespace string) []S {
+	var values []S
+
+	for _, object := range objects {
+		if object.GetNamespace() == namespace {
+			values = append(values, *object)
+		}
+	}
+
+	return values
 }

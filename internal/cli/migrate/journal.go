@@ -116,8 +116,8 @@ func (j *Journal) record(ctx context.Context, begun int) error {
 	return nil
 }
 
-// repeat takes a step until it has nothing to wait for.
-func (j *Journal) repeat(ctx context.Context, description string, step func(context.Context) (waiting string, _ error)) error {
+// retryUntilDone takes a step until it has nothing to wait for.
+func (j *Journal) retryUntilDone(ctx context.Context, description string, step func(context.Context) (waiting string, _ error)) error {
 	j.Report(description)
 
 	var last string
@@ -154,7 +154,7 @@ func (j *Journal) Apply(ctx context.Context) error {
 			return err
 		}
 
-		if err := j.repeat(ctx, step.Description, func(ctx context.Context) (string, error) { return step.do(ctx, j.client, j.Namespace) }); err != nil {
+		if err := j.retryUntilDone(ctx, step.Description, func(ctx context.Context) (string, error) { return step.do(ctx, j.client, j.Namespace) }); err != nil {
 			return err
 		}
 	}
@@ -175,7 +175,7 @@ func (j *Journal) Rollback(ctx context.Context) error {
 			return err
 		}
 
-		if err := j.repeat(ctx, "undo: "+step.Description, func(ctx context.Context) (string, error) { return step.undo(ctx, j.client, j.Namespace) }); err != nil {
+		if err := j.retryUntilDone(ctx, "undo: "+step.Description, func(ctx context.Context) (string, error) { return step.undo(ctx, j.client, j.Namespace) }); err != nil {
 			return err
 		}
 	}
@@ -251,7 +251,7 @@ func refersTo(deployment *clusterv1.MachineDeployment, old Ref) bool {
 func (j *Journal) deleteOld(ctx context.Context, old Ref) error {
 	paused := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, clusterv1.PausedAnnotation))
 
-	return j.repeat(ctx, "delete the old "+old.String(), func(ctx context.Context) (string, error) {
+	return j.retryUntilDone(ctx, "delete the old "+old.String(), func(ctx context.Context) (string, error) {
 		if err := j.client.Patch(ctx, old.in(j.Namespace), paused); err != nil {
 			return "", client.IgnoreNotFound(err)
 		}

@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // forkHook is the community fork's pre-terminate hook, which nothing would remove after the migration.
@@ -59,7 +60,7 @@ type planner struct {
 
 	model *adopt.Model
 
-	// result holds the objects as they will be, for the proof.
+	// result holds the objects as they will be, for the verification.
 	result []any
 	errs   []error
 }
@@ -74,12 +75,12 @@ func newPlan(s *source, model *adopt.Model, options Options) (*Plan, error) {
 	p.switchTemplates()
 	p.start(controlPlane)
 
-	manifests, err := adopt.Encode(p.result...)
+	manifests, err := yamlsyntax.MarshalAll(p.result...)
 	if err := errors.Join(append(p.errs, err)...); err != nil {
 		return nil, err
 	}
 
-	if err := model.Prove(manifests, options.Accepted, options.Schemas); err != nil {
+	if err := model.Verify(manifests, options.Accepted, options.Schemas); err != nil {
 		return nil, cmp.Or(checkNetwork(s.cluster, model.Network), err)
 	}
 
@@ -265,7 +266,7 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 		public = append(public, template)
 	}
 
-	manifests, err := adopt.Encode(public...)
+	manifests, err := yamlsyntax.MarshalAll(public...)
 	p.Manifests, p.errs = manifests, append(p.errs, err)
 
 	pause(controlPlane)

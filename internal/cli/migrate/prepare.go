@@ -26,7 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// Options are the user's choices for the proof that no config changes.
+// Options are the user's choices for verifying that no config changes.
 type Options struct {
 	Accepted []string
 	Allow    []rules.ID

@@ -25,7 +25,7 @@ func TestSideroMetalClustersAreRejectedByName(t *testing.T) {
 	g.Expect(Prepare(t.Context(), nil, cluster, Options{})).Error().To(And(BeAssignableToTypeOf(&UnfitError{}), MatchError(ContainSubstring("Sidero Metal"))))
 }
 
-func TestOnlyARolloutThatWillHappenIsAwaited(t *testing.T) {
+func TestMigrationDoesNotWaitForARolloutWithStrategyOnDelete(t *testing.T) {
 	t.Parallel()
 
 	machine := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{clusterv1.MachineControlPlaneLabel: ""}}}
@@ -49,7 +49,7 @@ func TestOnlyARolloutThatWillHappenIsAwaited(t *testing.T) {
 	g.Expect(outdated("OnDelete").check()).To(MatchError(MatchRegexp("^MachineDeployment.*restore the spec.template[^\n]*$")))
 }
 
-func TestAnUpgradedKubeletIsNotARollout(t *testing.T) {
+func TestKubeletUpgradedWithTalosctlDoesNotBlockMigration(t *testing.T) {
 	t.Parallel()
 
 	workers := &clusterv1.MachineDeployment{ObjectMeta: metav1.ObjectMeta{Name: "workers"}}

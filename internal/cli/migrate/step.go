@@ -80,7 +80,7 @@ func (s *Step) do(ctx context.Context, c client.Client, namespace string) (waiti
 		return s.await(ctx, c, client.ObjectKeyFromObject(object))
 	}
 
-	return "", s.conceal(err)
+	return "", s.hideSecret(err)
 }
 
 // undo reverses a step, which may not have taken effect.
@@ -98,7 +98,7 @@ func (s *Step) undo(ctx context.Context, c client.Client, namespace string) (wai
 		return s.await(ctx, c, client.ObjectKeyFromObject(object))
 	}
 
-	return waiting, s.conceal(err)
+	return waiting, s.hideSecret(err)
 }
 
 // awaitPausedAgain does not wait for a manager that has never seen the control plane.
@@ -111,8 +111,8 @@ func (s *Step) awaitPausedAgain(ctx context.Context, c client.Client, key client
 	return s.await(ctx, c, key)
 }
 
-// conceal drops the API server's message about a Secret, which may quote it.
-func (s *Step) conceal(err error) error {
+// hideSecret drops the API server's message about a Secret, which may quote it.
+func (s *Step) hideSecret(err error) error {
 	if err != nil && s.Object.Kind == "Secret" {
 		return secrets.WithoutWords(err)
 	}

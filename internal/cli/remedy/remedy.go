@@ -234,14 +234,14 @@ func (c *Cluster) delete(ctx context.Context, object client.Object, disruptions 
 
 // machines returns all Machines of the Cluster, or those that have the name or run on a host with it.
 func (c *Cluster) machines(ctx context.Context, name string) ([]clusterv1.Machine, error) {
-	list := &clusterv1.MachineList{}
-	if err := c.Client.List(ctx, list, client.InNamespace(c.Cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: c.Cluster.Name}); err != nil {
-		return nil, fmt.Errorf("list Machines: %w", err)
+	all, err := analysis.ListMachines(ctx, c.Client, c.Cluster)
+	if err != nil {
+		return nil, err
 	}
 
 	var known []string
 
-	found := slices.DeleteFunc(list.Items, func(m clusterv1.Machine) bool {
+	found := slices.DeleteFunc(all, func(m clusterv1.Machine) bool {
 		known = append(known, consent.HostOf(&m))
 
 		return name != "" && m.Name != name && consent.HostOf(&m) != name

@@ -66,7 +66,7 @@ func (h *host) chooseDisks() error {
 	h.InstallDisk = h.selectorFor(install)
 
 	if disk := h.diskAt(install); !isSystemDisk(disk) {
-		h.erased = append(h.erased, Erasure{h.Host, disk, "Talos"})
+		h.Cluster.erased = append(h.Cluster.erased, Erasure{h.Host, disk, "Talos"})
 	}
 
 	// Before Talos 1.14, an install selector never matches a disk without a transport, such as a RAID volume.
@@ -100,7 +100,7 @@ func (h *host) chooseLonghornDisk(disks []infrastructurev1.HostDisk) error {
 
 	// Talos writes a new GPT to a disk on which it recognizes nothing. On any other, it uses only the free space of a GPT.
 	if h.DiskDetails[chosen].Format == "" {
-		h.erased = append(h.erased, Erasure{h.Host, h.diskAt(chosen), "Longhorn"})
+		h.Cluster.erased = append(h.Cluster.erased, Erasure{h.Host, h.diskAt(chosen), "Longhorn"})
 	}
 
 	return nil

@@ -2,7 +2,7 @@
 
 // Package scaffold turns what hosts in maintenance mode report into the manifests of a new cluster.
 //
-// It is pure, and only the CLI imports it.
+// It is pure, and only the CLI's packages import it.
 package scaffold
 
 import (
@@ -55,7 +55,7 @@ type Host struct {
 	ControlPlane bool
 }
 
-// File is a manifest file.
+// File is a file of a folder that a command writes.
 type File struct {
 	Name    string
 	Content []byte
@@ -93,6 +93,8 @@ type cluster struct {
 
 	// ProxyTalosAPI is true if the endpoint is the address of the only control-plane host.
 	ProxyTalosAPI bool
+
+	erased []Erasure
 }
 
 // host holds the values of the template of one host.
@@ -107,7 +109,6 @@ type host struct {
 	Longhorn                  bool
 	InstallDisk, LonghornDisk *diskSelector
 
-	erased     []Erasure
 	sharedUUID bool
 }
 
@@ -135,14 +136,9 @@ func Files(options Options, found []Host) ([]File, []Erasure, error) {
 		return nil, nil, err
 	}
 
-	var erased []Erasure
-	for _, h := range planned {
-		erased = append(erased, h.erased...)
-	}
-
 	rendered, err := c.render(planned)
 
-	return rendered, erased, err
+	return rendered, c.erased, err
 }
 
 func (c *cluster) chooseEndpoint(found []Host) error {

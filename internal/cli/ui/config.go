@@ -4,7 +4,6 @@ package ui
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -37,7 +36,7 @@ func (s *server) explain(r *request, m machine) explanation {
 	}
 
 	if m.subject == nil {
-		result.notices = append(result.notices, fleet.Notice{Kind: fleet.Unavailable, Message: whyNoConfig(r, m)})
+		result.notices = append(result.notices, fleet.Notice{Kind: fleet.Unavailable, Message: noConfigReason(r, m)})
 
 		return result
 	}
@@ -49,7 +48,7 @@ func (s *server) explain(r *request, m machine) explanation {
 	result.notices = append(result.notices, notices...)
 
 	renderer := inventory.NewRenderer(set)
-	renderer.StandIns, renderer.Placeholders = true, true
+	renderer.AllowMissing, renderer.Placeholders = true, true
 
 	rendered, err := renderer.Render(m.subject, true)
 
@@ -57,8 +56,8 @@ func (s *server) explain(r *request, m machine) explanation {
 	found.AddRender(m.subject, err)
 	found.AddWarnings(m.subject, rendered)
 
-	for _, standIn := range rendered.StandIns {
-		found.Add(analysis.Finding{Severity: analysis.SeverityWarning, Object: &standIn.Ref, Path: standIn.Field, Message: standIn.Message}, "")
+	for _, missing := range rendered.Missing {
+		found.Add(analysis.Finding{Severity: analysis.SeverityWarning, Object: &missing.Ref, Path: missing.Field, Message: missing.Message}, "")
 	}
 
 	if result.findings = found.All(); err != nil {
@@ -94,18 +93,16 @@ func withoutIdentity(values []analysis.ExplainedValue) []analysis.ExplainedValue
 	})
 }
 
-func whyNoConfig(r *request, m machine) string {
+func noConfigReason(r *request, m machine) string {
 	if !m.object.DeletionTimestamp.IsZero() {
 		return "The Machine is being deleted, so it gets no new config"
 	}
 
 	_, err := r.Subjects()
 
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		for _, each := range joined.Unwrap() {
-			if missing, ok := errors.AsType[*inventory.MissingError](each); ok && missing.From.Name == m.object.Name {
-				return missing.Error()
-			}
+	for _, missing := range inventory.MissingErrors(err) {
+		if missing.From.Name == m.object.Name {
+			return missing.Error()
 		}
 	}
 

@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -211,8 +210,7 @@ func talosChange(r *request, cluster *clusterv1.Cluster, plan schedule.Plan) cha
 		}
 	}
 
-	// The Machine page reports a selection error.
-	if config, _ := machineconfig.SelectClusterConfig(cluster, r.ClusterConfigs(cluster.Namespace)); config != nil && plan.TalosVersion == "" {
+	if config := r.Set.ClusterConfigOf(cluster); config != nil && plan.TalosVersion == "" {
 		return change{From: config.Spec.Talos.Version}
 	}
 

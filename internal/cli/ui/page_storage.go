@@ -223,15 +223,15 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 
 		request.Node, request.Policy = node.Name, storage.PolicyOf(governing)
 		request = request.WithAnnotations(machine.Annotations)
-		rows[i].Reboot = newVerdictView(own.Reboot(request)).under(request.Policy.Reboot.Strategy, policyUnknown && machine.Name == "")
-		rows[i].Delete = newVerdictView(own.Delete(request)).under(request.Policy.Delete.Strategy, policyUnknown && machine.Name == "")
+		rows[i].Reboot = newVerdictView(own.Reboot(request)).qualified(request.Policy.Reboot.Strategy, policyUnknown && machine.Name == "")
+		rows[i].Delete = newVerdictView(own.Delete(request)).qualified(request.Policy.Delete.Strategy, policyUnknown && machine.Name == "")
 	}
 
 	return rows
 }
 
-// under qualifies a verdict that no check has produced, or that may have used the wrong policy.
-func (v verdictView) under(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
+// qualified marks a verdict that no check has produced, or that may have used the wrong policy.
+func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
 	switch {
 	case strategy == bootstrapv1.StorageStrategyNone:
 		return verdictView{Status: status{toneWarn, "Not checked"}, Message: "The strategy of the TalosStorage is None"}

@@ -70,8 +70,8 @@ func (s *server) tryResult(r *request) page {
 	}
 
 	select {
-	case s.trying <- struct{}{}:
-		defer func() { <-s.trying }()
+	case s.previewSlot <- struct{}{}:
+		defer func() { <-s.previewSlot }()
 
 		t.run()
 	case <-r.Context().Done():

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -38,6 +39,11 @@ var (
 
 	//go:embed templates
 	templateFiles embed.FS
+
+	// templates are parsed on first use, because the managers run from the same binary.
+	templates = sync.OnceValue(func() *template.Template {
+		return template.Must(template.New("").Funcs(templateFuncs).ParseFS(templateFiles, "templates/*.html"))
+	})
 )
 
 // Source supplies the fleet. It is a *fleet.Live or a *fleet.Files, each of which adds its own panels.
@@ -61,20 +67,13 @@ type Options struct {
 type server struct {
 	Options
 
-	templates *template.Template
-
-	// trying lets one change be previewed at a time, because each renders every config twice.
-	trying chan struct{}
+	// previewSlot lets one change be previewed at a time, because each renders every config twice.
+	previewSlot chan struct{}
 }
 
 // NewHandler returns the pages and their assets. Serve it only behind a Guard.
-func NewHandler(options Options) (http.Handler, error) {
-	templates, err := template.New("").Funcs(templateFuncs).ParseFS(templateFiles, "templates/*.html")
-	if err != nil {
-		return nil, fmt.Errorf("parse the embedded templates: %w", err)
-	}
-
-	s := &server{Options: options, templates: templates, trying: make(chan struct{}, 1)}
+func NewHandler(options Options) http.Handler {
+	s := &server{Options: options, previewSlot: make(chan struct{}, 1)}
 
 	const cluster = "/clusters/{namespace}/{cluster}"
 
@@ -89,7 +88,7 @@ func NewHandler(options Options) (http.Handler, error) {
 	mux.Handle("POST "+cluster+"/try", s.serve(inCluster(s.tryResult)))
 	mux.Handle("GET /", s.serve(func(*request) page { return notFound("There is no page at this address.", nil) }))
 
-	return mux, nil
+	return mux
 }
 
 // request is an HTTP request with the fleet at its start.
@@ -145,7 +144,7 @@ func (s *server) serve(build func(*request) page) http.Handler {
 
 		var body bytes.Buffer
 
-		if err := s.templates.ExecuteTemplate(&body, p.Template, p); err != nil {
+		if err := templates().ExecuteTemplate(&body, p.Template, p); err != nil {
 			http.Error(w, "Failed to render the page: "+err.Error(), http.StatusInternalServerError)
 
 			return

@@ -3,6 +3,7 @@
 package ui
 
 import (
+	"cmp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,25 +41,17 @@ var (
 )
 
 // planStatus classifies the reason of a plan or of one of its rows.
-func planStatus(reason string) status {
-	switch reason {
-	case "":
-		return status{toneUnknown, "No plan"}
-	case controlplanev1.PlanUpToDateReason:
-		return status{toneOK, "Up to date"}
-	case controlplanev1.PlanOperationRunningReason, controlplanev1.CARotationInProgressReason:
-		return status{toneBusy, "In progress"}
-	case controlplanev1.OperationQueuedReason:
-		return status{toneIdle, "Queued"}
-	case controlplanev1.OperationFailedReason:
-		return status{toneBad, "Failed"}
-	case controlplanev1.OperationStuckReason:
-		return status{toneBad, "Stuck"}
-	case controlplanev1.NodesUnknownReason:
-		return statusUnknown
-	default:
-		return statusBlocked
-	}
+func planStatus(reason string) status { return cmp.Or(planStatuses[reason], statusBlocked) }
+
+var planStatuses = map[string]status{
+	"":                                {toneUnknown, "No plan"},
+	controlplanev1.PlanUpToDateReason: {toneOK, "Up to date"},
+	controlplanev1.PlanOperationRunningReason: {toneBusy, "In progress"},
+	controlplanev1.CARotationInProgressReason: {toneBusy, "In progress"},
+	controlplanev1.OperationQueuedReason:      {toneIdle, "Queued"},
+	controlplanev1.OperationFailedReason:      {toneBad, "Failed"},
+	controlplanev1.OperationStuckReason:       {toneBad, "Stuck"},
+	controlplanev1.NodesUnknownReason:         statusUnknown,
 }
 
 // activities are the conditions that are true while something happens, and false otherwise.
@@ -90,19 +83,12 @@ func conditionStatus(condition metav1.Condition) status {
 	}
 }
 
+var hostTones = map[infrastructurev1.HostPhase]tone{
+	"": toneUnknown, infrastructurev1.HostProvisioned: toneOK, infrastructurev1.HostAvailable: toneIdle, infrastructurev1.HostRetained: toneWarn,
+}
+
 func hostStatus(phase infrastructurev1.HostPhase) status {
-	switch phase {
-	case "":
-		return status{toneUnknown, "No phase"}
-	case infrastructurev1.HostProvisioned:
-		return status{toneOK, string(phase)}
-	case infrastructurev1.HostAvailable:
-		return status{toneIdle, string(phase)}
-	case infrastructurev1.HostRetained:
-		return status{toneWarn, string(phase)}
-	default:
-		return status{toneBusy, string(phase)}
-	}
+	return status{cmp.Or(hostTones[phase], toneBusy), cmp.Or(string(phase), "No phase")}
 }
 
 var effectMeanings = map[string]string{
@@ -113,20 +99,13 @@ var effectMeanings = map[string]string{
 	configchange.Reinstall.String(): "Takes effect when the installer runs again.",
 }
 
-func effectStatus(effect string) status {
-	switch effect {
-	case analysis.EffectUnchanged:
-		return status{toneOK, effect}
-	case analysis.EffectImpossible, analysis.EffectReset, analysis.EffectDeleted:
-		return status{toneBad, effect}
-	case configchange.Reboot.String(), configchange.Reinstall.String():
-		return status{toneWarn, effect}
-	case analysis.EffectUnknown:
-		return statusUnknown
-	default:
-		return status{toneInfo, effect}
-	}
+var effectTones = map[string]tone{
+	analysis.EffectUnchanged: toneOK, analysis.EffectUnknown: toneUnknown,
+	analysis.EffectImpossible: toneBad, analysis.EffectReset: toneBad, analysis.EffectDeleted: toneBad,
+	configchange.Reboot.String(): toneWarn, configchange.Reinstall.String(): toneWarn,
 }
+
+func effectStatus(effect string) status { return status{cmp.Or(effectTones[effect], toneInfo), effect} }
 
 func severityStatus(severity analysis.Severity) status {
 	if severity == analysis.SeverityError {
@@ -136,21 +115,13 @@ func severityStatus(severity analysis.Severity) status {
 	return status{toneWarn, "Warning"}
 }
 
+var healthTones = map[storage.Health]tone{
+	storage.HealthHealthy: toneOK, storage.HealthRebuilding: toneBusy, storage.HealthEmpty: toneIdle,
+	storage.HealthDegraded: toneWarn, storage.HealthUnavailable: toneWarn, storage.HealthUnknown: toneUnknown,
+}
+
 func healthStatus(health storage.Health) status {
-	switch health {
-	case storage.HealthHealthy:
-		return status{toneOK, string(health)}
-	case storage.HealthRebuilding:
-		return status{toneBusy, string(health)}
-	case storage.HealthDegraded, storage.HealthUnavailable:
-		return status{toneWarn, string(health)}
-	case storage.HealthUnknown:
-		return statusUnknown
-	case storage.HealthEmpty:
-		return status{toneIdle, string(health)}
-	default:
-		return status{toneBad, string(health)}
-	}
+	return status{cmp.Or(healthTones[health], toneBad), string(health)}
 }
 
 func verdictStatus(verdict storage.Verdict) status {

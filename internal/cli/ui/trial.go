@@ -130,8 +130,7 @@ func (t *trial) run() {
 func (t *trial) admit(patch *bootstrapv1.TalosConfigPatch) {
 	report := validation.TalosConfigPatch(patch)
 
-	// The render reports a selection error.
-	if config, _ := machineconfig.SelectClusterConfig(t.cluster, t.ClusterConfigs(t.cluster.Namespace)); config != nil {
+	if config := t.Set.ClusterConfigOf(t.cluster); config != nil {
 		if talos, err := version.ParseTalos(config.Spec.Talos.Version); err == nil {
 			report.Faults = append(report.Faults, validation.TalosConfigPatchForTalos(patch, talos)...)
 		}
@@ -158,10 +157,8 @@ func (t *trial) compare(patch *bootstrapv1.TalosConfigPatch) {
 	}
 
 	if t.secret != nil {
-		stored := &corev1.Secret{ObjectMeta: t.secret.ObjectMeta, Type: t.secret.Type, Data: map[string][]byte{}}
-		for key, value := range t.secret.StringData {
-			stored.Data[key] = []byte(value)
-		}
+		stored := t.secret.DeepCopy()
+		manifest.MergeStringData(stored)
 
 		after.Secrets = replaced(before.Secrets, stored)
 	}
@@ -188,7 +185,7 @@ func replaced[T metav1.Object](objects []T, object T) []T {
 }
 
 func (t *trial) addFindings(patch *bootstrapv1.TalosConfigPatch, findings []*analysis.Finding) {
-	own := manifest.Ref{Kind: fleet.KindPatch, Namespace: patch.Namespace, Name: patch.Name}
+	own := manifest.RefTo(fleet.KindPatch, patch)
 
 	for i, shown := range findingViews(findings) {
 		finding := findings[i]
@@ -218,29 +215,19 @@ func (t *trial) group(diffs []analysis.MachineDiff, subjects []*inventory.Subjec
 		links[subject.Ref] = link{subject.Machine.Name, machineURL(t.cluster, subjectName(subject))}
 	}
 
-	slices.SortStableFunc(diffs, func(a, b analysis.MachineDiff) int {
-		return cmp.Or(cmp.Compare(slices.Index(analysis.EffectOrder, a.Effect), slices.Index(analysis.EffectOrder, b.Effect)),
-			cmp.Compare(a.Object.Name, b.Object.Name))
-	})
+	slices.SortStableFunc(diffs, func(a, b analysis.MachineDiff) int { return cmp.Compare(a.Object.Name, b.Object.Name) })
 
-	view, index := &t.view, map[string]int{}
+	view := &t.view
 	view.Compared, view.Total = true, len(diffs)
+	view.Changed, view.Reboots = analysis.CountChanges(diffs)
 
-	for _, diff := range diffs {
-		if diff.Effect != analysis.EffectUnchanged {
-			view.Changed++
+	for _, group := range analysis.GroupDiffs(diffs) {
+		shown := outcome{Diff: newDiffView(group[0])}
+		for _, diff := range group {
+			shown.Machines = append(shown.Machines, links[diff.Object])
 		}
 
-		if diff.Reboot {
-			view.Reboots++
-		}
-
-		key := fmt.Sprintf("%s %q %q", diff.Effect, diff.ChangeLines(), diff.Notes)
-		if _, known := index[key]; !known {
-			index[key], view.Groups = len(view.Groups), append(view.Groups, outcome{Diff: newDiffView(diff)})
-		}
-
-		view.Groups[index[key]].Machines = append(view.Groups[index[key]].Machines, links[diff.Object])
+		view.Groups = append(view.Groups, shown)
 	}
 
 	view.MoreGroups = max(0, len(view.Groups)-maxGroups)
@@ -263,20 +250,14 @@ func (t *trial) print(patch *bootstrapv1.TalosConfigPatch) {
 		objects = append(objects, t.configMap)
 	}
 
-	documents := make([]string, len(objects))
+	data, err := yamlsyntax.MarshalAll(objects...)
+	if err != nil {
+		t.fail("", "Failed to encode the patch")
 
-	for i, object := range objects {
-		data, err := yamlsyntax.Marshal(object)
-		if err != nil {
-			t.fail("", "Failed to encode the patch")
-
-			return
-		}
-
-		documents[i] = string(data)
+		return
 	}
 
-	t.view.Manifest = strings.Join(documents, "---\n")
+	t.view.Manifest = string(data)
 
 	if t.secret != nil {
 		t.view.SecretName, t.view.SecretKeys = t.secret.Name, slices.Sorted(maps.Keys(t.secret.StringData))

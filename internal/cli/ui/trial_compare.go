@@ -32,18 +32,18 @@ type comparison struct {
 // the hostname. So one is compared for all of them, unless the change touches its name.
 func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) comparison {
 	all := subjectsIn(after, cluster)
-	twins := twinsOf(all)
+	identical := groupIdentical(all)
 
-	result := compareEach(before, after, cluster, func(subject *inventory.Subject) bool { return twins[subject.Ref] != nil })
+	result := compareEach(before, after, cluster, func(subject *inventory.Subject) bool { return identical[subject.Ref] != nil })
 
-	if slices.ContainsFunc(result.diffs, func(diff analysis.MachineDiff) bool { return result.touchesName(diff, twins[diff.Object]) }) {
+	if slices.ContainsFunc(result.diffs, func(diff analysis.MachineDiff) bool { return result.touchesName(diff, identical[diff.Object]) }) {
 		return compareEach(before, after, cluster, func(*inventory.Subject) bool { return true })
 	}
 
 	result.subjects = all
 
 	for _, diff := range slices.Clone(result.diffs) {
-		for _, twin := range others(twins[diff.Object]) {
+		for _, twin := range allButFirst(identical[diff.Object]) {
 			diff.Object = twin.Ref
 			result.diffs = append(result.diffs, diff)
 		}
@@ -51,7 +51,7 @@ func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) compar
 
 	for _, finding := range result.findings {
 		for _, name := range slices.Clone(finding.Machines) {
-			for _, twin := range others(twins[manifest.Ref{Kind: fleet.KindMachine, Namespace: cluster.Namespace, Name: name}]) {
+			for _, twin := range allButFirst(identical[manifest.Ref{Kind: fleet.KindMachine, Namespace: cluster.Namespace, Name: name}]) {
 				finding.Machines = append(finding.Machines, twin.Machine.Name)
 			}
 		}
@@ -60,14 +60,14 @@ func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) compar
 	return result
 }
 
-func others(group []*inventory.Subject) []*inventory.Subject { return group[min(1, len(group)):] }
+func allButFirst(group []*inventory.Subject) []*inventory.Subject { return group[min(1, len(group)):] }
 
 // compareEach compares the selected machines. Each side has subjects of its own, because the comparison modifies them.
 func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, selected func(*inventory.Subject) bool) comparison {
 	side := func(set *manifest.Set) analysis.Side {
 		subjects := slices.DeleteFunc(subjectsIn(set, cluster), func(subject *inventory.Subject) bool { return !selected(subject) })
 
-		return analysis.Side{Findings: analysis.NewFindings(narrowed(set, subjects)), Subjects: subjects}
+		return analysis.Side{Findings: analysis.NewFindings(withOnlyMachines(set, subjects)), Subjects: subjects}
 	}
 
 	later := side(after)
@@ -76,8 +76,8 @@ func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, select
 	return comparison{subjects: later.Subjects, diffs: diffs, findings: later.Findings.All()}
 }
 
-// narrowed omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not change the result.
-func narrowed(set *manifest.Set, subjects []*inventory.Subject) *manifest.Set {
+// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not change the result.
+func withOnlyMachines(set *manifest.Set, subjects []*inventory.Subject) *manifest.Set {
 	configs, hosts := map[*bootstrapv1.TalosConfig]bool{}, map[*infrastructurev1.TalosHost]bool{}
 	for _, subject := range subjects {
 		configs[subject.TalosConfig], hosts[subject.Host(set)] = true, true
@@ -96,8 +96,8 @@ func subjectsIn(set *manifest.Set, cluster *clusterv1.Cluster) []*inventory.Subj
 	return fleet.SubjectsOf(subjects, cluster)
 }
 
-// twinsOf groups the machines that differ only in their names, by the first of each group.
-func twinsOf(subjects []*inventory.Subject) map[manifest.Ref][]*inventory.Subject {
+// groupIdentical groups the machines that differ only in their names, by the first of each group.
+func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory.Subject {
 	groups, firsts := map[manifest.Ref][]*inventory.Subject{}, map[string]manifest.Ref{}
 
 	for _, subject := range subjects {

@@ -40,7 +40,7 @@ func TestGroupingIdenticalMachinesDoesNotChangeTheDiff(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	cluster := before.Clusters[0]
-	g.Expect(twinsOf(subjectsIn(before, cluster))).To(HaveLen(3 + 2))
+	g.Expect(groupIdentical(subjectsIn(before, cluster))).To(HaveLen(3 + 2))
 
 	lines := func(result comparison) (all []string) {
 		for _, diff := range result.diffs {

@@ -88,8 +88,8 @@ func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 	}
 }
 
-// news returns the lines that the log lacks.
-func (b *board) news(now time.Time) progress {
+// unloggedLines returns the lines that the log lacks.
+func (b *board) unloggedLines(now time.Time) progress {
 	var lines progress
 
 	for _, r := range b.rows {

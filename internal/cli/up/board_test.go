@@ -31,7 +31,7 @@ func newClock() *clock { return &clock{board: board{logged: map[string]line{}}, 
 func (c *clock) pass(s snapshot, period time.Duration) {
 	for end := c.now.Add(period); c.now.Before(end); c.now = c.now.Add(time.Second) {
 		c.update(assessProgress(s), c.now)
-		c.log.WriteString(c.news(c.now).String())
+		c.log.WriteString(c.unloggedLines(c.now).String())
 	}
 }
 
@@ -42,7 +42,7 @@ func withWorkerHost(reason, message string) snapshot {
 	return s
 }
 
-func TestStatesThatPassByThemselvesGiveNoAdvice(t *testing.T) {
+func TestTransientStatesShowNoAdvice(t *testing.T) {
 	g, c := NewWithT(t), newClock()
 
 	adopting := withWorkerHost(infrastructurev1.AlreadyConfiguredReason, "reset the machine")
@@ -70,7 +70,7 @@ func TestStatesThatPassByThemselvesGiveNoAdvice(t *testing.T) {
 	g.Expect(c.log.String()).To(And(ContainSubstring("worker: Joining the cluster"), HaveSuffix("worker: Removed")))
 }
 
-func TestAdoptionRaisesNoAlarm(t *testing.T) {
+func TestHostThatIsBeingAdoptedIsNotShownAsBlocked(t *testing.T) {
 	for _, reason := range []string{infrastructurev1.AlreadyConfiguredReason, infrastructurev1.UnreachableReason} {
 		c, s := newClock(), withWorkerHost(reason, "advice")
 		s.hosts[worker].Annotations, s.machines[worker].Status.NodeRef.Name = nil, ""

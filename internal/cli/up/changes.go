@@ -159,8 +159,12 @@ func (r *run) store(ctx context.Context, c *changes) error {
 	}
 
 	for _, each := range c.changed {
-		if err := r.markCreated(each); err != nil {
-			return err
+		// The state must record the Cluster before the first host is stored.
+		if !r.State.Created && each.Kind == kindHost {
+			r.State.Created = true
+			if err := r.State.Save(); err != nil {
+				return err
+			}
 		}
 
 		if _, err := r.apply(ctx, each); err != nil {
@@ -170,17 +174,6 @@ func (r *run) store(ctx context.Context, c *changes) error {
 		i := slices.IndexFunc(r.State.Objects, func(entry local.Entry) bool { return entry.Ref == each.Ref })
 		r.State.Objects[i].Digest = each.Digest
 	}
-
-	return r.State.Save()
-}
-
-// markCreated runs before the first host is stored.
-func (r *run) markCreated(next object) error {
-	if r.State.Created || next.Kind != kindHost {
-		return nil
-	}
-
-	r.State.Created = true
 
 	return r.State.Save()
 }

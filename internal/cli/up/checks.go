@@ -106,9 +106,7 @@ func (o Options) checkOwnership(now snapshot) error {
 	case now.cluster == nil && o.State.Created:
 		return refusef("Cluster %s was moved to another management cluster, or deleted: apply the folder there with kubectl. "+
 			"To start again from hosts in maintenance mode or with adopt, delete %s", name, o.State.Dir)
-	case now.cluster == nil:
-		return nil
-	case o.pausedElsewhere(now) && !o.Watch:
+	case now.cluster != nil && o.pausedElsewhere(now) && !o.Watch:
 		return refusef("Cluster %s is paused, as by an unfinished clusterctl move: run with --watch, and then repeat the move or unpause the Cluster", name)
 	default:
 		return nil
@@ -119,8 +117,8 @@ func (o Options) pausedElsewhere(now snapshot) bool {
 	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil
 }
 
-// handsOff reports whether applying the folder could bring back objects that a move or a deletion has removed.
-func (o Options) handsOff(now snapshot) bool {
+// isMovingOrDeleting reports whether applying the folder could bring back objects that a move or a deletion has removed.
+func (o Options) isMovingOrDeleting(now snapshot) bool {
 	return now.cluster != nil && (o.pausedElsewhere(now) || now.deleting())
 }
 

@@ -74,7 +74,7 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 			return err
 		}
 
-		if err := f.askAgain(ctx); err != nil {
+		if err := f.askForPending(ctx); err != nil {
 			return err
 		}
 
@@ -92,8 +92,8 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 	}
 }
 
-// askAgain asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
-func (f *follower) askAgain(ctx context.Context) error {
+// askForPending asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
+func (f *follower) askForPending(ctx context.Context) error {
 	wanted := f.gate.Wanted()
 	if len(wanted) == 0 {
 		return nil
@@ -165,10 +165,10 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return false, err
 	}
 
-	return f.conclude(s)
+	return f.checkFinished(s)
 }
 
-func (f *follower) conclude(s snapshot) (finished bool, err error) {
+func (f *follower) checkFinished(s snapshot) (finished bool, err error) {
 	watchEnds := s.lastConfigChange().Add(f.WatchPeriod)
 	blockers, period := f.last.blockers(), blockedPeriod
 
@@ -229,7 +229,7 @@ func (f *follower) interrupted() error {
 // show draws the board on a terminal, and otherwise logs its changes.
 func (f *follower) show(watchEnds time.Time) {
 	if !f.Live {
-		for _, l := range f.board.news(time.Now()) {
+		for _, l := range f.board.unloggedLines(time.Now()) {
 			f.print(l.name, l.text())
 		}
 

@@ -104,7 +104,7 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 	}
 }
 
-func TestAdviceNamesACommandOrTheWayToTheManagementCluster(t *testing.T) {
+func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 	for reason, want := range map[string]string{
 		controlplanev1.UpgradeUnsupportedReason: "run 'clusterctl-ichor replace worker --dir lab'",
 		controlplanev1.OperationStuckReason:     "run 'clusterctl-ichor abort worker --dir lab'",

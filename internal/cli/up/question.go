@@ -29,7 +29,7 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	}
 
 	if err := r.Confirm(ctx); err != nil {
-		return fmt.Errorf("%w%s", err, r.forFolder(r.latest.withdrawals(disruptions)))
+		return fmt.Errorf("%w%s", err, r.forFolder(r.latest.cancelHints(disruptions)))
 	}
 
 	r.gate.Accept(disruptions)
@@ -37,8 +37,8 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	return nil
 }
 
-// withdrawals returns a line for each disruption that a command has requested. No edit of the folder would end the question.
-func (s snapshot) withdrawals(disruptions consent.Set) (lines string) {
+// cancelHints returns a line for each disruption that a command has requested. No edit of the folder would end the question.
+func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	for i := range s.machines {
 		m := &s.machines[i]
 		host := consent.HostOf(m)

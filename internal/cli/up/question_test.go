@@ -15,7 +15,7 @@ import (
 )
 
 // The control plane resets a node that never joined etcd, and stores no record that the gate could reject.
-func TestALaterQuestionAboutADeletionNamesTheDisksOfItsReset(t *testing.T) {
+func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 	w, s := newWorld(t, 1, nil), healthy()
 	w.must(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(&s.hosts[cp]))
 	s.hosts[cp].Spec.Release.WipeDisks = []string{"/dev/sdb"}
@@ -27,6 +27,6 @@ func TestALaterQuestionAboutADeletionNamesTheDisksOfItsReset(t *testing.T) {
 	}}}
 
 	w.Expect(f.gate.Admits(&s.machines[cp], nil)).To(BeFalse())
-	w.must(f.askAgain(t.Context()))
+	w.must(f.askForPending(t.Context()))
 	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
 }

@@ -71,11 +71,7 @@ func (s snapshot) host(name string) *infrastructurev1.TalosHost {
 }
 
 func (s snapshot) machineOn(host string) *clusterv1.Machine {
-	if i := slices.IndexFunc(s.machines, func(m clusterv1.Machine) bool { return m.Labels[infrastructurev1.HostLabel] == host }); i >= 0 {
-		return &s.machines[i]
-	}
-
-	return nil
+	return s.machineOf(manifest.Ref{Kind: kindHost, Name: host})
 }
 
 // machinesOf returns the Machines that an object stands for: those of a pool, the one on a host, or itself.

@@ -144,7 +144,7 @@ func (r *run) run(ctx context.Context) error {
 
 	var pruneLater []local.Entry
 
-	if r.handsOff(now) {
+	if r.isMovingOrDeleting(now) {
 		r.printf("The Cluster is paused or being deleted, so the folder is not applied\n")
 		err = r.reviewTeardown(ctx, now)
 	} else {

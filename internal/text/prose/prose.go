@@ -72,6 +72,11 @@ func Names(names []string) string { return list(sorted(names), ", ", " and %d mo
 // InOrder is like Named but preserves the order.
 func InOrder(parts []string) string { return list(parts, "; ", "; and %d more") }
 
+// JoinNonEmpty joins the parts that are not empty.
+func JoinNonEmpty(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return part == "" }), separator)
+}
+
 func sorted(parts []string) []string { return slices.Sorted(slices.Values(parts)) }
 
 func list(parts []string, separator, more string) string {

@@ -3,12 +3,18 @@
 package suggest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
 
 // mistakes is the maximum edit distance of a suggestion.
 const mistakes = 2
+
+// Best returns the result of Nearest, or else that of Longer.
+func Best(name string, candidates []string) string {
+	return cmp.Or(Nearest(name, candidates), Longer(name, candidates))
+}
 
 // Nearest returns a case-insensitive match, or else the candidate with the smallest edit distance. The distance must be at
 // most two and less than the length of both strings. Ties are broken alphabetically. It returns "" if no candidate

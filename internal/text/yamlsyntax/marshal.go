@@ -3,6 +3,7 @@
 package yamlsyntax
 
 import (
+	"bytes"
 	"encoding/json"
 
 	"sigs.k8s.io/yaml"
@@ -26,4 +27,17 @@ func Marshal(object any) ([]byte, error) {
 // escapes those below DEL.
 func unprintable(r rune) bool {
 	return r >= 0x7f && r <= 0x9f || r == 0xfeff || r == 0xfffe || r == 0xffff
+}
+
+// MarshalAll encodes objects as a YAML stream.
+func MarshalAll(objects ...any) (_ []byte, err error) {
+	documents := make([][]byte, len(objects))
+
+	for i, object := range objects {
+		if documents[i], err = Marshal(object); err != nil {
+			return nil, err
+		}
+	}
+
+	return bytes.Join(documents, []byte("---\n")), nil
 }

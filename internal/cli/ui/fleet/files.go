@@ -71,21 +71,9 @@ func ReadFiles(ctx context.Context, options FilesOptions) (*Files, error) {
 	return f, err
 }
 
-func (f *Files) manifests() manifest.Files {
-	files := f.options.Manifests
-	files.Stdin = bytes.NewReader(f.options.Stdin)
-
-	// Notes would repeat with every read.
-	if f.last != nil {
-		files.Note = nil
-	}
-
-	return files
-}
-
 func (f *Files) load(context.Context) (*loaded, error) {
-	files := f.manifests()
-	files.Note = nil
+	files := f.options.Manifests
+	files.Stdin, files.Note = bytes.NewReader(f.options.Stdin), nil
 
 	documents, err := files.Read()
 	if err != nil {
@@ -102,7 +90,14 @@ func (f *Files) load(context.Context) (*loaded, error) {
 		return f.last, nil
 	}
 
-	set, err := manifest.Load(f.manifests(), f.options.Namespace, f.options.Rules)
+	files.Stdin = bytes.NewReader(f.options.Stdin)
+
+	// Notes would repeat with every read.
+	if f.last == nil {
+		files.Note = f.options.Manifests.Note
+	}
+
+	set, err := manifest.Load(files, f.options.Namespace, f.options.Rules)
 	if err != nil {
 		return nil, err
 	}

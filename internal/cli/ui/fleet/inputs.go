@@ -34,8 +34,7 @@ func (l *Live) Inputs(ctx context.Context, objects *Objects, cluster *clusterv1.
 func referenced(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv1.TalosConfigPatch) (secretNames, configMapNames []string) {
 	secretNames = append(secrets.AuthorityNames(cluster.Name), secrets.BundleName(cluster.Name))
 
-	// The render reports a selection error.
-	if config, _ := machineconfig.SelectClusterConfig(cluster, objects.ClusterConfigs(cluster.Namespace)); config != nil {
+	if config := objects.Set.ClusterConfigOf(cluster); config != nil {
 		secretNames = append(secretNames, inputs.ReferencedSecrets(config)...)
 	}
 

@@ -4,6 +4,8 @@ package fleet
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 const (
@@ -79,28 +83,21 @@ func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 
 func newMirrors() []*mirror {
 	return []*mirror{
-		{kind: KindCluster, newList: list[clusterv1.ClusterList]},
-		{kind: KindMachine, newList: list[clusterv1.MachineList]},
-		{kind: kindMachinePool, newList: list[clusterv1.MachinePoolList], optional: true},
-		{kind: kindMachineDeployment, newList: list[clusterv1.MachineDeploymentList]},
-		{kind: KindConfig, newList: list[bootstrapv1.TalosConfigList]},
-		{kind: kindConfigTemplate, newList: list[bootstrapv1.TalosConfigTemplateList]},
-		{kind: KindClusterConfig, newList: list[bootstrapv1.TalosClusterConfigList]},
-		{kind: KindPatch, newList: list[bootstrapv1.TalosConfigPatchList]},
-		{kind: KindStorage, newList: list[bootstrapv1.TalosStorageList]},
-		{kind: KindControlPlane, newList: list[controlplanev1.TalosControlPlaneList], optional: true},
-		{kind: KindHost, newList: list[infrastructurev1.TalosHostList], optional: true},
-		{kind: kindHostTemplate, newList: list[infrastructurev1.TalosHostMachineTemplateList], optional: true},
-		{kind: KindPlan, newList: list[corev1.ConfigMapList], options: []client.ListOption{client.HasLabels{disruption.Label}}},
-		{kind: KindEvent, newList: list[corev1.EventList], keep: concernsFleet},
+		{kind: KindCluster, emptyList: &clusterv1.ClusterList{}},
+		{kind: KindMachine, emptyList: &clusterv1.MachineList{}},
+		{kind: kindMachinePool, emptyList: &clusterv1.MachinePoolList{}, optional: true},
+		{kind: kindMachineDeployment, emptyList: &clusterv1.MachineDeploymentList{}},
+		{kind: KindConfig, emptyList: &bootstrapv1.TalosConfigList{}},
+		{kind: kindConfigTemplate, emptyList: &bootstrapv1.TalosConfigTemplateList{}},
+		{kind: KindClusterConfig, emptyList: &bootstrapv1.TalosClusterConfigList{}},
+		{kind: KindPatch, emptyList: &bootstrapv1.TalosConfigPatchList{}},
+		{kind: KindStorage, emptyList: &bootstrapv1.TalosStorageList{}},
+		{kind: KindControlPlane, emptyList: &controlplanev1.TalosControlPlaneList{}, optional: true},
+		{kind: KindHost, emptyList: &infrastructurev1.TalosHostList{}, optional: true},
+		{kind: kindHostTemplate, emptyList: &infrastructurev1.TalosHostMachineTemplateList{}, optional: true},
+		{kind: KindPlan, emptyList: &corev1.ConfigMapList{}, options: []client.ListOption{client.HasLabels{disruption.Label}}},
+		{kind: KindEvent, emptyList: &corev1.EventList{}, keep: concernsFleet},
 	}
-}
-
-func list[S any, T interface {
-	*S
-	client.ObjectList
-}]() client.ObjectList {
-	return T(new(S))
 }
 
 func concernsFleet(object client.Object) bool {
@@ -174,4 +171,32 @@ type reader struct {
 
 func (r reader) List(ctx context.Context, into client.ObjectList, options ...client.ListOption) error {
 	return r.objects.List(ctx, into, options...)
+}
+
+// Storage is the Longhorn state of a workload cluster.
+type Storage struct {
+	State *storage.State
+
+	// Overview is computed once, when it is first needed.
+	Overview func() storage.Overview
+}
+
+// newStorage returns an error if the state is neither that of an installed Longhorn nor that of a cluster without one.
+func newStorage(state *storage.State) (Storage, error) {
+	if reason, message := state.Unavailable(); !state.Installed() && reason != storage.ReasonNotInstalled {
+		return Storage{}, errors.New(message)
+	}
+
+	return Storage{State: state, Overview: sync.OnceValue(state.Overview)}, nil
+}
+
+// Storage watches Longhorn in a workload cluster, for as long as it is requested.
+func (l *Live) Storage(ctx context.Context, cluster *clusterv1.Cluster) Reading[Storage] {
+	key := client.ObjectKeyFromObject(cluster)
+
+	return l.storage.of(fmt.Sprintf("the storage of Cluster %s", key)).get(ctx, func(ctx context.Context) (Storage, error) {
+		return newStorage(l.longhorn.State(ctx, key, storage.LonghornDefaultNamespace, func() (longhorn.Source, error) {
+			return workload.StorageSource(ctx, l.client, key)
+		}))
+	})
 }

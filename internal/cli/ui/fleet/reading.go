@@ -4,6 +4,7 @@ package fleet
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -165,11 +166,7 @@ func (p *polls[T]) of(what string) *poll[T] {
 	defer p.mu.Unlock()
 
 	if p.byKey[what] == nil {
-		for key, each := range p.byKey {
-			if each.idle() {
-				delete(p.byKey, key)
-			}
-		}
+		maps.DeleteFunc(p.byKey, func(_ string, each *poll[T]) bool { return each.idle() })
 
 		p.byKey[what] = &poll[T]{ctx: p.ctx, what: what, interval: p.interval}
 	}

@@ -88,11 +88,7 @@ func (s Snapshot) Notices(kinds ...string) []Notice {
 
 // ControlPlane returns the TalosControlPlane of a Cluster, or nil.
 func (o *Objects) ControlPlane(cluster *clusterv1.Cluster) *controlplanev1.TalosControlPlane {
-	if cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
-		return nil
-	}
-
-	return manifest.Find(o.Set.TalosControlPlanes, cluster.Namespace, cluster.Spec.ControlPlaneRef.Name)
+	return inventory.ControlPlaneOf(o.Set, cluster)
 }
 
 // MachinesOf returns the Machines of a Cluster.
@@ -105,11 +101,6 @@ func (o *Objects) MachinesOf(cluster *clusterv1.Cluster) []*clusterv1.Machine {
 // Storages returns the TalosStorages of a namespace.
 func (o *Objects) Storages(namespace string) []bootstrapv1.TalosStorage {
 	return manifest.In(o.Set.TalosStorages, namespace)
-}
-
-// ClusterConfigs returns the TalosClusterConfigs of a namespace.
-func (o *Objects) ClusterConfigs(namespace string) []bootstrapv1.TalosClusterConfig {
-	return manifest.In(o.Set.TalosClusterConfigs, namespace)
 }
 
 // Plan returns what the plan command reports for a Cluster.
@@ -145,7 +136,7 @@ func (o *Objects) List(_ context.Context, into client.ObjectList, options ...cli
 
 	switch list := into.(type) {
 	case *bootstrapv1.TalosClusterConfigList:
-		list.Items = o.ClusterConfigs(selection.Namespace)
+		list.Items = manifest.In(o.Set.TalosClusterConfigs, selection.Namespace)
 	case *clusterv1.MachineList:
 		list.Items = slices.DeleteFunc(manifest.In(o.Machines, selection.Namespace), func(machine clusterv1.Machine) bool {
 			return selection.LabelSelector != nil && !selection.LabelSelector.Matches(labels.Set(machine.Labels))

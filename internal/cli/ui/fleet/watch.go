@@ -5,7 +5,6 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -30,9 +29,9 @@ const (
 
 // mirror keeps the objects of one kind up to date. Unlike an informer, it reports since when they are stale, and why.
 type mirror struct {
-	kind    string
-	newList func() client.ObjectList
-	options []client.ListOption
+	kind      string
+	emptyList client.ObjectList
+	options   []client.ListOption
 
 	// optional kinds may not be installed.
 	optional bool
@@ -55,6 +54,8 @@ type mirror struct {
 	asOf     time.Time
 	err      error
 }
+
+func (m *mirror) newList() client.ObjectList { return m.emptyList.DeepCopyObject().(client.ObjectList) }
 
 func (m *mirror) run(ctx context.Context, c client.WithWatch) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
@@ -206,14 +207,13 @@ func plural(kind string) string {
 
 // sorted returns the objects by namespace and name. They must not be modified.
 func sorted[T client.Object](m *mirror) []T {
-	m.mu.Lock()
-	objects := slices.Collect(maps.Values(m.objects))
-	m.mu.Unlock()
+	var typed []T
 
-	typed := make([]T, len(objects))
-	for i, object := range objects {
-		typed[i] = object.(T)
+	m.mu.Lock()
+	for _, object := range m.objects {
+		typed = append(typed, object.(T))
 	}
+	m.mu.Unlock()
 
 	slices.SortFunc(typed, func(a, b T) int {
 		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
+	"k8s.io/utils/ptr"
 )
 
 const (
@@ -114,32 +115,25 @@ func rejected(schema *apiextensions.JSONSchemaProps) bool {
 }
 
 func controlOf(schema *apiextensions.JSONSchemaProps) Control {
-	switch {
+	switch isObject := schema.Type == "object"; {
 	case len(schema.Enum) > 0, schema.Type == "boolean":
 		return Choice
 	case schema.Type == "integer":
 		return Number
 	case schema.Type == "array":
 		return List
-	case schema.Type == "object":
-		return objectControl(schema)
-	case schema.MaxLength != nil && *schema.MaxLength >= longText:
+	case isObject && len(schema.Properties) > 0:
+		return Object
+	case isObject && schema.AdditionalProperties != nil && schema.AdditionalProperties.Schema != nil:
+		return Map
+	case isObject && ptr.Deref(schema.XPreserveUnknownFields, false):
+		return YAML
+	case isObject:
+		return Flag
+	case ptr.Deref(schema.MaxLength, 0) >= longText:
 		return Lines
 	default:
 		return Text
-	}
-}
-
-func objectControl(schema *apiextensions.JSONSchemaProps) Control {
-	switch {
-	case len(schema.Properties) > 0:
-		return Object
-	case schema.AdditionalProperties != nil && schema.AdditionalProperties.Schema != nil:
-		return Map
-	case schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields:
-		return YAML
-	default:
-		return Flag
 	}
 }
 
