@@ -66,12 +66,12 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		tables model.Tables
 		want   string
 	}{
-		"special struct": {only("SpecialStruct"), "kind SpecialStruct.inner.sizes: field errors/problems.struct2.Sizes has the special type registry.Size (it has MarshalText); substitute, override or refuse it"},
+		"special struct": {only("SpecialStruct"), "kind SpecialStruct.inner.sizes: field errors/problems.struct2.Sizes has the special type registry.Size (it has MarshalText); substitute, override or reject it"},
 		"special enum":   {only("SpecialEnum"), "kind SpecialEnum.level: field errors/problems.SpecialEnum.Level has the special type errors/problems.level"},
 		"free-form map":  {only("FreeForm"), "kind FreeForm.free: field errors/problems.FreeForm.Free has the special type registry.Free"},
-		"any":            {only("AnyField"), "kind AnyField.content: field errors/problems.AnyField.Content has type any, which has no form in a schema"},
-		"float":          {only("FloatField"), "kind FloatField.ratio: field errors/problems.FloatField.Ratio has type float32, which has no form in a schema"},
-		"map of int":     {only("IntKeys"), "field errors/problems.IntKeys.Ports has type map[int]string, which has no form in a schema"},
+		"any":            {only("AnyField"), "kind AnyField.content: field errors/problems.AnyField.Content has type any, which a schema cannot represent"},
+		"float":          {only("FloatField"), "kind FloatField.ratio: field errors/problems.FloatField.Ratio has type float32, which a schema cannot represent"},
+		"map of int":     {only("IntKeys"), "field errors/problems.IntKeys.Ports has type map[int]string, which a schema cannot represent"},
 		"untagged field": {only("Untagged"), "field errors/problems.Untagged.Text has no yaml tag"},
 		"recursion":      {only("Recursive"), "type errors/problems.Node contains itself"},
 		"no name":        {only("Nameless"), "kind Nameless: documents are keyed by name, but errors/problems.Nameless has no string field that is called name"},
@@ -79,16 +79,16 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		"same wire name": {only("SameWireName"), `errors/problems.SameWireName: wire name text is wanted`},
 		"same type name": {only("SameTypeName"), "name RegistryMeta: wanted for registry.Meta and for errors/problems/registry.Meta"},
 		"inlined map":    {only("InlineMap"), "field errors/problems.InlineMap.Rest is inlined and not a named struct"},
-		"other merge":    {only("OtherMerge"), `field errors/problems.OtherMerge.Text merges by "shuffle", which is not known`},
+		"other merge":    {only("OtherMerge"), `field errors/problems.OtherMerge.Text has the unknown merge tag "shuffle"`},
 		"no struct":      {only("NoStruct"), "kind NoStruct: errors/problems.NoStruct is not a struct"},
 
-		"kind in no table": {base("Good"), "kind AnyField (errors/problems.AnyField): in no table; offer it, deny it with a reason, or say what it waits for"},
+		"kind in no table": {base("Good"), "kind AnyField (errors/problems.AnyField): in no table; add it to Offered, Denied or Later"},
 		"kind in two tables": {
 			good(func(t *model.Tables) { t.Later = []model.DecidedKind{{Kind: "Good", Reason: "later"}} }),
 			"kind Good: both offered and later",
 		},
 		"kind without a sentence": {
-			good(func(t *model.Tables) { t.Offered[0].Doc = "" }), "offered kind Good: the row gives no reason",
+			good(func(t *model.Tables) { t.Offered[0].Doc = "" }), "offered kind Good: the row has no Reason",
 		},
 		"unknown kind": {
 			good(func(t *model.Tables) {
@@ -98,13 +98,13 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		},
 		"denied kind without an owner": {
 			good(func(t *model.Tables) { t.Denied = append(t.Denied, model.DecidedKind{Kind: "Gone", Reason: "why"}) }),
-			`denied kind Gone: the owner "" is none of ["SecretsBundle" "Cluster" "AnotherManager"]`,
+			`denied kind Gone: the owner "" is not one of ["SecretsBundle" "Cluster" "AnotherManager"]`,
 		},
 		"refusal with another owner": {
 			good(func(t *model.Tables) {
 				t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "text: secret", Owner: "me"}}
 			}),
-			`refusal of errors/problems.Good.Text: the owner "me" is none of`,
+			`refusal of errors/problems.Good.Text: the owner "me" is not one of`,
 		},
 		"owner of a field in a list": {
 			func() model.Tables {
@@ -141,15 +141,15 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		},
 		"row without a reason": {
 			good(func(t *model.Tables) { t.Lists = []model.ListRow{{Go: "registry.Size"}} }),
-			"list registry.Size: the row gives no reason",
+			"list registry.Size: the row has no Reason",
 		},
-		"field that is called like a secret": {
+		"field that has a secret-like name": {
 			only("SoundsSecret"),
-			"kind SoundsSecret: inner[].apiToken: field errors/problems.sounding.Text is called like a secret; refuse it, let it come by reference, or say why it is harmless",
+			"kind SoundsSecret: inner[].apiToken: field errors/problems.sounding.Text has a secret-like name; add it to Refusals, References or Harmless",
 		},
 		"secret without a secret-like name": {
 			good(func(t *model.Tables) { t.Secrets = []model.SecretRow{{Go: owner + "Text", Reason: "why"}} }),
-			"kind Good: text: field errors/problems.Good.Text is called like a secret",
+			"kind Good: text: field errors/problems.Good.Text has a secret-like name",
 		},
 		"unused secret": {
 			good(func(t *model.Tables) { t.Secrets = []model.SecretRow{{Go: owner + "Gone", Reason: "why"}} }),
@@ -167,32 +167,32 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		},
 		"reference without a form": {
 			good(func(t *model.Tables) { t.References = []model.ReferenceRow{{Go: owner + "Text", Reason: "why"}} }),
-			"reference for errors/problems.Good.Text: the row does not say how the field comes by reference",
+			"reference for errors/problems.Good.Text: the row must set As",
 		},
 		"reference without a reason": {
 			good(func(t *model.Tables) {
 				t.References = []model.ReferenceRow{{Go: owner + "Text", As: model.Credential}}
 			}),
-			"reference for errors/problems.Good.Text: the row gives no reason",
+			"reference for errors/problems.Good.Text: the row has no Reason",
 		},
 		"reference for a forbidden field": {
 			good(func(t *model.Tables) {
 				t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "text: secret"}}
 				t.References = []model.ReferenceRow{{Go: owner + "Text", As: model.Credential, Reason: "why"}}
 			}),
-			"field errors/problems.Good.Text is refused by a row and comes by reference by another",
+			"field errors/problems.Good.Text has both a Refusal and a ReferenceRow; remove one",
 		},
 		"content that is not a string": {
 			good(func(t *model.Tables) {
 				t.References = []model.ReferenceRow{{Go: owner + "Flag", As: model.Content, Reason: "why"}}
 			}),
-			"field errors/problems.Good.Flag is no text, and no list or map of texts",
+			"field errors/problems.Good.Flag is not a string, or a list or map of strings",
 		},
 		"credential that is a boolean": {
 			good(func(t *model.Tables) {
 				t.References = []model.ReferenceRow{{Go: owner + "Flag", As: model.Credential, Reason: "why"}}
 			}),
-			"field errors/problems.Good.Flag is no text and no bytes; it cannot come from a Secret",
+			"field errors/problems.Good.Flag is neither a string nor bytes, so it cannot come from a Secret",
 		},
 		"unused object": {
 			good(func(t *model.Tables) { t.Objects = []model.ObjectRow{{Go: "registry.Gone", Reason: "why"}} }),
@@ -205,7 +205,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 
 				return t
 			}(),
-			"registry.Free is in the object table and is no struct",
+			"registry.Free is in the object table but is not a struct",
 		},
 		"object with a field without a name": {
 			object(map[string]string{}), "the row of registry.Size does not say what the field bytes is called on the wire",
@@ -218,7 +218,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 				r := model.Refusal{Go: owner + "Text", Message: "text: secret"}
 				t.Refusals = []model.Refusal{r, r}
 			}),
-			"refusal of errors/problems.Good.Text: two rows",
+			"refusal of errors/problems.Good.Text: duplicate row",
 		},
 		"refusal that names another field": {
 			good(func(t *model.Tables) { t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "context: secret"}} }),
@@ -231,7 +231,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 
 				return tables
 			}(),
-			"field errors/problems.FloatField.Ratio has type float32, for which there is no form that refuses everything",
+			"field errors/problems.FloatField.Ratio has type float32, for which no schema type can reject every value",
 		},
 		"note that is too long": {
 			good(func(t *model.Tables) { t.Notes = []model.Note{{Go: owner + "Text", Text: strings.Repeat("x", 41)}} }),
@@ -246,11 +246,11 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		},
 		"length of a boolean": {
 			good(func(t *model.Tables) { t.Limits = []model.Limit{{Go: owner + "Flag", MaxLength: 1, Reason: "why"}} }),
-			"the limit of errors/problems.Good.Flag bounds a length, but the field is no string",
+			"the limit of errors/problems.Good.Flag bounds a length, but the field is not a string",
 		},
 		"items of a string": {
 			good(func(t *model.Tables) { t.Limits = []model.Limit{{Go: owner + "Text", MaxItems: 1, Reason: "why"}} }),
-			"the limit of errors/problems.Good.Text bounds items, but the field is no list or map",
+			"the limit of errors/problems.Good.Text bounds items, but the field is not a list or map",
 		},
 		"substitution without an example": {
 			row(func(r *model.ScalarRow) { r.Examples = nil }), "substitution of registry.Size: the row has no example",
@@ -259,10 +259,10 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			row(func(r *model.ScalarRow) { r.Pattern = "^x$" }), `substitution of registry.Size: the example "1" does not match`,
 		},
 		"rule without a message": {
-			row(func(r *model.ScalarRow) { r.Rule = "false" }), "substitution of registry.Size: a rule needs a message, and a message a rule",
+			row(func(r *model.ScalarRow) { r.Rule = "false" }), "substitution of registry.Size: the row must set Rule and Message together",
 		},
 		"message without a rule": {
-			row(func(r *model.ScalarRow) { r.Message = "no" }), "substitution of registry.Size: a rule needs a message, and a message a rule",
+			row(func(r *model.ScalarRow) { r.Message = "no" }), "substitution of registry.Size: the row must set Rule and Message together",
 		},
 		"pattern that does not compile": {
 			row(func(r *model.ScalarRow) { r.Pattern = "(" }), "substitution of registry.Size: pattern:",

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"maps"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/maesh-dev/ichor/internal/codegen/emit"
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
@@ -207,4 +209,14 @@ func compareGolden(t *testing.T, dir string, files map[string][]byte) {
 	if diff := cmp.Diff(have, want); diff != "" {
 		t.Errorf("files (-golden +generated):\n%s", diff)
 	}
+}
+
+// generate runs the load, model and emit steps.
+func generate(ctx context.Context, source load.Source, decisions model.Tables, goPackage string) (map[string][]byte, error) {
+	api, err := build(ctx, source, decisions)
+	if err != nil {
+		return nil, err
+	}
+
+	return emit.Files(api, goPackage)
 }

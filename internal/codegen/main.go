@@ -63,7 +63,9 @@ func run(ctx context.Context) error {
 		return fmt.Errorf("print the secret report: %w", err)
 	}
 
-	pages, err := referencePages(api, since, decisions)
+	pages, err := reference.Pages(reference.Input{
+		API: api, Since: since, Denied: decisions.Denied, Later: decisions.Later, Wants: tables.Wants(), Examples: reference.Examples(),
+	})
 	if err != nil {
 		return err
 	}
@@ -80,16 +82,6 @@ func run(ctx context.Context) error {
 	)
 }
 
-// generate runs the load, model and emit steps.
-func generate(ctx context.Context, source load.Source, decisions model.Tables, goPackage string) (map[string][]byte, error) {
-	api, err := build(ctx, source, decisions)
-	if err != nil {
-		return nil, err
-	}
-
-	return emit.Files(api, goPackage)
-}
-
 func build(ctx context.Context, source load.Source, decisions model.Tables) (*model.API, error) {
 	catalog, err := load.Load(ctx, source)
 	if err != nil {
@@ -97,17 +89,6 @@ func build(ctx context.Context, source load.Source, decisions model.Tables) (*mo
 	}
 
 	return model.Build(catalog, decisions)
-}
-
-func referencePages(api *model.API, since *history.Table, decisions model.Tables) (map[string][]byte, error) {
-	examples, err := reference.Examples()
-	if err != nil {
-		return nil, err
-	}
-
-	return reference.Pages(reference.Input{
-		API: api, Since: since, Denied: decisions.Denied, Later: decisions.Later, Wants: tables.Wants(), Examples: examples,
-	})
 }
 
 func moduleRoot(ctx context.Context) (string, error) {
@@ -122,7 +103,7 @@ func moduleRoot(ctx context.Context) (string, error) {
 // write writes the changed files to dir and deletes stale files that match pattern.
 func write(dir, pattern string, files map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make the folder: %w", err)
+		return fmt.Errorf("create the output directory: %w", err)
 	}
 
 	old, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -146,7 +127,7 @@ func write(dir, pattern string, files map[string][]byte) error {
 
 		have, err := os.ReadFile(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("compare with what is there: %w", err)
+			return fmt.Errorf("read the existing file: %w", err)
 		}
 
 		if bytes.Equal(have, source) {

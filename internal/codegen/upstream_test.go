@@ -92,7 +92,7 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 		"type that was not loaded": {reads(otherModule + ".Gone"), "kind ServiceConfig.config: type " + otherModule + ".Gone was not loaded"},
 		"type that is no struct":   {reads(otherModule + ".Policy"), "type " + otherModule + ".Policy is not a struct"},
 		"field without a tag":      {reads(otherModule + ".Wrong"), "field " + otherModule + ".Wrong.Untagged has no json tag with a name"},
-		"object without a row":     {reads(otherModule + ".Bare"), "type " + otherModule + ".Bare has an apiVersion and a kind, and no row says which"},
+		"object without a row":     {reads(otherModule + ".Bare"), "type " + otherModule + ".Bare has an apiVersion and a kind, but no TypeMetaRow"},
 		"enum without a row": {
 			func(t *model.Tables) { t.Scalars = t.Scalars[:3] },
 			"field " + otherModule + ".Configuration.Level has the special type " + otherModule + ".Level",
@@ -101,7 +101,7 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 			func(t *model.Tables) { t.Scalars[3].Enum = []string{"low"} }, "the row lists 1 values, machinery has 2",
 		},
 		"float without a row": {
-			func(t *model.Tables) { t.Scalars = t.Scalars[1:] }, "field " + otherModule + ".Configuration.Ratio has type float64, which has no form in a schema",
+			func(t *model.Tables) { t.Scalars = t.Scalars[1:] }, "field " + otherModule + ".Configuration.Ratio has type float64, which a schema cannot represent",
 		},
 		"package that is not named": {
 			func(t *model.Tables) { t.Upstream = t.Upstream[1:] }, "has no yaml tag with a name",
@@ -122,7 +122,7 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 			func(t *model.Tables) {
 				t.Merged[0].Of = append(t.Merged[0].Of, model.MergedType{Go: otherModule + ".Bare"})
 			},
-			"no row says which",
+			"but no TypeMetaRow",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -59,10 +59,7 @@ var incomplete = map[string]string{
 func TestReferenceExamplesAreValid(t *testing.T) {
 	server := newAPIServer(t)
 
-	examples, err := reference.Examples()
-	if err != nil {
-		t.Fatal(err)
-	}
+	examples := reference.Examples()
 
 	for _, kind := range offeredKinds() {
 		t.Run(kind, func(t *testing.T) {
@@ -111,10 +108,7 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 func referencePages(t *testing.T, api *model.API) map[string][]byte {
 	t.Helper()
 
-	examples, err := reference.Examples()
-	if err != nil {
-		t.Fatal(err)
-	}
+	examples := reference.Examples()
 
 	decisions := tables.Talos()
 

@@ -5,6 +5,7 @@ package emit
 import (
 	"bytes"
 	"embed"
+	"errors"
 	"fmt"
 	"go/format"
 	"maps"
@@ -26,62 +27,46 @@ var templates embed.FS
 
 // Files renders the model as the files of a Go package, by name.
 func Files(api *model.API, goPackage string) (map[string][]byte, error) {
-	tmpl, err := template.New("").Funcs(template.FuncMap{
+	tmpl := template.Must(template.New("").Funcs(template.FuncMap{
 		"comment":       comment,
 		"goType":        goType,
-		"base":          base,
+		"base":          func(s *model.Scalar) string { return baseTypes[s.Base] },
 		"fieldMarkers":  fieldMarkers,
 		"fieldText":     fieldText,
-		"structMarkers": structMarkers,
+		"structMarkers": func(s *model.Struct) []string { return append(sourceMarkers(s), choiceMarkers(s)...) },
 		"scalarMarkers": scalarMarkers,
 		"tag":           tag,
 		"ruleNamed":     ruleNamed,
 		"lines":         func(s string) []string { return strings.Split(s, "\n") },
 		"longestKind":   longestKind,
-	}).ParseFS(templates, "*.tmpl")
-	if err != nil {
-		return nil, fmt.Errorf("templates: %w", err)
-	}
+	}).ParseFS(templates, "*.tmpl"))
 
 	files := map[string][]byte{}
 
-	render := func(name, template string, data map[string]any) error {
+	var errs []error
+
+	render := func(name, template string, data map[string]any) {
 		data["Package"], data["Module"], data["Version"] = goPackage, api.Module, api.Version
+		file := Prefix + name + ".go"
 
 		var buf bytes.Buffer
-
-		if err := tmpl.ExecuteTemplate(&buf, template, data); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+		if _, taken := files[file]; taken {
+			errs = append(errs, fmt.Errorf("%s: a package of this name would overwrite another file", name))
+		} else if err := tmpl.ExecuteTemplate(&buf, template, data); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
+		} else if files[file], err = format.Source(buf.Bytes()); err != nil {
+			errs = append(errs, fmt.Errorf("%s: the template produced invalid Go: %w", name, err))
 		}
-
-		source, err := format.Source(buf.Bytes())
-		if err != nil {
-			return fmt.Errorf("%s: the template made no valid Go: %w", name, err)
-		}
-
-		if _, taken := files[Prefix+name+".go"]; taken {
-			return fmt.Errorf("%s: a package of this name would overwrite another file", name)
-		}
-
-		files[Prefix+name+".go"] = source
-
-		return nil
 	}
 
-	if err := render("union", "union.go.tmpl", map[string]any{"Documents": api.Documents}); err != nil {
-		return nil, err
-	}
+	render("union", "union.go.tmpl", map[string]any{"Documents": api.Documents})
 
 	if len(api.Denied)+len(api.Owned) > 0 {
-		if err := render("owned", "owned.go.tmpl", map[string]any{"Denied": api.Denied, "Owned": api.Owned}); err != nil {
-			return nil, err
-		}
+		render("owned", "owned.go.tmpl", map[string]any{"Denied": api.Denied, "Owned": api.Owned})
 	}
 
 	if len(api.Scalars) > 0 {
-		if err := render("scalars", "scalars.go.tmpl", map[string]any{"Scalars": api.Scalars, "Imports": imports(api.Scalars)}); err != nil {
-			return nil, err
-		}
+		render("scalars", "scalars.go.tmpl", map[string]any{"Scalars": api.Scalars, "Imports": imports(api.Scalars)})
 	}
 
 	byPackage := map[string][]*model.Struct{}
@@ -90,20 +75,16 @@ func Files(api *model.API, goPackage string) (map[string][]byte, error) {
 	}
 
 	for _, pkg := range slices.Sorted(maps.Keys(byPackage)) {
-		if err := render(pkg, "structs.go.tmpl", map[string]any{"Structs": byPackage[pkg]}); err != nil {
-			return nil, err
-		}
+		render(pkg, "structs.go.tmpl", map[string]any{"Structs": byPackage[pkg]})
 	}
 
-	return files, nil
+	return files, errors.Join(errs...)
 }
 
 // imports lists the packages that the scalar types need.
 func imports(scalars []*model.Scalar) []string {
-	for _, s := range scalars {
-		if s.Base == model.IntOrString || s.Base == model.Number {
-			return []string{"k8s.io/apimachinery/pkg/util/intstr"}
-		}
+	if slices.ContainsFunc(scalars, func(s *model.Scalar) bool { return s.Base == model.IntOrString || s.Base == model.Number }) {
+		return []string{"k8s.io/apimachinery/pkg/util/intstr"}
 	}
 
 	return nil
@@ -123,56 +104,34 @@ func goType(f *model.Field) string {
 
 func isSlice(s *model.Scalar) bool { return s.Base == model.Bytes || s.Base == model.Arguments }
 
+// shapeTypes are the Go types of the shapes that refer to no other type.
+var shapeTypes = map[model.Shape]string{
+	model.Bool: "bool", model.Int32: "int32", model.Int64: "int64", model.Text: "string", model.Base64: "[]byte",
+	model.SecretKey: "SecretKeyReference", model.ValueSource: "ValueSource",
+	model.RefusedValue: "RefusedValue", model.RefusedObject: "RefusedObject", model.RefusedFlag: "RefusedFlag", model.RefusedNumber: "RefusedNumber",
+}
+
 func typeName(t model.Type) string {
-	switch t.Shape {
-	case model.Bool:
-		return "bool"
-	case model.Int32:
-		return "int32"
-	case model.Int64:
-		return "int64"
-	case model.Text:
-		return "string"
-	case model.Base64:
-		return "[]byte"
-	case model.ScalarRef:
+	switch {
+	case t.Shape == model.ScalarRef:
 		return t.Scalar.Name
-	case model.StructRef:
+	case t.Shape == model.StructRef:
 		return t.Struct.Name
-	case model.List:
+	case t.Shape == model.List:
 		return "[]" + typeName(*t.Elem)
-	case model.Map:
+	case t.Shape == model.Map:
 		return "map[string]" + typeName(*t.Elem)
-	case model.RefusedValue:
-		return "RefusedValue"
-	case model.RefusedObject:
-		return "RefusedObject"
-	case model.SecretKey:
-		return "SecretKeyReference"
-	case model.ValueSource:
-		return "ValueSource"
-	case model.RefusedFlag:
-		return "RefusedFlag"
-	case model.RefusedNumber:
-		return "RefusedNumber"
+	case shapeTypes[t.Shape] != "":
+		return shapeTypes[t.Shape]
 	default:
 		panic(fmt.Sprintf("shape %d has no Go type", t.Shape))
 	}
 }
 
-func base(s *model.Scalar) string {
-	switch s.Base {
-	case model.Integer:
-		return "int64"
-	case model.Bytes:
-		return "[]byte"
-	case model.Arguments:
-		return "[]string"
-	case model.IntOrString, model.Number:
-		return "intstr.IntOrString"
-	default:
-		return "string"
-	}
+// baseTypes are the underlying Go types of scalars.
+var baseTypes = map[model.Base]string{
+	model.String: "string", model.Integer: "int64", model.Bytes: "[]byte", model.Arguments: "[]string",
+	model.IntOrString: "intstr.IntOrString", model.Number: "intstr.IntOrString",
 }
 
 func tag(f *model.Field) string {

@@ -66,11 +66,6 @@ func fieldMarkers(f *model.Field) []string {
 	return out
 }
 
-// structMarkers returns a struct's cross-field rules.
-func structMarkers(s *model.Struct) []string {
-	return append(sourceMarkers(s), choiceMarkers(s)...)
-}
-
 // sourceMarkers makes a string and its reference mutually exclusive. A CEL rule against duplicate names between a map or
 // list and its sources would be too expensive, so conversion to a Talos document checks that.
 func sourceMarkers(s *model.Struct) []string {
@@ -113,7 +108,7 @@ func scalarMarkers(s *model.Scalar) []string {
 	}
 
 	if s.Pattern != "" {
-		out = append(out, validation+"Pattern="+quotePattern(s.Pattern))
+		out = append(out, validation+"Pattern=`"+s.Pattern+"`") // kubebuilder reads the content of backquotes literally.
 	}
 
 	if s.Rule != "" {
@@ -137,9 +132,6 @@ func enum(values []string) string {
 
 	return strings.Join(quoted, ";")
 }
-
-// quotePattern uses backquotes, whose content kubebuilder reads literally.
-func quotePattern(pattern string) string { return "`" + pattern + "`" }
 
 // ruleNamed returns a CEL rule that requires the member selected by kind. The schema's property limit excludes other
 // members. Each field access on such a wide object takes the API server about 20 microseconds, so the rule binds kind once

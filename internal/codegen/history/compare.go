@@ -61,7 +61,7 @@ func Compare(releases []*Release, changes []FormChange) (*Table, error) {
 	for i, next := range releases[1:] {
 		before := releases[i]
 		if next.Minor != before.Minor+1 {
-			return nil, fmt.Errorf("release %s does not follow on %s: a minor between them is missing", next.Version, before.Version)
+			return nil, fmt.Errorf("release %s does not follow %s: a minor between them is missing", next.Version, before.Version)
 		}
 
 		c.step(before, next)
@@ -107,7 +107,7 @@ func (c *comparison) fail(format string, args ...any) {
 func (c *comparison) step(before, next *Release) {
 	for _, kind := range slices.Sorted(maps.Keys(before.Documents)) {
 		if next.Documents[kind] == nil {
-			c.fail("kind %s: %s has it and %s has not; say what nodes of the newer minor get instead", kind, before.Version, next.Version)
+			c.fail("kind %s: %s has it, but %s does not; decide what replaces it on nodes of the newer minor", kind, before.Version, next.Version)
 		}
 	}
 
@@ -126,7 +126,7 @@ func (c *comparison) step(before, next *Release) {
 func (c *comparison) document(kind string, old, now Document, before, next *Release) {
 	for _, pointer := range slices.Sorted(maps.Keys(old)) {
 		if _, kept := now[pointer]; !kept {
-			c.fail("%s, field %s: %s has it and %s has not; say what nodes of the newer minor get instead", kind, pointer, before.Version, next.Version)
+			c.fail("%s, field %s: %s has it, but %s does not; decide what replaces it on nodes of the newer minor", kind, pointer, before.Version, next.Version)
 		}
 	}
 
@@ -151,21 +151,16 @@ func (c *comparison) document(kind string, old, now Document, before, next *Rele
 }
 
 func (c *comparison) changed(kind, pointer, from, to string, next *Release) {
-	for i, row := range c.changes {
-		if row.From != from || row.To != to {
-			continue
-		}
-
-		c.used[i] = true
-
-		if row.Items != 0 {
-			set(c.table.FirstFields, kind, pointer+"/*", row.Items)
-		}
+	i := slices.IndexFunc(c.changes, func(row FormChange) bool { return row.From == from && row.To == to })
+	if i < 0 {
+		c.fail("%s, field %s: %s reads %s, but the previous minor read %s; add a FormChange row", kind, pointer, next.Version, to, from)
 
 		return
 	}
 
-	c.fail("%s, field %s: %s reads %s, where the minor before read %s; say what follows in a row", kind, pointer, next.Version, to, from)
+	if c.used[i] = true; c.changes[i].Items != 0 {
+		set(c.table.FirstFields, kind, pointer+"/*", c.changes[i].Items)
+	}
 }
 
 func (c *comparison) values(kind, pointer string, old, now []string, minor int) {
@@ -179,7 +174,7 @@ func (c *comparison) values(kind, pointer string, old, now []string, minor int) 
 		}
 
 		if strings.Contains(pointer, "*") {
-			c.fail("%s, field %s: the value %s is new; values in lists and maps are not looked at yet, see package version", kind, pointer, value)
+			c.fail("%s, field %s: the value %s is new; values in lists and maps are not supported yet, see package version", kind, pointer, value)
 		}
 
 		if c.table.FirstValues[kind] == nil {

@@ -16,10 +16,7 @@ var tablesTemplate string
 
 // Source renders the table as a Go file. The output is deterministic.
 func (t *Table) Source(goPackage string) ([]byte, error) {
-	tmpl, err := template.New("tables").Parse(tablesTemplate)
-	if err != nil {
-		return nil, fmt.Errorf("template: %w", err)
-	}
+	tmpl := template.Must(template.New("tables").Parse(tablesTemplate))
 
 	versions := make([]string, 0, len(t.Releases))
 	for _, r := range t.Releases {
@@ -34,7 +31,7 @@ func (t *Table) Source(goPackage string) ([]byte, error) {
 
 	source, err := format.Source(buf.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("table of first versions: the template made no valid Go: %w", err)
+		return nil, fmt.Errorf("table of first versions: the template produced invalid Go: %w", err)
 	}
 
 	return source, nil

@@ -124,16 +124,16 @@ func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 		want  string
 	}{
 		"no registration":       {register(""), "no package below config/types registers a document"},
-		"kind that is computed": {register("registry.Register(kind(), func() any { return &B{} })"), "no constant string"},
+		"kind that is computed": {register("registry.Register(kind(), func() any { return &B{} })"), "not a string constant"},
 		"two types":             {register(`registry.Register("B", func() any { if x { return &C{} }; return &B{} })`), "both C and B"},
 		"no type":               {register(`registry.Register("B", makeB)`), "no type of its document"},
-		"another argument":      {register(`registry.Register("B")`), "other arguments"},
+		"another argument":      {register(`registry.Register("B")`), "must have a kind and a function as its arguments"},
 		"kind twice": {
 			register(`registry.Register("B", func() any { return &B{} }); registry.Register("B", func() any { return &C{} })`),
 			"kind B: registered twice",
 		},
 		"recursion":      {registered("Next *AV1 `yaml:\"next\"`", ""), "config/types/p.AV1 contains itself"},
-		"function":       {registered("F func() `yaml:\"f\"`", ""), "/f: a type is written in a way that is not understood"},
+		"function":       {registered("F func() `yaml:\"f\"`", ""), "/f: unsupported type expression"},
 		"missing import": {registered("F other.Type `yaml:\"f\"`", ""), "no import has this name"},
 		"missing type":   {registered("F Nowhere `yaml:\"f\"`", ""), "declares no type Nowhere"},
 		"broken syntax":  {map[string]string{"config/types/p/p.go": "package p\nfunc {"}, "expected"},
@@ -236,12 +236,12 @@ func TestIncompatibleChangesBetweenTalosReleasesAreReported(t *testing.T) {
 		changes  []FormChange
 		want     string
 	}{
-		"lost kind":     {release(2, forms()), release(3, nil), nil, "kind A: v1.2.0 has it and v1.3.0 has not"},
-		"lost field":    {release(2, forms("/a", "string")), release(3, forms()), nil, "A, field /a: v1.2.0 has it and v1.3.0 has not"},
-		"new form":      {release(2, forms("/a", "string")), release(3, forms("/a", "int")), nil, "A, field /a: v1.3.0 reads int, where the minor before read string"},
+		"lost kind":     {release(2, forms()), release(3, nil), nil, "kind A: v1.2.0 has it, but v1.3.0 does not"},
+		"lost field":    {release(2, forms("/a", "string")), release(3, forms()), nil, "A, field /a: v1.2.0 has it, but v1.3.0 does not"},
+		"new form":      {release(2, forms("/a", "string")), release(3, forms("/a", "int")), nil, "A, field /a: v1.3.0 reads int, but the previous minor read string"},
 		"obsolete row":  {release(2, forms()), release(3, forms()), []FormChange{{From: "x", To: "y"}}, "change from x to y: the row matches nothing"},
 		"missing minor": {release(2, forms()), release(4, forms()), nil, "a minor between them is missing"},
-		"wrong order":   {release(3, forms()), release(2, forms()), nil, "does not follow on"},
+		"wrong order":   {release(3, forms()), release(2, forms()), nil, "does not follow"},
 		"value in list": {release(2, values("/l/*", "off")), release(3, values("/l/*", "off", "on")), nil, "A, field /l/*: the value on is new"},
 	} {
 		t.Run(name, func(t *testing.T) {

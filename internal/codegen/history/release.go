@@ -9,7 +9,10 @@ import (
 	"go/ast"
 	"go/token"
 	"io/fs"
-	"path/filepath"
+	"os"
+	"strings"
+
+	"github.com/blang/semver/v4"
 )
 
 // Locations of machinery's document types and registration function.
@@ -41,12 +44,17 @@ func Read(ctx context.Context, from Source) (*Release, error) {
 		return nil, err
 	}
 
-	minor, err := minorOf(mod)
+	version, err := semver.Parse(strings.TrimPrefix(mod.Version, "v"))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("module %s: version %q: %w", mod.Path, mod.Version, err)
 	}
 
-	release := &Release{Module: mod.Path, Version: mod.Version, Minor: minor, Documents: map[string]Document{}, ControlPlaneOnly: map[string]bool{}}
+	// The table stores only minors.
+	if version.Major != 1 {
+		return nil, fmt.Errorf("module %s: version %s: only major version 1 is supported", mod.Path, mod.Version)
+	}
+
+	release := &Release{Module: mod.Path, Version: mod.Version, Minor: int(version.Minor), Documents: map[string]Document{}, ControlPlaneOnly: map[string]bool{}}
 
 	if err := release.read(mod.Dir); err != nil {
 		return nil, fmt.Errorf("module %s %s: %w", mod.Path, mod.Version, err)
@@ -59,21 +67,16 @@ func Read(ctx context.Context, from Source) (*Release, error) {
 func (r *Release) read(dir string) error {
 	s := &source{dir: dir, module: r.Module, fset: token.NewFileSet(), packages: map[string]*pkg{}}
 
-	err := filepath.WalkDir(filepath.Join(dir, filepath.FromSlash(documentsDir)), func(path string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(dir), documentsDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
 
 		if entry.Name() == "testdata" {
-			return filepath.SkipDir
+			return fs.SkipDir
 		}
 
-		within, err := filepath.Rel(dir, path)
-		if err != nil {
-			return err
-		}
-
-		p, err := s.load(filepath.ToSlash(within))
+		p, err := s.load(path)
 		if err != nil {
 			return err
 		}
@@ -99,26 +102,7 @@ func (r *Release) registered(s *source, p *pkg) error {
 				return true
 			}
 
-			kind, typ, err := registration(p, call)
-			if err == nil {
-				if _, twice := r.Documents[kind]; twice {
-					err = fmt.Errorf("kind %s: registered twice", kind)
-				}
-			}
-
-			if err == nil {
-				w := walker{source: s, fields: Document{}}
-				err = w.named(place{}, p, typ)
-				delete(w.fields, "") // the document itself
-
-				r.Documents[kind] = w.fields
-
-				if p.methods[typ][controlPlaneMark] {
-					r.ControlPlaneOnly[kind] = true
-				}
-			}
-
-			if err != nil {
+			if err := r.addDocument(s, p, call); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", s.fset.Position(call.Pos()), err))
 			}
 
@@ -127,6 +111,31 @@ func (r *Release) registered(s *source, p *pkg) error {
 	}
 
 	return errors.Join(errs...)
+}
+
+// addDocument adds the document of one registration.
+func (r *Release) addDocument(s *source, p *pkg, call *ast.CallExpr) error {
+	kind, typ, err := registration(p, call)
+	if err != nil {
+		return err
+	}
+
+	if _, twice := r.Documents[kind]; twice {
+		return fmt.Errorf("kind %s: registered twice", kind)
+	}
+
+	w := walker{source: s, fields: Document{}}
+	err = w.named(place{}, p, typ)
+
+	delete(w.fields, "") // the document itself
+
+	r.Documents[kind] = w.fields
+
+	if p.methods[typ][controlPlaneMark] {
+		r.ControlPlaneOnly[kind] = true
+	}
+
+	return err
 }
 
 func (s *source) registers(file *ast.File, call *ast.CallExpr) bool {
@@ -143,11 +152,16 @@ func (s *source) registers(file *ast.File, call *ast.CallExpr) bool {
 // registration reads the kind and the type's name from a call: Register(Kind, func(...) ... { ... return &Type{} ... }).
 func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 	if len(call.Args) != 2 {
-		return "", "", errors.New("a registration has other arguments than a kind and a function")
+		return "", "", errors.New("a registration must have a kind and a function as its arguments")
 	}
 
-	if kind = p.text(call.Args[0]); kind == "" {
-		return "", "", errors.New("a registration's kind is no constant string of its package")
+	kind = literal(call.Args[0])
+	if name, ok := call.Args[0].(*ast.Ident); ok {
+		kind = p.strings[name.Name]
+	}
+
+	if kind == "" {
+		return "", "", errors.New("a registration's kind is not a string constant of its package")
 	}
 
 	ast.Inspect(call.Args[1], func(node ast.Node) bool {
@@ -162,7 +176,7 @@ func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 		case !ok:
 			err = fmt.Errorf("kind %s: the document's type is of another package", kind)
 		case typ != "" && typ != name.Name:
-			err = fmt.Errorf("kind %s: both %s and %s; only one version of a kind is understood", kind, typ, name.Name)
+			err = fmt.Errorf("kind %s: both %s and %s; only one version of a kind is supported", kind, typ, name.Name)
 		default:
 			typ = name.Name
 		}
@@ -175,30 +189,4 @@ func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 	}
 
 	return kind, typ, err
-}
-
-// text returns the value of a string literal or package-level string constant.
-func (p *pkg) text(expr ast.Expr) string {
-	name, ok := expr.(*ast.Ident)
-	if !ok {
-		return literal(expr)
-	}
-
-	for _, file := range p.files {
-		for _, decl := range file.Decls {
-			group, ok := decl.(*ast.GenDecl)
-			if !ok || group.Tok != token.CONST {
-				continue
-			}
-
-			for _, spec := range group.Specs {
-				v, ok := spec.(*ast.ValueSpec)
-				if ok && len(v.Names) == 1 && len(v.Values) == 1 && v.Names[0].Name == name.Name {
-					return literal(v.Values[0])
-				}
-			}
-		}
-	}
-
-	return ""
 }

@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
-
-	"github.com/blang/semver/v4"
 )
 
 // Source locates the source code of one machinery release.
@@ -54,22 +52,8 @@ func (s Source) fetch(ctx context.Context) (module, error) {
 	}
 
 	if found.Dir == "" {
-		return module{}, fmt.Errorf("module %s: the go command does not say where its source is", s.Module)
+		return module{}, fmt.Errorf("module %s: go mod download reported no source directory", s.Module)
 	}
 
 	return found, nil
-}
-
-// minorOf returns a module's minor version. The major version must be 1, because the table stores only minors.
-func minorOf(m module) (int, error) {
-	version, err := semver.Parse(strings.TrimPrefix(m.Version, "v"))
-	if err != nil {
-		return 0, fmt.Errorf("module %s: version %q: %w", m.Path, m.Version, err)
-	}
-
-	if version.Major != 1 {
-		return 0, fmt.Errorf("module %s: version %s: the table of first versions knows minors of 1 only", m.Path, m.Version)
-	}
-
-	return int(version.Minor), nil //nolint:gosec // a minor is far below the limit
 }

@@ -3,6 +3,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -30,7 +31,9 @@ type pkg struct {
 	methods map[string]map[string]bool
 	// values maps each type name to the string forms of its constants.
 	values map[string][]string
-	files  []*ast.File
+	// strings holds the values of the string constants by name.
+	strings map[string]string
+	files   []*ast.File
 }
 
 // declared is a type's declaration and the file whose imports it uses.
@@ -55,7 +58,9 @@ func (s *source) load(importPath string) (*pkg, error) {
 		return nil, fmt.Errorf("package %s: %w", importPath, err)
 	}
 
-	p := &pkg{path: importPath, types: map[string]declared{}, methods: map[string]map[string]bool{}, values: map[string][]string{}}
+	p := &pkg{
+		path: importPath, types: map[string]declared{}, methods: map[string]map[string]bool{}, values: map[string][]string{}, strings: map[string]string{},
+	}
 
 	for _, entry := range entries {
 		if entry.IsDir() || path.Ext(entry.Name()) != ".go" || strings.HasSuffix(entry.Name(), "_test.go") {
@@ -105,7 +110,7 @@ func (p *pkg) declarations(file *ast.File) {
 	}
 }
 
-// constants collects the string forms of exported, typed constants. For a numeric constant, that is the trailing comment,
+// constants collects string constants, and the string forms of exported, typed ones. For a numeric constant, that is the trailing comment,
 // from which machinery generates the string.
 func (p *pkg) constants(group *ast.GenDecl) {
 	typ := ""
@@ -118,6 +123,10 @@ func (p *pkg) constants(group *ast.GenDecl) {
 			continue
 		}
 
+		if len(v.Values) == 1 {
+			p.strings[v.Names[0].Name] = literal(v.Values[0])
+		}
+
 		// A constant without a value repeats the one above, its type included.
 		if len(v.Values) > 0 || v.Type != nil {
 			typ = ""
@@ -126,18 +135,7 @@ func (p *pkg) constants(group *ast.GenDecl) {
 			}
 		}
 
-		if typ == "" || !v.Names[0].IsExported() {
-			continue
-		}
-
-		text := strings.TrimSpace(v.Comment.Text())
-		if len(v.Values) == 1 {
-			if s := literal(v.Values[0]); s != "" {
-				text = s
-			}
-		}
-
-		if text != "" {
+		if text := cmp.Or(p.strings[v.Names[0].Name], strings.TrimSpace(v.Comment.Text())); typ != "" && v.Names[0].IsExported() && text != "" {
 			p.values[typ] = append(p.values[typ], text)
 		}
 	}
@@ -146,13 +144,8 @@ func (p *pkg) constants(group *ast.GenDecl) {
 // importOf resolves a package name in a file to its import path.
 func importOf(file *ast.File, name string) string {
 	for _, spec := range file.Imports {
-		imported, err := strconv.Unquote(spec.Path.Value)
-		if err != nil {
-			continue
-		}
-
-		switch {
-		case spec.Name != nil && spec.Name.Name == name, spec.Name == nil && packageName(imported) == name:
+		imported := literal(spec.Path)
+		if spec.Name != nil && spec.Name.Name == name || spec.Name == nil && packageName(imported) == name {
 			return imported
 		}
 	}
@@ -194,10 +187,7 @@ func literal(expr ast.Expr) string {
 		return ""
 	}
 
-	s, err := strconv.Unquote(basic.Value)
-	if err != nil {
-		return ""
-	}
+	s, _ := strconv.Unquote(basic.Value) // The parser has accepted it.
 
 	return s
 }

@@ -3,11 +3,12 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
+	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -69,7 +70,7 @@ func (w *walker) walk(p place, expr ast.Expr) error {
 	case *ast.StarExpr:
 		return w.walk(p, e.X)
 	case *ast.Ident:
-		if basic(e.Name) {
+		if slices.Contains(basicTypes, e.Name) {
 			w.leaf(p, e.Name, nil)
 
 			return nil
@@ -116,7 +117,7 @@ func (w *walker) walk(p place, expr ast.Expr) error {
 		return w.walk(p.element(), e.Value)
 	}
 
-	return fmt.Errorf("%s: a type is written in a way that is not understood (%T)", p.pointer, expr)
+	return fmt.Errorf("%s: unsupported type expression (%T)", p.pointer, expr)
 }
 
 // named follows a type of the module.
@@ -133,8 +134,8 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 	p.field.Type = pkg.path + "." + name
 
 	if reads := readsItself(pkg.methods[name]); len(reads) > 0 {
+		p.field.Values = pkg.values[name]
 		w.leaf(p, p.field.Type, reads)
-		w.setValues(p.pointer, pkg.values[name])
 
 		return nil
 	}
@@ -158,9 +159,9 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 
 		return w.structFields(p.at(pkg, d.file), p.field.Type, t)
 	case *ast.Ident:
-		if basic(t.Name) {
+		if slices.Contains(basicTypes, t.Name) {
+			p.field.Values = pkg.values[name]
 			w.leaf(p, p.field.Type, []string{t.Name})
-			w.setValues(p.pointer, pkg.values[name])
 
 			return nil
 		}
@@ -171,15 +172,9 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 
 func (w *walker) structFields(p place, owner string, st *ast.StructType) error {
 	for _, f := range st.Fields.List {
-		tags := reflect.StructTag("")
-
+		var tags reflect.StructTag
 		if f.Tag != nil {
-			text, err := strconv.Unquote(f.Tag.Value)
-			if err != nil {
-				return fmt.Errorf("%s: tag %s: %w", owner, f.Tag.Value, err)
-			}
-
-			tags = reflect.StructTag(text)
+			tags = reflect.StructTag(literal(f.Tag))
 		}
 
 		name, options, _ := strings.Cut(tags.Get("yaml"), ",")
@@ -197,10 +192,7 @@ func (w *walker) structFields(p place, owner string, st *ast.StructType) error {
 				continue
 			}
 
-			wire := name
-			if wire == "" {
-				wire = strings.ToLower(ident.Name)
-			}
+			wire := cmp.Or(name, strings.ToLower(ident.Name))
 
 			at := place{pkg: p.pkg, file: p.file, pointer: p.pointer + "/" + wire, field: Field{
 				Go: owner + "." + ident.Name, Merge: tags.Get("merge"),
@@ -223,11 +215,8 @@ func (w *walker) inlined(p place, expr ast.Expr) error {
 		return err
 	}
 
-	for pointer, field := range inner.fields {
-		if pointer != p.pointer {
-			w.fields[pointer] = field
-		}
-	}
+	delete(inner.fields, p.pointer)
+	maps.Copy(w.fields, inner.fields)
 
 	return nil
 }
@@ -248,43 +237,21 @@ func (w *walker) add(p place, form string) {
 	w.fields[p.pointer] = p.field
 }
 
-func (w *walker) setValues(pointer string, values []string) {
-	field := w.fields[pointer]
-	field.Values = values
-	w.fields[pointer] = field
-}
-
 // readers are the methods that customize decoding.
 var readers = []string{"UnmarshalJSON", "UnmarshalText", "UnmarshalYAML"}
 
 func readsItself(methods map[string]bool) []string {
-	var found []string
-
-	for _, name := range readers {
-		if methods[name] {
-			found = append(found, name)
-		}
-	}
-
-	return found
+	return slices.DeleteFunc(slices.Clone(readers), func(name string) bool { return !methods[name] })
 }
 
 // embeds reports whether a struct embeds something that is not inlined.
 func embeds(st *ast.StructType) bool {
-	for _, f := range st.Fields.List {
-		if len(f.Names) == 0 && (f.Tag == nil || !strings.Contains(f.Tag.Value, "inline")) {
-			return true
-		}
-	}
-
-	return false
+	return slices.ContainsFunc(st.Fields.List, func(f *ast.Field) bool {
+		return len(f.Names) == 0 && (f.Tag == nil || !strings.Contains(f.Tag.Value, "inline"))
+	})
 }
 
-func basic(name string) bool {
-	switch name {
-	case "string", "bool", "int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "float32", "float64", "any", "byte", "rune":
-		return true
-	default:
-		return false
-	}
+// basicTypes are the predeclared types that a document may have.
+var basicTypes = []string{
+	"string", "bool", "int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "float32", "float64", "any", "byte", "rune",
 }

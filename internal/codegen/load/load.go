@@ -109,3 +109,56 @@ func Load(ctx context.Context, source Source) (*Catalog, error) {
 
 	return catalog, errors.Join(errs...)
 }
+
+// packageOf splits "import/path.Type".
+func packageOf(name string) (importPath, typeName string, ok bool) {
+	dot := strings.LastIndex(name, ".")
+	if dot < 0 || dot < strings.LastIndex(name, "/") {
+		return "", "", false
+	}
+
+	return name[:dot], name[dot+1:], true
+}
+
+// typePatterns returns the import paths of the named types.
+func typePatterns(names []string) ([]string, error) {
+	var (
+		out  []string
+		errs []error
+	)
+
+	for _, name := range names {
+		importPath, _, ok := packageOf(name)
+		if !ok {
+			errs = append(errs, fmt.Errorf("type %s: want it as \"import/path.Type\"", name))
+
+			continue
+		}
+
+		out = append(out, importPath)
+	}
+
+	return out, errors.Join(errs...)
+}
+
+// findTypes looks up the named types in the loaded packages.
+func findTypes(pkgs []*packages.Package, names []string) (map[string]*types.Named, error) {
+	found := map[string]*types.Named{}
+
+	var errs []error
+
+	for _, name := range names {
+		importPath, typeName, _ := packageOf(name)
+
+		i := slices.IndexFunc(pkgs, func(pkg *packages.Package) bool { return pkg.PkgPath == importPath && pkg.Types != nil })
+		if i < 0 {
+			errs = append(errs, fmt.Errorf("type %s: package %s was not loaded", name, importPath))
+		} else if obj, ok := pkgs[i].Types.Scope().Lookup(typeName).(*types.TypeName); !ok {
+			errs = append(errs, fmt.Errorf("type %s: package %s has no such type", name, importPath))
+		} else if found[name], ok = types.Unalias(obj.Type()).(*types.Named); !ok {
+			errs = append(errs, fmt.Errorf("type %s: not a named type", name))
+		}
+	}
+
+	return found, errors.Join(errs...)
+}

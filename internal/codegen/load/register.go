@@ -10,6 +10,7 @@ import (
 	"go/types"
 
 	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
 )
 
 // registrations finds the calls of the register function in a package:
@@ -26,7 +27,11 @@ func registrations(pkg *packages.Package, register string) ([]Kind, error) {
 	for _, file := range pkg.Syntax {
 		ast.Inspect(file, func(node ast.Node) bool {
 			call, ok := node.(*ast.CallExpr)
-			if !ok || calleeName(pkg.TypesInfo, call) != register {
+			if !ok {
+				return true
+			}
+
+			if callee := typeutil.StaticCallee(pkg.TypesInfo, call); callee == nil || callee.FullName() != register {
 				return true
 			}
 
@@ -42,26 +47,6 @@ func registrations(pkg *packages.Package, register string) ([]Kind, error) {
 	}
 
 	return kinds, errors.Join(errs...)
-}
-
-func calleeName(info *types.Info, call *ast.CallExpr) string {
-	var ident *ast.Ident
-
-	switch fun := call.Fun.(type) {
-	case *ast.Ident:
-		ident = fun
-	case *ast.SelectorExpr:
-		ident = fun.Sel
-	default:
-		return ""
-	}
-
-	fn, ok := info.Uses[ident].(*types.Func)
-	if !ok || fn.Pkg() == nil || fn.Signature().Recv() != nil {
-		return ""
-	}
-
-	return fn.Pkg().Path() + "." + fn.Name()
 }
 
 func registration(info *types.Info, call *ast.CallExpr) (Kind, error) {
@@ -91,14 +76,12 @@ func registration(info *types.Info, call *ast.CallExpr) (Kind, error) {
 			return true
 		}
 
-		named, isNil := returned(info, ret.Results[0])
-
-		switch {
-		case isNil:
+		switch named := addressedLiteral(info, ret.Results[0]); {
+		case info.Types[ret.Results[0]].IsNil():
 		case named == nil:
 			err = fmt.Errorf("kind %s: the function returns something other than nil or &Type{}", name)
 		case found != nil && found != named:
-			err = fmt.Errorf("kind %s: the function returns %s and %s; only one version of a kind is understood", name, found, named)
+			err = fmt.Errorf("kind %s: the function returns %s and %s; only one version of a kind is supported", name, found, named)
 		default:
 			found = named
 		}
@@ -113,22 +96,13 @@ func registration(info *types.Info, call *ast.CallExpr) (Kind, error) {
 	return Kind{Name: name, Type: found}, err
 }
 
-func returned(info *types.Info, expr ast.Expr) (named *types.Named, isNil bool) {
-	if info.Types[expr].IsNil() {
-		return nil, true
+// addressedLiteral returns the type of an expression of the form &Type{}, or nil.
+func addressedLiteral(info *types.Info, expr ast.Expr) (named *types.Named) {
+	if unary, ok := expr.(*ast.UnaryExpr); ok {
+		if lit, ok := unary.X.(*ast.CompositeLit); ok {
+			named, _ = types.Unalias(info.TypeOf(lit)).(*types.Named)
+		}
 	}
 
-	unary, ok := expr.(*ast.UnaryExpr)
-	if !ok {
-		return nil, false
-	}
-
-	lit, ok := unary.X.(*ast.CompositeLit)
-	if !ok {
-		return nil, false
-	}
-
-	named, _ = types.Unalias(info.TypeOf(lit)).(*types.Named)
-
-	return named, false
+	return named
 }

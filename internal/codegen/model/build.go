@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"go/types"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -33,17 +34,15 @@ func Build(catalog *load.Catalog, tables Tables) (*API, error) {
 	api := &API{Module: catalog.Module, Version: catalog.Version}
 
 	for _, kind := range catalog.Kinds {
-		offered, decided := rows.kind(kind.Name)
-
-		switch {
-		case offered != nil:
-			if doc := b.document(kind, *offered); doc != nil {
+		switch row, offered := lookup[OfferedKind](rows, inOffered, kind.Name); {
+		case offered:
+			if doc := b.document(kind, row); doc != nil {
 				api.Documents = append(api.Documents, doc)
-				b.secretsOf(doc)
+				b.secretFields(doc.Kind, doc.Struct, "")
 				b.ownedFields(doc.Kind, doc.Struct, "", true)
 			}
-		case !decided:
-			b.fail("kind %s (%s): in no table; offer it, deny it with a reason, or say what it waits for", kind.Name, rows.shortType(kind.Type))
+		case !rows.has(inDenied, kind.Name) && !rows.has(inLater, kind.Name):
+			b.fail("kind %s (%s): in no table; add it to Offered, Denied or Later", kind.Name, rows.shortType(kind.Type))
 		default:
 			b.deniedSecrets(kind)
 		}
@@ -53,20 +52,13 @@ func Build(catalog *load.Catalog, tables Tables) (*API, error) {
 		b.fail("%s: the row matches nothing that is offered; remove it or correct it", row)
 	}
 
-	for _, s := range b.structs {
-		api.Structs = append(api.Structs, s)
-	}
-
-	for _, s := range b.scalars {
-		api.Scalars = append(api.Scalars, s)
-	}
-
-	api.Secrets, api.Denied, api.Owned = b.secrets, rows.denied(), b.owned
+	api.Structs = slices.SortedFunc(maps.Values(b.structs), func(x, y *Struct) int { return cmp.Compare(x.Name, y.Name) })
+	api.Scalars = slices.SortedFunc(maps.Values(b.scalars), func(x, y *Scalar) int { return cmp.Compare(x.Name, y.Name) })
+	api.Denied = slices.SortedFunc(slices.Values(tables.Denied), func(x, y DecidedKind) int { return cmp.Compare(x.Kind, y.Kind) })
+	api.Secrets, api.Owned = b.secrets, b.owned
 
 	slices.SortStableFunc(api.Owned, func(x, y Owned) int { return cmp.Compare(x.Kind, y.Kind) })
 	slices.SortFunc(api.Documents, func(x, y *Document) int { return cmp.Compare(x.Kind, y.Kind) })
-	slices.SortFunc(api.Structs, func(x, y *Struct) int { return cmp.Compare(x.Name, y.Name) })
-	slices.SortFunc(api.Scalars, func(x, y *Scalar) int { return cmp.Compare(x.Name, y.Name) })
 
 	if err := errors.Join(b.errs...); err != nil {
 		return nil, err
@@ -111,7 +103,7 @@ func (b *builder) document(kind load.Kind, row OfferedKind) *Document {
 	}
 
 	if row.Doc == "" {
-		b.fail("kind %s: offered without a sentence that says what it does", kind.Name)
+		b.fail("kind %s: is offered, but its row has no Doc", kind.Name)
 	}
 
 	page := strings.ToLower(name)
@@ -140,10 +132,8 @@ const referenceAddress = "https://docs.siderolabs.com/talos/v1.14/reference/conf
 
 // isNamed reports whether machinery keys documents of a type by their name: it does if the type has the method Name() string.
 func isNamed(named *types.Named) bool {
-	obj, _, _ := types.LookupFieldOrMethod(types.NewPointer(named), true, named.Obj().Pkg(), "Name")
-
-	fn, ok := obj.(*types.Func)
-	if !ok {
+	fn := methodOf(named, "Name")
+	if fn == nil {
 		return false
 	}
 
@@ -151,6 +141,14 @@ func isNamed(named *types.Named) bool {
 
 	return sig.Params().Len() == 0 && sig.Results().Len() == 1 &&
 		types.Identical(sig.Results().At(0).Type(), types.Typ[types.String])
+}
+
+// methodOf returns a method of a type or of its pointer, or nil.
+func methodOf(named *types.Named, name string) *types.Func {
+	obj, _, _ := types.LookupFieldOrMethod(types.NewPointer(named), true, named.Obj().Pkg(), name)
+	fn, _ := obj.(*types.Func)
+
+	return fn
 }
 
 func (b *builder) requireName(doc *Document) {
@@ -170,7 +168,7 @@ func (b *builder) structType(named *types.Named, st *types.Struct, name, at stri
 	source := b.rows.shortType(named)
 
 	if b.walking[source] {
-		b.fail("%s: type %s contains itself; a CRD schema cannot say that", at, source)
+		b.fail("%s: type %s contains itself; a CRD schema cannot be recursive", at, source)
 
 		return &Struct{Name: source}
 	}

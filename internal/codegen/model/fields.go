@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"go/types"
 	"reflect"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 // fields mirrors the fields of a struct, in its order; inlined structs are flattened, as they are on the wire.
 func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Field {
-	if _, upstream := b.rows.upstream(pkgPath(owner)); upstream {
+	if b.rows.has(inUpstream, pkgPath(owner)) {
 		return b.upstreamFields(owner, st, at)
 	}
 
@@ -32,7 +33,7 @@ func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Fie
 		case strings.Contains(options, "inline"):
 			out = append(out, b.inlined(v, key, at)...)
 		case !tagged || name == "":
-			b.fail("%s: field %s has no yaml tag with a name; what it is called on the wire would be a guess", at, key)
+			b.fail("%s: field %s has no yaml tag with a name, so its serialized name is unknown", at, key)
 		default:
 			fields := b.withSibling(v, key, name, at+"."+name)
 			if len(fields) > 0 {
@@ -50,27 +51,22 @@ func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Fie
 func (b *builder) mergeNote(f *Field, merge, key, at string) {
 	switch {
 	case merge != "" && merge != "replace":
-		b.fail("%s: field %s merges by %q, which is not known", at, key, merge)
+		b.fail("%s: field %s has the unknown merge tag %q", at, key, merge)
 	case merge == "replace" && f.Refusal == "":
 		f.Note = strings.TrimSpace(f.Note + " Replaces earlier layers.")
 
 		if bound := b.rows.tables.Bounds.MaxNote; len(f.Note) > bound {
-			b.fail("%s%s: %d bytes with what is said of merging, at most %d fit the schema", inNotes, key, len(f.Note), bound)
+			b.fail("%s%s: %d bytes including the note on merging, at most %d fit the schema", inNotes, key, len(f.Note), bound)
 		}
 	}
 }
 
 func (b *builder) inlined(v *types.Var, key, at string) []*Field {
 	named, ok := types.Unalias(v.Type()).(*types.Named)
-	if !ok {
+	st, isStruct := v.Type().Underlying().(*types.Struct)
+
+	if !ok || !isStruct {
 		b.fail("%s: field %s is inlined and not a named struct", at, key)
-
-		return nil
-	}
-
-	st, ok := named.Underlying().(*types.Struct)
-	if !ok {
-		b.fail("%s: field %s is inlined and not a struct", at, key)
 
 		return nil
 	}
@@ -91,18 +87,18 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 
 		var ok bool
 		if f.Type, ok = refusedType(v.Type()); !ok {
-			b.fail("%s: field %s has type %s, for which there is no form that refuses everything", at, key, b.rows.shortName(v.Type()))
+			b.fail("%s: field %s has type %s, for which no schema type can reject every value", at, key, b.rows.shortName(v.Type()))
 		}
 
 		return f
 	}
 
-	if form, overridden := b.rows.override(key); overridden && form.Type != "" {
-		if b.upstreamForm(f, form.Type, at); f.Type.Shape == 0 {
+	if row, overridden := lookup[Override](b.rows, inOverrides, key); row.As.Type != "" {
+		if b.upstreamForm(f, row.As.Type, at); f.Type.Shape == 0 {
 			return nil
 		}
 	} else if overridden {
-		f.Type = b.formed(form, at)
+		f.Type = b.overrideType(row.As, at)
 		b.bound(f, v.Type())
 	} else {
 		typ, ok := b.typeOf(v.Type(), key, at)
@@ -119,8 +115,8 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	return f
 }
 
-// formed returns the type specified by an override.
-func (b *builder) formed(form Form, at string) Type {
+// overrideType returns the type specified by an override.
+func (b *builder) overrideType(form Form, at string) Type {
 	scalar := Type{Shape: ScalarRef, Scalar: b.namedScalar(form.Name, "form "+form.Name, form.Scalar, at)}
 	if form.Map {
 		return Type{Shape: Map, Elem: &scalar}
@@ -144,11 +140,9 @@ func (b *builder) bound(f *Field, t types.Type) {
 		leaf = *leaf.Elem
 	}
 
-	if leaf.Shape == Text || leaf.Shape == Base64 {
-		// No marker limits the length of map values. The entry count and request size bound them.
-		if f.Type.Shape != Map {
-			f.MaxLength = bounds.MaxLength
-		}
+	// No marker limits the length of map values. The entry count and request size bound them.
+	if (leaf.Shape == Text || leaf.Shape == Base64) && f.Type.Shape != Map {
+		f.MaxLength = bounds.MaxLength
 	}
 
 	if leaf.Shape == Int32 || leaf.Shape == Int64 {
@@ -157,30 +151,20 @@ func (b *builder) bound(f *Field, t types.Type) {
 }
 
 func (b *builder) limit(f *Field, key, at string) {
-	row, ok := b.rows.limit(key)
+	row, _ := lookup[Limit](b.rows, inLimits, key)
+
+	if row.MaxLength != 0 && f.MaxLength == 0 {
+		b.fail("%s: the limit of %s bounds a length, but the field is not a string", at, key)
+	}
+
+	if row.MaxItems != 0 && f.MaxItems == 0 {
+		b.fail("%s: the limit of %s bounds items, but the field is not a list or map", at, key)
+	}
 
 	// Default bounds would be arbitrary for upstream types and would add 9 KB to the schema.
 	if b.rows.isUpstreamKey(key) {
-		defer func(f *Field) { f.MaxLength, f.MaxItems = row.MaxLength, row.MaxItems }(f)
+		f.MaxLength, f.MaxItems = 0, 0
 	}
 
-	if !ok {
-		return
-	}
-
-	if row.MaxLength != 0 {
-		if f.MaxLength == 0 {
-			b.fail("%s: the limit of %s bounds a length, but the field is no string", at, key)
-		}
-
-		f.MaxLength = row.MaxLength
-	}
-
-	if row.MaxItems != 0 {
-		if f.MaxItems == 0 {
-			b.fail("%s: the limit of %s bounds items, but the field is no list or map", at, key)
-		}
-
-		f.MaxItems = row.MaxItems
-	}
+	f.MaxLength, f.MaxItems = cmp.Or(row.MaxLength, f.MaxLength), cmp.Or(row.MaxItems, f.MaxItems)
 }

@@ -3,6 +3,7 @@
 package model
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -52,39 +53,10 @@ func memberName(kind string) string {
 // words splits a name before an uppercase letter that follows a lowercase letter or digit, and at characters invalid in Go
 // identifiers.
 func words(name string) []string {
-	var (
-		out  []string
-		word []rune
-		prev rune
-	)
-
-	flush := func() {
-		if len(word) > 0 {
-			out = append(out, string(word))
-		}
-
-		word = nil
-	}
-
-	for _, r := range name {
-		switch {
-		case !unicode.IsLetter(r) && !unicode.IsDigit(r):
-			flush()
-		case unicode.IsUpper(r) && !unicode.IsUpper(prev):
-			flush()
-
-			word = append(word, r)
-		default:
-			word = append(word, r)
-		}
-
-		prev = r
-	}
-
-	flush()
-
-	return out
+	return strings.FieldsFunc(wordStart.ReplaceAllString(name, "$1 $2"), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 }
+
+var wordStart = regexp.MustCompile(`(\P{Lu})(\p{Lu})`)
 
 func upperFirst(word string) string {
 	runes := []rune(word)

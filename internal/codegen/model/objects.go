@@ -26,7 +26,7 @@ func (b *builder) objectType(named *types.Named, row ObjectRow, at string) (Type
 
 	st, ok := named.Underlying().(*types.Struct)
 	if !ok {
-		b.fail("%s: %s is in the object table and is no struct", at, source)
+		b.fail("%s: %s is in the object table but is not a struct", at, source)
 
 		return Type{}, false
 	}
@@ -61,10 +61,6 @@ func (b *builder) objectType(named *types.Named, row ObjectRow, at string) (Type
 	}
 
 	return Type{Shape: StructRef, Struct: s}, true
-}
-
-func (x *rowIndex) object(named *types.Named) (ObjectRow, bool) {
-	return lookup[ObjectRow](x, inObjects, x.shortType(named))
 }
 
 // inObject reports whether a field belongs to a struct with an ObjectRow.

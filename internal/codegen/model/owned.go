@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Owner identifies what controls a kind or field that patches must not set.
@@ -29,29 +28,21 @@ type Owned struct {
 	Owner         Owner
 }
 
-// denied returns the forbidden kinds, sorted by name.
-func (x *rowIndex) denied() []DecidedKind {
-	out := slices.Clone(x.tables.Denied)
-	slices.SortFunc(out, func(a, b DecidedKind) int { return strings.Compare(a.Kind, b.Kind) })
-
-	return out
-}
-
-// ownersKnown validates the owners, which are required for denied kinds and optional for rejected fields.
-func ownersKnown(tables Tables) error {
+// checkOwners validates the owners, which are required for denied kinds and optional for rejected fields.
+func checkOwners(tables Tables) error {
 	var errs []error
 
 	owners := []Owner{Bundle, Cluster, Another}
 
 	for _, row := range tables.Denied {
 		if !slices.Contains(owners, row.Owner) {
-			errs = append(errs, fmt.Errorf("%s%s: the owner %q is none of %q", inDenied, row.Kind, row.Owner, owners))
+			errs = append(errs, fmt.Errorf("%s%s: the owner %q is not one of %q", inDenied, row.Kind, row.Owner, owners))
 		}
 	}
 
 	for _, row := range tables.Refusals {
 		if row.Owner != "" && !slices.Contains(owners, row.Owner) {
-			errs = append(errs, fmt.Errorf("%s%s: the owner %q is none of %q", inRefusals, row.Go, row.Owner, owners))
+			errs = append(errs, fmt.Errorf("%s%s: the owner %q is not one of %q", inRefusals, row.Go, row.Owner, owners))
 		}
 	}
 
@@ -65,7 +56,7 @@ func (b *builder) ownedFields(kind string, s *Struct, pointer string, compares b
 
 		if row, refused := lookup[Refusal](b.rows, inRefusals, f.source); refused && row.Owner != "" {
 			if !compares {
-				b.fail("kind %s: %s: field %s has an owner and is within a list or map; what is there cannot be compared with what the owner says", kind, at, f.source)
+				b.fail("kind %s: %s: field %s has an owner and is within a list or map; such a value cannot be compared with the owner's", kind, at, f.source)
 			}
 
 			b.owned = append(b.owned, Owned{Kind: kind, Pointer: at, Owner: row.Owner})

@@ -38,16 +38,11 @@ type ReferenceRow struct {
 
 // refusalOf returns the rejection message of a field that has a Refusal row or is reference-only.
 func (b *builder) refusalOf(key, wire string) (string, bool) {
-	if message, refused := b.rows.refusal(key); refused {
-		return message, true
+	if row, refused := lookup[Refusal](b.rows, inRefusals, key); refused {
+		return row.Message, true
 	}
 
-	row, ok := b.rows.reference(key)
-	if !ok {
-		return "", false
-	}
-
-	switch row.As {
+	switch row, _ := lookup[ReferenceRow](b.rows, inReferences, key); row.As {
 	case Credential:
 		message := wire + ": a credential; use " + wire + secretSuffix
 		if row.Instead != "" {
@@ -83,13 +78,13 @@ func (b *builder) withSibling(v *types.Var, key, wire, at string) []*Field {
 
 // sibling returns the field that supplies f's value by reference, or nil.
 func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
-	row, ok := b.rows.reference(key)
+	row, ok := lookup[ReferenceRow](b.rows, inReferences, key)
 	if !ok {
 		return nil
 	}
 
-	if _, refused := b.rows.refusal(key); refused {
-		b.fail("%s: field %s is refused by a row and comes by reference by another", at, key)
+	if b.rows.has(inRefusals, key) {
+		b.fail("%s: field %s has both a Refusal and a ReferenceRow; remove one", at, key)
 
 		return nil
 	}
@@ -106,7 +101,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 		if basic, ok := v.Type().Underlying().(*types.Basic); isBytes(v.Type()) {
 			out.Form = "bytes"
 		} else if !ok || basic.Kind() != types.String {
-			b.fail("%s: field %s is no text and no bytes; it cannot come from a Secret", at, key)
+			b.fail("%s: field %s is neither a string nor bytes, so it cannot come from a Secret", at, key)
 		}
 	case Content:
 		out.JSON = f.JSON + fromSuffix
@@ -120,7 +115,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 			out.MaxItems = cmp.Or(b.rows.tables.Bounds.MaxSources, b.rows.tables.Bounds.MaxProperties)
 			out.Note = "Adds to " + f.JSON + ", by name."
 		default:
-			b.fail("%s: field %s is no text, and no list or map of texts; its value cannot come by reference", at, key)
+			b.fail("%s: field %s is not a string, or a list or map of strings, so it cannot have a reference", at, key)
 		}
 	case Configuration:
 		out.JSON, out.Type, out.Form = f.JSON+fromSuffix, from, "object"
@@ -137,7 +132,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 			out.Note = "Pods in YAML or JSON, in keys of Secrets or ConfigMaps of this namespace."
 		}
 	default:
-		b.fail("%s%s: the row does not say how the field comes by reference", inReferences, key)
+		b.fail("%s%s: the row must set As", inReferences, key)
 	}
 
 	out.Name = goName(out.JSON)
@@ -158,8 +153,4 @@ func isBytes(t types.Type) bool {
 	elem, ok := slice.Elem().Underlying().(*types.Basic)
 
 	return ok && elem.Kind() == types.Byte
-}
-
-func (x *rowIndex) reference(field string) (ReferenceRow, bool) {
-	return lookup[ReferenceRow](x, inReferences, field)
 }

@@ -3,9 +3,11 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/types"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,11 +63,11 @@ func indexTables(tables Tables) (*rowIndex, error) {
 		index(x, inSecrets, tables.Secrets, func(r SecretRow) (string, string) { return r.Go, r.Reason }),
 		index(x, inReferences, tables.References, func(r ReferenceRow) (string, string) { return r.Go, r.Reason }),
 		index(x, inUpstream, tables.Upstream, func(r UpstreamPackage) (string, string) { return r.Path, r.As }),
-		index(x, inTypeMetas, tables.TypeMetas, func(r TypeMetaRow) (string, string) { return r.Go, r.reason() }),
+		index(x, inTypeMetas, tables.TypeMetas, func(r TypeMetaRow) (string, string) { return r.Go, cmp.Or(r.Refused, r.Reason) }),
 		index(x, inMerged, tables.Merged, func(r MergedRow) (string, string) { return r.Name, r.Message }),
-		notesThatFit(tables),
-		decidedTwice(tables),
-		ownersKnown(tables),
+		checkNoteLengths(tables),
+		checkKindsUnique(tables),
+		checkOwners(tables),
 	)
 
 	return x, err
@@ -79,11 +81,11 @@ func index[R any](x *rowIndex, table string, rows []R, name func(R) (name, reaso
 		key, reason := name(row)
 
 		if _, dup := x.rows[table+key]; dup {
-			errs = append(errs, fmt.Errorf("%s%s: two rows", table, key))
+			errs = append(errs, fmt.Errorf("%s%s: duplicate row", table, key))
 		}
 
 		if reason == "" {
-			errs = append(errs, fmt.Errorf("%s%s: the row gives no reason", table, key))
+			errs = append(errs, fmt.Errorf("%s%s: the row has no Reason", table, key))
 		}
 
 		x.rows[table+key] = row
@@ -92,7 +94,7 @@ func index[R any](x *rowIndex, table string, rows []R, name func(R) (name, reaso
 	return errors.Join(errs...)
 }
 
-func notesThatFit(tables Tables) error {
+func checkNoteLengths(tables Tables) error {
 	var errs []error
 
 	for _, r := range tables.Notes {
@@ -108,8 +110,8 @@ func notesThatFit(tables Tables) error {
 	return errors.Join(errs...)
 }
 
-// decidedTwice reports kinds that appear in more than one table.
-func decidedTwice(tables Tables) error {
+// checkKindsUnique reports kinds that appear in more than one table.
+func checkKindsUnique(tables Tables) error {
 	var errs []error
 
 	where := map[string]string{}
@@ -137,81 +139,24 @@ func decidedTwice(tables Tables) error {
 	return errors.Join(errs...)
 }
 
+// lookup returns a row, or the zero value, and marks the row as used.
 func lookup[R any](x *rowIndex, table, name string) (R, bool) {
-	row, ok := x.rows[table+name]
-	if !ok {
-		var none R
+	row, _ := x.rows[table+name].(R)
 
-		return none, false
-	}
-
-	x.used[table+name] = true
-
-	return row.(R), true //nolint:forcetypeassert // each table holds rows of one type
+	return row, x.has(table, name)
 }
 
-func (x *rowIndex) kind(name string) (offered *OfferedKind, decided bool) {
-	if row, ok := lookup[OfferedKind](x, inOffered, name); ok {
-		return &row, true
-	}
+// has reports whether a table has a row, and marks the row as used.
+func (x *rowIndex) has(table, name string) bool {
+	x.used[table+name] = true
 
-	_, denied := lookup[DecidedKind](x, inDenied, name)
-	_, later := lookup[DecidedKind](x, inLater, name)
-
-	return nil, denied || later
+	return x.rows[table+name] != nil
 }
 
 func (x *rowIndex) identity(t types.Type, field string) bool {
-	if _, ok := lookup[IdentityRow](x, inIdentity, field); ok {
-		return true
-	}
+	named, isNamed := types.Unalias(t).(*types.Named)
 
-	named, ok := types.Unalias(t).(*types.Named)
-	if !ok {
-		return false
-	}
-
-	_, ok = lookup[IdentityRow](x, inIdentity, x.shortType(named))
-
-	return ok
-}
-
-func (x *rowIndex) scalar(t types.Type) *ScalarRow {
-	named, ok := types.Unalias(t).(*types.Named)
-	if !ok {
-		return nil
-	}
-
-	row, ok := lookup[ScalarRow](x, inScalars, x.shortType(named))
-	if !ok {
-		return nil
-	}
-
-	return &row
-}
-
-func (x *rowIndex) list(named *types.Named) bool {
-	_, ok := lookup[ListRow](x, inLists, x.shortType(named))
-
-	return ok
-}
-
-func (x *rowIndex) isMap(named *types.Named) bool {
-	_, ok := lookup[MapRow](x, inMaps, x.shortType(named))
-
-	return ok
-}
-
-func (x *rowIndex) refusal(field string) (string, bool) {
-	row, ok := lookup[Refusal](x, inRefusals, field)
-
-	return row.Message, ok
-}
-
-func (x *rowIndex) override(field string) (Form, bool) {
-	row, ok := lookup[Override](x, inOverrides, field)
-
-	return row.As, ok
+	return x.has(inIdentity, field) || isNamed && x.has(inIdentity, x.shortType(named))
 }
 
 // note returns a field's schema description, including its first Talos version, and its reference-only remark.
@@ -230,21 +175,9 @@ func (x *rowIndex) note(field string) (text, remark string) {
 
 func sinceSentence(minor int) string { return fmt.Sprintf(" Since Talos 1.%d.", minor) }
 
-func (x *rowIndex) limit(field string) (Limit, bool) { return lookup[Limit](x, inLimits, field) }
-
 // unused lists the rows that matched nothing, sorted.
 func (x *rowIndex) unused() []string {
-	var out []string
-
-	for key := range x.rows {
-		if !x.used[key] {
-			out = append(out, key)
-		}
-	}
-
-	slices.Sort(out)
-
-	return out
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.rows)), func(key string) bool { return x.used[key] })
 }
 
 func (x *rowIndex) shortType(named *types.Named) string {
@@ -261,30 +194,27 @@ func (x *rowIndex) shortName(t types.Type) string {
 
 // checkScalar verifies that a scalar's pattern compiles, that it has examples, and that they satisfy its rules.
 func checkScalar(s *Scalar, bounds Bounds) error {
-	if len(s.Doc) > bounds.MaxNote {
-		return fmt.Errorf("%s%s: the text has %d bytes, at most %d fit the schema", inScalars, s.Source, len(s.Doc), bounds.MaxNote)
-	}
-
-	if len(s.Enum) > 0 {
+	switch {
+	case len(s.Doc) > bounds.MaxNote:
+		return fmt.Errorf("the text has %d bytes, at most %d fit the schema", len(s.Doc), bounds.MaxNote)
+	case len(s.Enum) > 0:
 		return nil
-	}
-
-	if len(s.Examples) == 0 {
-		return fmt.Errorf("%s%s: the row has no example", inScalars, s.Source)
+	case len(s.Examples) == 0:
+		return errors.New("the row has no example")
 	}
 
 	pattern, err := regexp.Compile(s.Pattern)
 	if err != nil {
-		return fmt.Errorf("%s%s: pattern: %w", inScalars, s.Source, err)
+		return fmt.Errorf("pattern: %w", err)
 	}
 
 	if (s.Rule == "") != (s.Message == "") {
-		return fmt.Errorf("%s%s: a rule needs a message, and a message a rule", inScalars, s.Source)
+		return errors.New("the row must set Rule and Message together")
 	}
 
 	for _, example := range s.Examples {
 		if !pattern.MatchString(example) {
-			return fmt.Errorf("%s%s: the example %q does not match the row's own pattern", inScalars, s.Source, example)
+			return fmt.Errorf("the example %q does not match the row's own pattern", example)
 		}
 	}
 

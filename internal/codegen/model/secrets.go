@@ -58,7 +58,7 @@ var (
 	secretWords = []string{"key", "auth"}
 )
 
-func soundsSecret(wire string) bool {
+func isSecretName(wire string) bool {
 	if lower := strings.ToLower(wire); slices.ContainsFunc(secretParts, func(part string) bool { return strings.Contains(lower, part) }) {
 		return true
 	}
@@ -66,11 +66,7 @@ func soundsSecret(wire string) bool {
 	return slices.ContainsFunc(words(wire), func(word string) bool { return slices.Contains(secretWords, strings.ToLower(word)) })
 }
 
-// secretsOf classifies the fields of a supported document.
-func (b *builder) secretsOf(doc *Document) {
-	b.secretFields(doc.Kind, doc.Struct, "")
-}
-
+// secretFields classifies the fields of a supported document.
 func (b *builder) secretFields(kind string, s *Struct, path string) {
 	for _, f := range s.Fields {
 		if f.Resolves != "" {
@@ -81,8 +77,8 @@ func (b *builder) secretFields(kind string, s *Struct, path string) {
 
 		if decision, why := b.decide(f); decision != "" {
 			b.secrets = append(b.secrets, Secret{Kind: kind, Path: at, Decision: decision, Why: why})
-		} else if soundsSecret(f.JSON) || b.rows.secret(f.source) {
-			b.fail("kind %s: %s: field %s is called like a secret; refuse it, let it come by reference, or say why it is harmless", kind, at, f.source)
+		} else if isSecretName(f.JSON) || b.rows.has(inSecrets, f.source) {
+			b.fail("kind %s: %s: field %s has a secret-like name; add it to Refusals, References or Harmless", kind, at, f.source)
 		}
 
 		t := f.Type
@@ -99,69 +95,45 @@ func (b *builder) secretFields(kind string, s *Struct, path string) {
 
 // decide classifies a field. It returns an empty Decision if the field is not secret and has no secret-like name.
 func (b *builder) decide(f *Field) (Decision, string) {
-	row, referenced := b.rows.reference(f.source)
-	known := b.rows.secret(f.source)
+	row, referenced := lookup[ReferenceRow](b.rows, inReferences, f.source)
+	suspect := b.rows.has(inSecrets, f.source) || isSecretName(f.JSON)
 
 	switch {
 	case referenced && (row.As == Content || row.As == Configuration):
 		return EitherWay, row.Reason
 	case referenced:
 		return Referenced, row.Reason
-	case f.Refusal != "":
-		if known || soundsSecret(f.JSON) || f.goType != nil && hasSecret(f.goType) {
-			return Refused, f.Refusal
+	case f.Refusal != "" && (suspect || f.goType != nil && hasSecret(f.goType, nil)):
+		return Refused, f.Refusal
+	case suspect:
+		if harmless, ok := lookup[HarmlessRow](b.rows, inHarmless, f.source); ok {
+			return Harmless, harmless.Reason
 		}
-
-		return "", ""
-	}
-
-	if !known && !soundsSecret(f.JSON) {
-		return "", ""
-	}
-
-	if harmless, ok := lookup[HarmlessRow](b.rows, inHarmless, f.source); ok {
-		return Harmless, harmless.Reason
 	}
 
 	return "", ""
 }
 
-// hasSecret reports whether a type has a field with a secret-like name.
-func hasSecret(t types.Type) bool {
-	found := false
-
-	eachField(t, nil, func(wire string) {
-		found = found || soundsSecret(wire)
-	})
-
-	return found
-}
-
-// eachField visits a struct's fields recursively. It uses the Go name of a field that has no wire name.
-func eachField(t types.Type, seen []types.Type, visit func(wire string)) {
+// hasSecret reports whether a type has a field with a secret-like name at any depth. It uses the Go name of a field that has no wire name.
+func hasSecret(t types.Type, seen []types.Type) bool {
 	t = elementType(t)
 
 	st, ok := t.Underlying().(*types.Struct)
 	if !ok || slices.Contains(seen, t) {
-		return
+		return false
 	}
-
-	seen = append(slices.Clip(seen), t)
 
 	for i := range st.NumFields() {
 		v := st.Field(i)
 		name, options, _ := strings.Cut(reflect.StructTag(st.Tag(i)).Get("yaml"), ",")
+		namedLikeSecret := v.Exported() && !strings.Contains(options, "inline") && isSecretName(cmp.Or(name, strings.ToLower(v.Name())))
 
-		switch {
-		case name == "-":
-			continue
-		case strings.Contains(options, "inline"):
-		case v.Exported():
-			visit(cmp.Or(name, strings.ToLower(v.Name())))
+		if name != "-" && (namedLikeSecret || hasSecret(v.Type(), append(slices.Clip(seen), t))) {
+			return true
 		}
-
-		eachField(v.Type(), seen, visit)
 	}
+
+	return false
 }
 
 // deniedSecrets lists the fields of a kind that is not offered.
@@ -198,7 +170,7 @@ func (b *builder) deniedFields(within Secret, named *types.Named, seen []*types.
 			wire := cmp.Or(name, strings.ToLower(v.Name()))
 			at.Path = strings.TrimPrefix(at.Path+"."+wire, ".")
 
-			if soundsSecret(wire) || b.rows.secret(b.rows.shortType(named)+"."+v.Name()) {
+			if isSecretName(wire) || b.rows.has(inSecrets, b.rows.shortType(named)+"."+v.Name()) {
 				b.secrets = append(b.secrets, at)
 			}
 
@@ -223,10 +195,4 @@ func brackets(t types.Type) string {
 	default:
 		return ""
 	}
-}
-
-func (x *rowIndex) secret(field string) bool {
-	_, ok := lookup[SecretRow](x, inSecrets, field)
-
-	return ok
 }

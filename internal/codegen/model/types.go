@@ -3,7 +3,6 @@
 package model
 
 import (
-	"fmt"
 	"go/types"
 	"math"
 )
@@ -26,7 +25,7 @@ func (b *builder) typeOf(t types.Type, key, at string) (Type, bool) {
 
 	switch t := t.(type) {
 	case *types.Basic:
-		if shape, ok := basicShape(t); ok {
+		if shape, ok := basicShapes[t.Kind()]; ok {
 			return Type{Shape: shape}, true
 		}
 	case *types.Slice:
@@ -36,14 +35,14 @@ func (b *builder) typeOf(t types.Type, key, at string) (Type, bool) {
 
 		return b.listOf(t, key, at)
 	case *types.Map:
-		if basic, ok := t.Key().Underlying().(*types.Basic); ok && basic.Kind() == types.String && types.Unalias(t.Key()) == basic {
+		if types.Identical(t.Key(), types.Typ[types.String]) {
 			elem, ok := b.typeOf(t.Elem(), key, at)
 
 			return Type{Shape: Map, Elem: &elem}, ok
 		}
 	}
 
-	b.fail("%s: field %s has type %s, which has no form in a schema; override or refuse it", at, key, b.rows.shortName(t))
+	b.fail("%s: field %s has type %s, which a schema cannot represent; override or reject it", at, key, b.rows.shortName(t))
 
 	return Type{}, false
 }
@@ -55,14 +54,16 @@ func (b *builder) listOf(t *types.Slice, key, at string) (Type, bool) {
 }
 
 func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
-	if row := b.rows.scalar(named); row != nil {
-		return Type{Shape: ScalarRef, Scalar: b.scalar(named, *row, at)}, true
+	source := b.rows.shortType(named)
+
+	if row, ok := lookup[ScalarRow](b.rows, inScalars, source); ok {
+		return Type{Shape: ScalarRef, Scalar: b.scalar(named, row, at)}, true
 	}
 
-	if b.rows.list(named) {
+	if b.rows.has(inLists, source) {
 		slice, ok := named.Underlying().(*types.Slice)
 		if !ok {
-			b.fail("%s: field %s: %s is in the list table and is no slice", at, key, b.rows.shortType(named))
+			b.fail("%s: field %s: %s is in the list table but is not a slice", at, key, source)
 
 			return Type{}, false
 		}
@@ -70,14 +71,12 @@ func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
 		return b.listOf(slice, key, at)
 	}
 
-	if row, ok := b.rows.object(named); ok {
+	if row, ok := lookup[ObjectRow](b.rows, inObjects, source); ok {
 		return b.objectType(named, row, at)
 	}
 
-	source := b.rows.shortType(named)
-
-	if method := marshals(named); method != "" {
-		b.fail("%s: field %s has the special type %s (it has %s); substitute, override or refuse it", at, key, source, method)
+	if method := customEncoder(named); method != "" {
+		b.fail("%s: field %s has the special type %s (it has %s); substitute, override or reject it", at, key, source, method)
 
 		return Type{}, false
 	}
@@ -86,24 +85,23 @@ func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
 	case *types.Struct:
 		return Type{Shape: StructRef, Struct: b.structType(named, u, "", at)}, true
 	case *types.Map:
-		if b.rows.isMap(named) {
+		if b.rows.has(inMaps, source) {
 			return b.typeOf(u, key, at)
 		}
 	}
 
-	b.fail("%s: field %s has the special type %s; substitute, override or refuse it", at, key, source)
+	b.fail("%s: field %s has the special type %s; substitute, override or reject it", at, key, source)
 
 	return Type{}, false
 }
 
 func (b *builder) scalar(named *types.Named, row ScalarRow, at string) *Scalar {
-	name := b.mirrorName(named)
-
-	if err := checkEnum(named, row); err != nil {
-		b.fail("%s: %w", at, err)
+	// An upgrade of machinery may have added a value to an enum.
+	if values, listed := len(constants(named)), len(row.Enum)+len(row.Refused); len(row.Enum) > 0 && values > 0 && values != listed {
+		b.fail("%s: %s%s: the row lists %d values, machinery has %d", at, inScalars, row.Go, listed, values)
 	}
 
-	return b.namedScalar(name, b.rows.shortType(named), row, at)
+	return b.namedScalar(b.mirrorName(named), b.rows.shortType(named), row, at)
 }
 
 func (b *builder) namedScalar(name, source string, row ScalarRow, at string) *Scalar {
@@ -125,21 +123,10 @@ func (b *builder) namedScalar(name, source string, row ScalarRow, at string) *Sc
 	b.scalars[source] = s
 
 	if err := checkScalar(s, b.rows.tables.Bounds); err != nil {
-		b.fail("%s: %w", at, err)
+		b.fail("%s: %s%s: %w", at, inScalars, source, err)
 	}
 
 	return s
-}
-
-// checkEnum compares an enum's row with machinery's exported constants, to detect values added by an upgrade.
-func checkEnum(named *types.Named, row ScalarRow) error {
-	values := constants(named)
-
-	if listed := len(row.Enum) + len(row.Refused); len(row.Enum) > 0 && len(values) > 0 && len(values) != listed {
-		return fmt.Errorf("%s%s: the row lists %d values, machinery has %d", inScalars, row.Go, listed, len(values))
-	}
-
-	return nil
 }
 
 // constants returns the values of a type's exported constants.
@@ -159,10 +146,9 @@ func constants(named *types.Named) map[string]bool {
 // marshalMethods are the methods that customize a type's encoding.
 var marshalMethods = []string{"MarshalYAML", "UnmarshalYAML", "MarshalText", "UnmarshalText", "MarshalJSON", "UnmarshalJSON"}
 
-func marshals(named *types.Named) string {
+func customEncoder(named *types.Named) string {
 	for _, name := range marshalMethods {
-		obj, _, _ := types.LookupFieldOrMethod(types.NewPointer(named), true, named.Obj().Pkg(), name)
-		if _, ok := obj.(*types.Func); ok {
+		if methodOf(named, name) != nil {
 			return name
 		}
 	}
@@ -170,19 +156,10 @@ func marshals(named *types.Named) string {
 	return ""
 }
 
-func basicShape(t *types.Basic) (Shape, bool) {
-	switch t.Kind() {
-	case types.String:
-		return Text, true
-	case types.Bool:
-		return Bool, true
-	case types.Int8, types.Int16, types.Int32, types.Uint8, types.Uint16:
-		return Int32, true
-	case types.Int, types.Int64, types.Uint, types.Uint32, types.Uint64:
-		return Int64, true
-	default:
-		return 0, false
-	}
+var basicShapes = map[types.BasicKind]Shape{
+	types.String: Text, types.Bool: Bool,
+	types.Int8: Int32, types.Int16: Int32, types.Int32: Int32, types.Uint8: Int32, types.Uint16: Int32,
+	types.Int: Int64, types.Int64: Int64, types.Uint: Int64, types.Uint32: Int64, types.Uint64: Int64,
 }
 
 // integerRange returns an integer type's range if it is narrower than the schema's int32 or int64.
@@ -192,55 +169,36 @@ func integerRange(t types.Type) (minimum, maximum *int64) {
 		return nil, nil
 	}
 
-	ranged := func(lo, hi int64) (*int64, *int64) { return &lo, &hi }
-
-	switch basic.Kind() {
-	case types.Uint8:
-		return ranged(0, math.MaxUint8)
-	case types.Uint16:
-		return ranged(0, math.MaxUint16)
-	case types.Uint32:
-		return ranged(0, math.MaxUint32)
-	case types.Int8:
-		return ranged(math.MinInt8, math.MaxInt8)
-	case types.Int16:
-		return ranged(math.MinInt16, math.MaxInt16)
-	case types.Uint, types.Uint64:
-		lo := int64(0)
-
-		return &lo, nil
-	default:
-		return nil, nil
+	if limits, ok := integerLimits[basic.Kind()]; ok {
+		return &limits[0], &limits[1]
 	}
+
+	if basic.Kind() == types.Uint || basic.Kind() == types.Uint64 {
+		return new(int64(0)), nil
+	}
+
+	return nil, nil
+}
+
+var integerLimits = map[types.BasicKind][2]int64{
+	types.Uint8: {0, math.MaxUint8}, types.Uint16: {0, math.MaxUint16}, types.Uint32: {0, math.MaxUint32},
+	types.Int8: {math.MinInt8, math.MaxInt8}, types.Int16: {math.MinInt16, math.MaxInt16},
 }
 
 // elementType strips pointers, lists and maps.
 func elementType(t types.Type) types.Type {
-	for {
-		t = types.Unalias(t)
-
-		var elem types.Type
-
-		switch u := t.(type) {
-		case *types.Pointer:
-			elem = u.Elem()
-		case *types.Slice:
-			elem = u.Elem()
-		case *types.Map:
-			elem = u.Elem()
-		case *types.Named:
-			slice, ok := u.Underlying().(*types.Slice)
-			if !ok {
-				return t
-			}
-
-			elem = slice.Elem()
-		default:
-			return t
-		}
-
-		t = elem
+	switch u := types.Unalias(t).(type) {
+	case *types.Pointer:
+		return elementType(u.Elem())
+	case *types.Map:
+		return elementType(u.Elem())
 	}
+
+	if slice, ok := t.Underlying().(*types.Slice); ok {
+		return elementType(slice.Elem())
+	}
+
+	return types.Unalias(t)
 }
 
 // refusedType returns the most permissive schema type for a rejected field, so that users get the rejection message instead
@@ -259,7 +217,7 @@ func refusedType(t types.Type) (Type, bool) {
 			return Type{Shape: RefusedValue}, u.Kind() == types.String
 		}
 	case *types.Slice:
-		if elem, ok := u.Elem().Underlying().(*types.Basic); ok && elem.Kind() == types.Byte {
+		if isBytes(u) {
 			return Type{Shape: RefusedValue}, true
 		}
 

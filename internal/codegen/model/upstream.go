@@ -3,7 +3,6 @@
 package model
 
 import (
-	"cmp"
 	"go/types"
 	"path"
 	"reflect"
@@ -73,16 +72,11 @@ type ChosenFields struct {
 
 // UpstreamTypes lists the types of other modules that the tables name, for the loader.
 func (t Tables) UpstreamTypes() []string {
-	merged := map[string]MergedRow{}
-	for _, row := range t.Merged {
-		merged[row.Name] = row
-	}
-
 	var out []string
 
 	for _, row := range t.Overrides {
-		if parts, ok := merged[row.As.Type]; ok {
-			for _, part := range parts.Of {
+		if i := slices.IndexFunc(t.Merged, func(merged MergedRow) bool { return merged.Name == row.As.Type }); i >= 0 {
+			for _, part := range t.Merged[i].Of {
 				out = append(out, part.Go)
 			}
 		} else if row.As.Type != "" {
@@ -97,19 +91,16 @@ func (t Tables) UpstreamTypes() []string {
 
 // upstreamForm sets a field to the upstream type that its override names.
 func (b *builder) upstreamForm(f *Field, name, at string) {
-	if row, merged := b.rows.merged(name); merged {
+	if row, merged := lookup[MergedRow](b.rows, inMerged, name); merged {
 		f.Type = Type{Shape: StructRef, Struct: b.merge(row, at)}
 		f.Choice = b.choice(row, f.Type.Struct)
 
 		return
 	}
 
-	named, st := b.upstreamStruct(name, at)
-	if named == nil {
-		return
+	if named, st := b.upstreamStruct(name, at); named != nil {
+		f.Type = Type{Shape: StructRef, Struct: b.structType(named, st, "", at)}
 	}
-
-	f.Type = Type{Shape: StructRef, Struct: b.structType(named, st, "", at)}
 }
 
 // upstreamStruct finds a struct that was loaded.
@@ -148,18 +139,9 @@ func (b *builder) upstreamFields(owner *types.Named, st *types.Struct, at string
 		case v.Embedded() && name == "":
 			out = append(out, b.inlined(v, key, at)...)
 		case name == "":
-			b.fail("%s: field %s has no json tag with a name; what it is called on the wire would be a guess", at, key)
+			b.fail("%s: field %s has no json tag with a name, so its serialized name is unknown", at, key)
 		default:
-			f := b.field(v, key, name, at+"."+name)
-			if f == nil {
-				continue
-			}
-
-			out = append(out, f)
-
-			if sibling := b.sibling(f, v, key, at); sibling != nil {
-				out = append(out, sibling)
-			}
+			out = append(out, b.withSibling(v, key, name, at+"."+name)...)
 		}
 	}
 
@@ -176,25 +158,19 @@ func isTypeMeta(v *types.Var) bool {
 func (b *builder) typeMetaFields(owner *types.Named, at string) []*Field {
 	source := b.rows.shortType(owner)
 
-	row, ok := b.rows.typeMeta(source)
+	row, ok := lookup[TypeMetaRow](b.rows, inTypeMetas, source)
 	if !ok {
-		b.fail("%s: type %s has an apiVersion and a kind, and no row says which", at, source)
+		b.fail("%s: type %s has an apiVersion and a kind, but no TypeMetaRow", at, source)
 
 		return nil
 	}
 
-	return newTypeMeta(row)
-}
-
-func newTypeMeta(row TypeMetaRow) []*Field {
 	field := func(wire string, values []string) *Field {
-		f := &Field{Name: goName(wire), JSON: wire, Type: Type{Shape: Text}, Enum: values, Demanded: row.Demanded}
-
 		if row.Refused != "" {
-			*f = Field{Name: f.Name, JSON: wire, Type: Type{Shape: RefusedValue}, Refusal: wire + ": " + row.Refused}
+			return &Field{Name: goName(wire), JSON: wire, Type: Type{Shape: RefusedValue}, Refusal: wire + ": " + row.Refused}
 		}
 
-		return f
+		return &Field{Name: goName(wire), JSON: wire, Type: Type{Shape: Text}, Enum: values, Demanded: row.Demanded}
 	}
 
 	return []*Field{field("apiVersion", row.APIVersions), field("kind", []string{row.Kind})}
@@ -256,11 +232,8 @@ func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 	c := &Choice{By: row.By, Message: row.Message}
 
 	for _, part := range row.Of {
-		chosen := ChosenFields{For: part.For}
-
-		if object, ok := b.rows.typeMeta(part.Go); ok {
-			chosen.Kind = object.Kind
-		}
+		object, _ := lookup[TypeMetaRow](b.rows, inTypeMetas, part.Go)
+		chosen := ChosenFields{For: part.For, Kind: object.Kind}
 
 		for _, f := range s.Fields {
 			if f.Part == part.Go && len(f.Enum) == 0 {
@@ -287,7 +260,7 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 			return Type{Shape: ScalarRef, Scalar: b.namedScalar(upperFirst(t.Name()), t.Name(), row, at)}, true
 		}
 	case *types.Slice:
-		if elem, ok := t.Elem().Underlying().(*types.Basic); ok && elem.Kind() == types.Byte {
+		if isBytes(t) {
 			return Type{Shape: Base64}, true
 		}
 	case *types.Map:
@@ -299,7 +272,7 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 		}
 	case *types.Named:
 		basic, ok := t.Underlying().(*types.Basic)
-		if !ok || b.rows.scalar(t) != nil || marshals(t) != "" || len(constants(t)) > 0 {
+		if !ok || b.rows.has(inScalars, b.rows.shortType(t)) || customEncoder(t) != "" || len(constants(t)) > 0 {
 			return Type{}, false // requires a table row
 		}
 
@@ -311,16 +284,11 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 
 // packageName returns the Go name prefix and output file for a type's package.
 func (b *builder) packageName(named *types.Named) (goPrefix, file string) {
-	importPath := ""
-	if pkg := named.Obj().Pkg(); pkg != nil {
-		importPath = pkg.Path()
-	}
-
-	if row, ok := b.rows.upstream(importPath); ok {
+	if row, ok := lookup[UpstreamPackage](b.rows, inUpstream, pkgPath(named)); ok {
 		return row.As, strings.ToLower(row.As)
 	}
 
-	base := path.Base(importPath)
+	base := path.Base(pkgPath(named))
 
 	return goName(base), base
 }
@@ -330,7 +298,7 @@ func (b *builder) mirrorName(named *types.Named) string {
 	prefix, _ := b.packageName(named)
 	name := upperFirst(named.Obj().Name())
 
-	if _, upstream := b.rows.upstream(pkgPath(named)); upstream && strings.HasPrefix(name, prefix) {
+	if b.rows.has(inUpstream, pkgPath(named)) && strings.HasPrefix(name, prefix) {
 		return name
 	}
 
@@ -345,23 +313,10 @@ func pkgPath(named *types.Named) string {
 	return named.Obj().Pkg().Path()
 }
 
-func (x *rowIndex) upstream(importPath string) (UpstreamPackage, bool) {
-	return lookup[UpstreamPackage](x, inUpstream, importPath)
-}
-
 // isUpstreamKey reports whether a field, "path.Type.Field", belongs to another module.
 func (x *rowIndex) isUpstreamKey(key string) bool {
 	slash := strings.LastIndex(key, "/") + 1
 	name, _, _ := strings.Cut(key[slash:], ".")
-	_, ok := x.upstream(key[:slash] + name)
 
-	return ok
+	return x.has(inUpstream, key[:slash]+name)
 }
-
-func (x *rowIndex) typeMeta(name string) (TypeMetaRow, bool) {
-	return lookup[TypeMetaRow](x, inTypeMetas, name)
-}
-
-func (x *rowIndex) merged(name string) (MergedRow, bool) { return lookup[MergedRow](x, inMerged, name) }
-
-func (r TypeMetaRow) reason() string { return cmp.Or(r.Refused, r.Reason) }

@@ -3,6 +3,7 @@
 package reference
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,21 +86,10 @@ func variablesOf(env *cel.Env) []variable {
 	return all
 }
 
-func celWord(t *types.Type) string {
-	switch t.Kind() {
-	case types.UintKind:
-		return "unsigned number, such as 100u"
-	case types.IntKind:
-		return "number"
-	case types.BoolKind:
-		return "true or false"
-	case types.StringKind:
-		return "text"
-	case types.BytesKind:
-		return "bytes"
-	case types.ListKind:
-		return "list"
-	default:
-		return "object"
-	}
+// celWords describe the types of variables. Any other type is an object.
+var celWords = map[types.Kind]string{
+	types.UintKind: "unsigned number, such as 100u", types.IntKind: "number", types.BoolKind: "true or false",
+	types.StringKind: "text", types.BytesKind: "bytes", types.ListKind: "list",
 }
+
+func celWord(t *types.Type) string { return cmp.Or(celWords[t.Kind()], "object") }

@@ -3,6 +3,7 @@
 package reference
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -18,16 +19,16 @@ const formsPage = "forms.md"
 func form(f *model.Field) string {
 	switch f.Type.Shape {
 	case model.List:
-		return "list of " + plural(f, *f.Type.Elem) + atMost(f.MaxItems, "items")
+		return "list of " + describeItems(f, *f.Type.Elem) + atMost(f.MaxItems, "items")
 	case model.Map:
-		return "map of " + plural(f, *f.Type.Elem) + atMost(f.MaxItems, "keys")
+		return "map of " + describeItems(f, *f.Type.Elem) + atMost(f.MaxItems, "keys")
 	default:
-		return one(f, f.Type)
+		return describeValue(f, f.Type)
 	}
 }
 
-// plural names the items of a list or map.
-func plural(f *model.Field, t model.Type) string {
+// describeItems names the items of a list or map.
+func describeItems(f *model.Field, t model.Type) string {
 	switch t.Shape {
 	case model.Bool:
 		return "booleans"
@@ -42,9 +43,9 @@ func plural(f *model.Field, t model.Type) string {
 	case model.StructRef:
 		return "objects"
 	case model.List:
-		return "lists of " + plural(f, *t.Elem)
+		return "lists of " + describeItems(f, *t.Elem)
 	case model.Map:
-		return "maps of " + plural(f, *t.Elem)
+		return "maps of " + describeItems(f, *t.Elem)
 	case model.ScalarRef:
 		if len(t.Scalar.Enum) == 0 {
 			return "values: " + scalar(t.Scalar)
@@ -54,11 +55,11 @@ func plural(f *model.Field, t model.Type) string {
 	case model.ValueSource:
 		return "references to keys of Secrets or ConfigMaps"
 	default:
-		return one(f, t)
+		return describeValue(f, t)
 	}
 }
 
-func one(f *model.Field, t model.Type) string {
+func describeValue(f *model.Field, t model.Type) string {
 	switch t.Shape {
 	case model.Bool:
 		return "boolean"
@@ -105,28 +106,15 @@ func shortDoc(s *model.Scalar) string {
 		}
 	}
 
-	if text == "" {
-		return s.Name
-	}
-
-	return text
+	return cmp.Or(text, s.Name)
 }
 
 func oneOf(values []string) string {
-	quoted := make([]string, 0, len(values))
-	for _, v := range values {
-		if v == "" {
-			v = `""`
-		}
-
-		quoted = append(quoted, "`"+v+"`")
+	if len(values) == 1 {
+		return "only " + codes(values)
 	}
 
-	if len(quoted) == 1 {
-		return "only " + quoted[0]
-	}
-
-	return "one of " + strings.Join(quoted, ", ")
+	return "one of " + codes(values)
 }
 
 func atMost(bound int, what string) string {
@@ -165,29 +153,17 @@ var listRules = map[string]listRule{
 	"config/types/v1alpha1.ClusterInlineManifests":    {words: "an item replaces the one of the same `name`"},
 }
 
-// Descriptions of the other merge behaviors.
-const (
-	mergeKey       = "names the document"
-	mergeOverwrite = "overwrites"
-	mergeAppend    = "appends"
-	mergeReplace   = "replaces"
-	mergeByKey     = "merges by key"
-	mergeByField   = "merges by field"
-	mergeWithItem  = "with its item"
-	mergeNever     = ""
-)
-
-// merges describes how a field merges and reports whether its children merge individually.
-func merges(f *model.Field, known history.Field, withItem bool) (words string, below bool) {
+// describeMerge describes how a field merges and reports whether its children merge individually.
+func describeMerge(f *model.Field, known history.Field, withItem bool) (words string, below bool) {
 	switch {
 	case f.Refusal != "":
-		return mergeNever, false
+		return "", false
 	case withItem:
-		return mergeWithItem, false
+		return "with its item", false
 	case known.Merge == "replace":
-		return mergeReplace, false
+		return "replaces", false
 	case f.Required:
-		return mergeKey, true
+		return "names the document", true
 	}
 
 	if rule, special := listRules[known.Type]; special {
@@ -196,14 +172,14 @@ func merges(f *model.Field, known history.Field, withItem bool) (words string, b
 
 	switch f.Type.Shape {
 	case model.List:
-		return mergeAppend, false
+		return "appends", false
 	case model.Map:
-		return mergeByKey, true
+		return "merges by key", true
 	case model.StructRef:
-		return mergeByField, true
+		return "merges by field", true
 	case model.ValueSource, model.SecretKey:
 		return "like the field that it fills", true
 	default:
-		return mergeOverwrite, true
+		return "overwrites", true
 	}
 }

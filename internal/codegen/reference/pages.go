@@ -43,29 +43,22 @@ type Want struct {
 var files embed.FS
 
 // Examples returns the embedded examples by kind.
-func Examples() (map[string]string, error) {
-	entries, err := files.ReadDir("examples")
-	if err != nil {
-		return nil, fmt.Errorf("examples: %w", err)
-	}
-
+func Examples() map[string]string {
 	examples := map[string]string{}
+	entries, _ := files.ReadDir("examples") // Embedded files are always readable.
 
 	for _, entry := range entries {
-		data, err := files.ReadFile("examples/" + entry.Name())
-		if err != nil {
-			return nil, fmt.Errorf("example: %w", err)
-		}
-
+		data, _ := files.ReadFile("examples/" + entry.Name())
 		examples[strings.TrimSuffix(entry.Name(), ".yaml")] = string(data)
 	}
 
-	return examples, nil
+	return examples
 }
 
 // group is a chapter of the index.
 type group struct {
 	Title, Text string
+	packages    []string
 	Kinds       []kindPage
 }
 
@@ -90,26 +83,20 @@ func (p kindPage) Virtual() bool { return strings.HasSuffix(p.Kind, "VIPConfig")
 func (p kindPage) Page() string { return p.Kind + ".md" }
 
 // groups maps index sections to machinery packages. The last section takes all remaining kinds.
-var groups = []struct {
-	title, text string
-	packages    []string
-}{
-	{"Network", "Links, addresses, routes, names and the firewall.", []string{"network"}},
-	{"Storage", "Disks, volumes, swap and filesystem maintenance.", []string{"block", "storage"}},
-	{"Kubernetes", "Kubernetes components. Most settings are part of the legacy document, `Config`, up to Talos 1.13.", []string{"k8s"}},
-	{"The legacy document", "All settings without a dedicated kind in the node's Talos version. Which settings these are depends on the config contract.", []string{"v1alpha1"}},
-	{"Machine", "The system itself: kernel, images, registries, installation, time, security, logs.", nil},
+var groups = []group{
+	{"Network", "Links, addresses, routes, names and the firewall.", []string{"network"}, nil},
+	{"Storage", "Disks, volumes, swap and filesystem maintenance.", []string{"block", "storage"}, nil},
+	{"Kubernetes", "Kubernetes components. Most settings are part of the legacy document, `Config`, up to Talos 1.13.", []string{"k8s"}, nil},
+	{"The legacy document", "All settings without a dedicated kind in the node's Talos version. Which settings these are depends on the config contract.", []string{"v1alpha1"}, nil},
+	{"Machine", "The system itself: kernel, images, registries, installation, time, security, logs.", nil, nil},
 }
 
 // Pages renders all pages by file name.
 func Pages(in Input) (map[string][]byte, error) {
-	tmpl, err := template.New("").Funcs(template.FuncMap{
+	tmpl := template.Must(template.New("").Funcs(template.FuncMap{
 		"cell": cell, "indent": indent, "quotePattern": func(s string) string { return "`" + s + "`" },
 		"lower": strings.ToLower, "bound": atMost, "oneOf": oneOf, "codes": codes,
-	}).ParseFS(files, "*.tmpl")
-	if err != nil {
-		return nil, fmt.Errorf("templates: %w", err)
-	}
+	}).ParseFS(files, "*.tmpl"))
 
 	pages := map[string][]byte{}
 
@@ -135,7 +122,7 @@ func Pages(in Input) (map[string][]byte, error) {
 
 	// A shared struct belongs to no single kind, so its fields have no first version.
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		r := rower{in: in, alone: true}
+		r := rowBuilder{in: in, alone: true}
 		r.fields(shared[name], "", "", false)
 		render(sharedPage(shared[name]), "type.md.tmpl", map[string]any{"Struct": shared[name], "Rows": r.rows})
 	}
@@ -145,7 +132,7 @@ func Pages(in Input) (map[string][]byte, error) {
 
 	render(formsPage, "forms.md.tmpl", map[string]any{"Scalars": in.API.Scalars, "Environments": expressions})
 
-	wants, err := wanted(in)
+	wants, err := wantRows(in)
 	errs = append(errs, err)
 
 	render("README.md", "index.md.tmpl", map[string]any{
@@ -157,15 +144,12 @@ func Pages(in Input) (map[string][]byte, error) {
 }
 
 func chaptersOf(in Input) ([]group, map[string]*model.Struct) {
-	chapters := make([]group, len(groups))
-	for i, g := range groups {
-		chapters[i] = group{Title: g.title, Text: g.text}
-	}
+	chapters := slices.Clone(groups)
 
 	shared := map[string]*model.Struct{}
 
 	for _, doc := range in.API.Documents {
-		r := rower{in: in, kind: doc.TalosKind, shared: shared}
+		r := rowBuilder{in: in, kind: doc.TalosKind, shared: shared}
 		r.fields(doc.Struct, "", "", false)
 
 		sentence, address, _ := strings.Cut(doc.Doc, "\nSee ")
@@ -174,13 +158,7 @@ func chaptersOf(in Input) ([]group, map[string]*model.Struct) {
 			ControlPlane: in.Since.Newest().ControlPlaneOnly[doc.TalosKind], Example: in.Examples[doc.Kind],
 		}
 
-		at := slices.IndexFunc(groups, func(g struct {
-			title, text string
-			packages    []string
-		},
-		) bool {
-			return slices.Contains(g.packages, doc.Struct.Package)
-		})
+		at := slices.IndexFunc(groups, func(g group) bool { return slices.Contains(g.packages, doc.Struct.Package) })
 		if at < 0 {
 			at = len(groups) - 1
 		}
@@ -205,10 +183,8 @@ func unknownExamples(in Input) []error {
 }
 
 func (in Input) offers(kind string) *model.Document {
-	for _, doc := range in.API.Documents {
-		if doc.Kind == kind {
-			return doc
-		}
+	if i := slices.IndexFunc(in.API.Documents, func(doc *model.Document) bool { return doc.Kind == kind }); i >= 0 {
+		return in.API.Documents[i]
 	}
 
 	return nil
@@ -221,8 +197,8 @@ func (in Input) later(kind string) bool {
 // wantRow is a row of the "I want to" table.
 type wantRow struct{ To, Now, Before string }
 
-// wanted builds the table rows, with recommendations for the newest format and for older ones.
-func wanted(in Input) ([]wantRow, error) {
+// wantRows builds the table rows, with recommendations for the newest format and for older ones.
+func wantRows(in Input) ([]wantRow, error) {
 	var (
 		lines []wantRow
 		errs  []error
@@ -275,7 +251,7 @@ func indent(spaces int, text string) string {
 func codes(values []string) string {
 	quoted := make([]string, 0, len(values))
 	for _, v := range values {
-		quoted = append(quoted, "`"+v+"`")
+		quoted = append(quoted, "`"+cmp.Or(v, `""`)+"`")
 	}
 
 	return strings.Join(quoted, ", ")

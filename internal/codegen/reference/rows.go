@@ -20,8 +20,8 @@ type row struct {
 // freeForm is machinery's type for unstructured content. The corresponding upstream type gets a separate page.
 const freeForm = "config/types/meta.Unstructured"
 
-// rower builds the table rows for one document.
-type rower struct {
+// rowBuilder builds the table rows for one document.
+type rowBuilder struct {
 	in Input
 	// kind is machinery's name for the kind.
 	kind string
@@ -33,15 +33,15 @@ type rower struct {
 }
 
 // fields adds a row for each field of a struct. path is the displayed path, and pointer is the key in the history table.
-func (r *rower) fields(s *model.Struct, path, pointer string, withItem bool) {
+func (r *rowBuilder) fields(s *model.Struct, path, pointer string, withItem bool) {
 	for _, f := range s.Fields {
 		r.field(f, strings.TrimPrefix(path+"."+f.JSON, "."), pointer+"/"+f.JSON, withItem)
 	}
 }
 
-func (r *rower) field(f *model.Field, path, pointer string, withItem bool) {
+func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) {
 	known := r.in.Since.Newest().Documents[r.kind][pointer]
-	words, below := merges(f, known, withItem)
+	words, below := describeMerge(f, known, withItem)
 
 	line := row{Path: "`" + path + "`", Form: form(f), Merge: words, Text: r.text(f, pointer)}
 	if f.Required || f.Demanded {
@@ -65,23 +65,23 @@ func (r *rower) field(f *model.Field, path, pointer string, withItem bool) {
 		inner = *inner.Elem
 	}
 
-	if inner.Shape == model.StructRef && f.Refusal == "" && r.freeForm(pointer, steps) {
+	isStruct := inner.Shape == model.StructRef && f.Refusal == ""
+	hasOwnPage := isStruct && r.freeForm(pointer, steps)
+
+	if hasOwnPage {
 		r.shared[inner.Struct.Name] = inner.Struct
 		line.Form += fmt.Sprintf(": [%s](%s)", inner.Struct.Name, sharedPage(inner.Struct))
-		r.rows = append(r.rows, line)
-
-		return
 	}
 
 	r.rows = append(r.rows, line)
 
-	if inner.Shape == model.StructRef && f.Refusal == "" {
+	if isStruct && !hasOwnPage {
 		r.fields(inner.Struct, path, pointer+steps, withItem || !below)
 	}
 }
 
 // freeForm reports whether machinery takes free-form content at the pointer or in its items.
-func (r *rower) freeForm(pointer, steps string) bool {
+func (r *rowBuilder) freeForm(pointer, steps string) bool {
 	if r.alone {
 		return false
 	}
@@ -92,22 +92,16 @@ func (r *rower) freeForm(pointer, steps string) bool {
 }
 
 // text describes a field: its rejection message, or its note and the values added in later versions.
-func (r *rower) text(f *model.Field, pointer string) string {
+func (r *rowBuilder) text(f *model.Field, pointer string) string {
 	if f.Refusal != "" {
 		_, why, _ := strings.Cut(f.Refusal, ": ")
 
 		return "**Rejected:** " + why + "."
 	}
 
-	sentences := []string{}
-	if f.Remark != "" {
-		sentences = append(sentences, f.Remark)
-	}
-
 	// The first version has a separate column.
-	if note := sinceSentence.ReplaceAllString(f.Note, ""); note != "" {
-		sentences = append(sentences, note)
-	}
+	sentences := []string{f.Remark, sinceSentence.ReplaceAllString(f.Note, "")}
+	sentences = slices.DeleteFunc(sentences, func(sentence string) bool { return sentence == "" })
 
 	values := r.in.Since.FirstValues[r.kind][pointer]
 	for _, value := range slices.Sorted(maps.Keys(values)) {

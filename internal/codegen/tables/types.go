@@ -16,11 +16,11 @@ const (
 
 // The wire forms are those that Talos' own decoder accepts, so nothing is converted.
 func scalars() []model.ScalarRow {
-	return slices.Concat(everywhere(), files(), addresses(), ofTheLegacyDocument(), enums())
+	return slices.Concat(generalScalars(), fileScalars(), addressScalars(), legacyScalars(), enums())
 }
 
-// everywhere lists the general-purpose types.
-func everywhere() []model.ScalarRow {
+// generalScalars lists the general-purpose types.
+func generalScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
 			Go: "time.Duration", Pattern: `^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$`, MaxLength: 64,
@@ -47,7 +47,7 @@ func everywhere() []model.ScalarRow {
 	}
 }
 
-func files() []model.ScalarRow {
+func fileScalars() []model.ScalarRow {
 	const number = "a number on the wire; Talos refuses a string"
 
 	mode := func(goType string) model.ScalarRow {
@@ -60,7 +60,7 @@ func files() []model.ScalarRow {
 	return []model.ScalarRow{mode("config/types/runtime.EtcFileMode"), mode("config/types/v1alpha1.FileMode")}
 }
 
-func addresses() []model.ScalarRow {
+func addressScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
 			Go: "config/types/meta.Addr", MaxLength: 64, Pattern: addrPattern,
@@ -105,8 +105,8 @@ func addresses() []model.ScalarRow {
 	}
 }
 
-// ofTheLegacyDocument lists the types used only by the legacy document.
-func ofTheLegacyDocument() []model.ScalarRow {
+// legacyScalars lists the types used only by the legacy document.
+func legacyScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
 			Go: "config/types/v1alpha1.Endpoint", MinLength: 1, MaxLength: 1024, Rule: noUserInfo, Message: userInfoMessage,
