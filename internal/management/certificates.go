@@ -31,8 +31,8 @@ const (
 	clientName = "component"
 )
 
-// authority is the CA that signs every certificate of one management cluster. Its key is never stored.
-type authority struct {
+// certificateAuthority is the CA that signs every certificate of one management cluster. Its key is never stored.
+type certificateAuthority struct {
 	certificate *x509.Certificate
 	key         crypto.Signer
 
@@ -43,7 +43,7 @@ type authority struct {
 // keyPair is a certificate and its key, both in PEM.
 type keyPair struct{ certificate, key []byte }
 
-func newAuthority() (*authority, error) {
+func newCertificateAuthority() (*certificateAuthority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -51,17 +51,17 @@ func newAuthority() (*authority, error) {
 
 	certificate, err := cert.NewSelfSignedCACert(cert.Config{CommonName: "ichor-local-management"}, key)
 
-	return &authority{certificate: certificate, key: key}, err
+	return &certificateAuthority{certificate: certificate, key: key}, err
 }
 
-func (a *authority) pem() []byte { return certs.EncodeCertPEM(a.certificate) }
+func (a *certificateAuthority) pem() []byte { return certs.EncodeCertPEM(a.certificate) }
 
 // client signs a client certificate for a user and groups.
-func (a *authority) client(user string, groups []string) (keyPair, error) {
+func (a *certificateAuthority) client(user string, groups []string) (keyPair, error) {
 	return a.sign(certs.Config{CommonName: user, Organization: groups, Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 }
 
-func (a *authority) sign(config certs.Config) (keyPair, error) {
+func (a *certificateAuthority) sign(config certs.Config) (keyPair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return keyPair{}, err

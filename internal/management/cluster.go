@@ -59,7 +59,7 @@ type Options struct {
 // Cluster is a running management cluster. Its methods may be called from several goroutines.
 type Cluster struct {
 	options Options
-	ca      *authority
+	ca      *certificateAuthority
 
 	serverURL, etcdURL string
 
@@ -89,7 +89,7 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 }
 
 func (c *Cluster) start(ctx context.Context) (err error) {
-	if c.ca, err = newAuthority(); err != nil {
+	if c.ca, err = newCertificateAuthority(); err != nil {
 		return err
 	}
 

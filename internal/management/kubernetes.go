@@ -146,13 +146,13 @@ func (c *Cluster) awaitNamespaces(ctx context.Context) error {
 
 // StartControllerManager starts the controllers that Cluster API needs, and any further ones. Install CRDs first: the garbage collector
 // takes up to 30 seconds to notice later kinds.
-func (c *Cluster) StartControllerManager(ctx context.Context, binary Binary, further ...string) error {
+func (c *Cluster) StartControllerManager(ctx context.Context, binary Binary, extraControllers ...string) error {
 	kubeconfig, err := c.UserKubeconfig("system:kube-controller-manager")
 	if err != nil {
 		return err
 	}
 
-	controllers := append([]string{"clusterrole-aggregation-controller", "garbage-collector-controller", "namespace-controller"}, further...)
+	controllers := append([]string{"clusterrole-aggregation-controller", "garbage-collector-controller", "namespace-controller"}, extraControllers...)
 	c.aggregatesRoles = true
 
 	_, err = c.run(ctx, binary.program(ControllerManager, stopGrace, nil, []string{

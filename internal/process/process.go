@@ -95,8 +95,6 @@ func (p *Process) waitReady(ctx context.Context) error {
 	if p.Ready == nil {
 		return nil
 	}
-	ticker := time.NewTicker(readyInterval)
-	defer ticker.Stop()
 	for {
 		err := p.Ready(ctx)
 		if err == nil {
@@ -104,10 +102,10 @@ func (p *Process) waitReady(ctx context.Context) error {
 		}
 		select {
 		case <-p.done:
-			return fmt.Errorf("ended before it was ready: %s", p.describeExit())
+			return fmt.Errorf("ended before it was ready: %s", p.cmd.ProcessState)
 		case <-ctx.Done():
 			return fmt.Errorf("not ready: %w: %w", ctx.Err(), err)
-		case <-ticker.C:
+		case <-time.After(readyInterval):
 		}
 	}
 }
@@ -125,11 +123,9 @@ func (p *Process) Stop() error {
 	}
 	// Signal fails only if the process has exited, in which case done closes shortly.
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	timer := time.NewTimer(p.Grace)
-	defer timer.Stop()
 	select {
 	case <-p.done:
-	case <-timer.C:
+	case <-time.After(p.Grace):
 		_ = p.cmd.Process.Kill()
 		<-p.done
 	}
@@ -141,7 +137,7 @@ func (p *Process) Failure() error {
 	if p.stopping || !p.Ended() {
 		return nil
 	}
-	return fmt.Errorf("%s ended by itself: %s, see %s", p.Name, p.describeExit(), p.logFile)
+	return fmt.Errorf("%s ended by itself: %s, see %s", p.Name, p.cmd.ProcessState, p.logFile)
 }
 
 // Kill sends SIGKILL to simulate a crash, and waits for the process to exit.
@@ -181,14 +177,6 @@ func (p *Process) Signal(signal syscall.Signal) error { return p.cmd.Process.Sig
 
 // LogFile returns the path of the process's log.
 func (p *Process) LogFile() string { return p.logFile }
-
-// describeExit must be called only after done is closed.
-func (p *Process) describeExit() string {
-	if p.exit != nil {
-		return p.exit.Error()
-	}
-	return "exit status 0"
-}
 
 // Tail returns the last lines of the process's log.
 func (p *Process) Tail(lines int) string {

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -105,14 +106,9 @@ func addConstants(constants map[string]constant, group string, block *ast.GenDec
 			continue
 		}
 
-		doc := named.Doc
-		if doc == nil {
-			doc = block.Doc
-		}
-
 		if literal, ok := named.Values[0].(*ast.BasicLit); ok {
 			value, _ := strconv.Unquote(literal.Value)
-			constants[group+"."+named.Names[0].Name] = constant{value, doc.Text()}
+			constants[group+"."+named.Names[0].Name] = constant{value, cmp.Or(named.Doc, block.Doc).Text()}
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 var (
@@ -19,22 +18,20 @@ var (
 	code    = regexp.MustCompile("`[^`]*`")
 	link    = regexp.MustCompile(`\]\(\s*<?([^)\s>]+)>?[^)]*\)`)
 	heading = regexp.MustCompile(`^#{1,6}\s+(.*?)\s*#*$`)
+
+	notInAnchor = regexp.MustCompile(`[^\pL\p{Nd}_-]`)
 )
 
 // check returns one "file:line: problem" entry per broken link.
 func check(root fs.FS) ([]string, error) {
 	var broken []string
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if d.IsDir() {
-			if name != "." && (strings.HasPrefix(d.Name(), ".") || slices.Contains(skipped, d.Name())) {
-				return fs.SkipDir
-			}
-			return nil
-		}
-		if path.Ext(name) != ".md" {
+		case d.IsDir() && name != "." && (strings.HasPrefix(d.Name(), ".") || slices.Contains(skipped, d.Name())):
+			return fs.SkipDir
+		case d.IsDir() || path.Ext(name) != ".md":
 			return nil
 		}
 		lines, err := prose(root, name)
@@ -119,16 +116,7 @@ func anchors(lines []string) []string {
 		if m == nil {
 			continue
 		}
-		slug := strings.Map(func(r rune) rune {
-			switch {
-			case r == ' ':
-				return '-'
-			case r == '-' || r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r):
-				return unicode.ToLower(r)
-			default:
-				return -1
-			}
-		}, m[1])
+		slug := strings.ToLower(notInAnchor.ReplaceAllString(strings.ReplaceAll(m[1], " ", "-"), ""))
 		n := seen[slug]
 		seen[slug]++
 		if n > 0 {

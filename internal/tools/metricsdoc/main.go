@@ -4,9 +4,9 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
 )
@@ -30,25 +30,12 @@ func run() error {
 		return err
 	}
 
-	before, rest, found := bytes.Cut(content, []byte(begin))
-	if !found {
-		return fmt.Errorf("the line %q is missing", begin)
+	before, rest, hasBegin := strings.Cut(string(content), begin)
+
+	_, after, hasEnd := strings.Cut(rest, end)
+	if !hasBegin || !hasEnd {
+		return fmt.Errorf("the line %q or the line %q is missing", begin, end)
 	}
 
-	_, after, found := bytes.Cut(rest, []byte(end))
-	if !found {
-		return fmt.Errorf("the line %q is missing", end)
-	}
-
-	var made bytes.Buffer
-
-	made.Write(before)
-	made.WriteString(begin + "\n" + metrics.Markdown() + "\n" + end)
-	made.Write(after)
-
-	if bytes.Equal(made.Bytes(), content) {
-		return nil
-	}
-
-	return os.WriteFile(page, made.Bytes(), 0o644)
+	return os.WriteFile(page, []byte(before+begin+"\n"+metrics.Markdown()+"\n"+end+after), 0o644)
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -54,11 +55,13 @@ func Write(ctx context.Context, o Options) error {
 
 	var sums strings.Builder
 
-	for _, f := range files {
-		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(f.content), f.name)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(files[name]), name)
 	}
 
-	return writeAll(o.Output, append(files, file{checksumsFile, []byte(sums.String())}))
+	files[checksumsFile] = []byte(sums.String())
+
+	return writeAll(o.Output, files)
 }
 
 // WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that points
@@ -83,9 +86,9 @@ func WriteRepository(ctx context.Context, o Options) error {
 			return err
 		}
 
-		own := slices.DeleteFunc(files, func(f file) bool { return !provider.has(f.name) })
+		maps.DeleteFunc(files, func(name string, _ []byte) bool { return !provider.has(name) })
 
-		if err := writeAll(filepath.Join(output, provider.Label, o.Version), own); err != nil {
+		if err := writeAll(filepath.Join(output, provider.Label, o.Version), files); err != nil {
 			return err
 		}
 
@@ -112,7 +115,7 @@ func WriteConfig(name string, entries []Entry) error {
 		return err
 	}
 
-	return writeAll(filepath.Dir(name), []file{{filepath.Base(name), content}})
+	return writeAll(filepath.Dir(name), map[string][]byte{filepath.Base(name): content})
 }
 
 // ReadConfig returns the providers of a configuration that WriteConfig has written.
@@ -132,14 +135,8 @@ func ReadConfig(name string) ([]Entry, error) {
 	return config.Providers, nil
 }
 
-// file is a release artifact.
-type file struct {
-	name    string
-	content []byte
-}
-
-// files returns the metadata, the selected providers' components and the cluster templates, sorted by name.
-func (o Options) files(ctx context.Context, wanted func(Provider) bool) ([]file, error) {
+// files returns the metadata, the selected providers' components and the cluster templates and ClusterClasses, by file name.
+func (o Options) files(ctx context.Context, wanted func(Provider) bool) (map[string][]byte, error) {
 	if o.Registry == "" {
 		return nil, errors.New("no registry: specify the registry of the manager images, such as registry.example.com/ichor")
 	}
@@ -158,52 +155,30 @@ func (o Options) files(ctx context.Context, wanted func(Provider) bool) ([]file,
 		return nil, err
 	}
 
-	files := []file{{MetadataFile, metadata}}
+	files := map[string][]byte{MetadataFile: metadata}
 
 	for _, provider := range found {
 		if !wanted(provider) {
 			continue
 		}
 
-		components, err := provider.Components(ctx, o.Root, path.Join(o.Registry, provider.Image)+":"+o.Version)
-		if err != nil {
+		if files[provider.ComponentsFile], err = provider.Components(ctx, o.Root, path.Join(o.Registry, provider.Image)+":"+o.Version); err != nil {
 			return nil, err
 		}
-
-		files = append(files, file{provider.ComponentsFile, components})
 	}
 
-	templates, err := readTemplates(o.Root)
+	templates, err := filepath.Glob(filepath.Join(o.Root, templatesDirectory, "*.yaml"))
 	if err != nil {
 		return nil, err
 	}
 
-	files = append(files, templates...)
-
-	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.name, b.name) })
+	for _, template := range templates {
+		if files[filepath.Base(template)], err = os.ReadFile(template); err != nil {
+			return nil, err
+		}
+	}
 
 	return files, nil
-}
-
-// readTemplates reads the cluster templates and ClusterClasses.
-func readTemplates(root string) ([]file, error) {
-	paths, err := filepath.Glob(filepath.Join(root, templatesDirectory, "*.yaml"))
-	if err != nil {
-		return nil, err
-	}
-
-	templates := make([]file, len(paths))
-
-	for i, each := range paths {
-		content, err := os.ReadFile(each)
-		if err != nil {
-			return nil, err
-		}
-
-		templates[i] = file{filepath.Base(each), content}
-	}
-
-	return templates, nil
 }
 
 // checkVersion rejects versions that clusterctl would reject.
@@ -229,13 +204,13 @@ func checkVersion(version string, metadata []byte) error {
 	return fmt.Errorf("version %s: %s has no releaseSeries with major %d and minor %d: add it", version, MetadataFile, parsed.Major, parsed.Minor)
 }
 
-func writeAll(directory string, files []file) error {
+func writeAll(directory string, files map[string][]byte) error {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err
 	}
 
-	for _, f := range files {
-		if err := os.WriteFile(filepath.Join(directory, f.name), f.content, 0o644); err != nil {
+	for name, content := range files {
+		if err := os.WriteFile(filepath.Join(directory, name), content, 0o644); err != nil {
 			return err
 		}
 	}
