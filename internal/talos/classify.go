@@ -3,6 +3,7 @@
 package talos
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	stdx509 "crypto/x509"
@@ -172,9 +173,5 @@ func messageOf(err error) string {
 		text = string(runes[:most-1]) + "…"
 	}
 
-	if text == "" {
-		return "no reason given"
-	}
-
-	return text
+	return cmp.Or(text, "no reason given")
 }

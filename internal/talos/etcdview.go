@@ -3,16 +3,17 @@
 package talos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -38,10 +39,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	case !ok:
 		view.Problem = "its node has no etcd"
 	case !service.Running():
-		view.Problem = service.Problem()
-		if view.Problem == "" {
-			view.Problem = "etcd has stopped" // after leaving, it stays stopped until the next boot
-		}
+		view.Problem = cmp.Or(service.Problem(), "etcd has stopped") // After leaving, it stays stopped until the next boot.
 	default:
 		s.askEtcd(ctx, node, &view)
 	}
@@ -58,20 +56,20 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 // askEtcd queries the node's own member.
 func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
-		own             *machineapi.EtcdMemberStatus
-		members         []etcd.Member
-		alarms          []etcd.Alarm
-		said, list, bad error
-		reads           errgroup.Group
+		own                              *machineapi.EtcdMemberStatus
+		members                          []etcd.Member
+		alarms                           []etcd.Alarm
+		statusErr, membersErr, alarmsErr error
+		reads                            sync.WaitGroup
 	)
 
-	reads.Go(func() error { own, said = s.etcdStatus(ctx); return nil })
-	reads.Go(func() error { members, list = s.etcdMembers(ctx, true); return nil })
-	reads.Go(func() error { alarms, bad = s.etcdAlarms(ctx); return nil })
-	_ = reads.Wait() // errors are checked below
+	reads.Go(func() { own, statusErr = s.etcdStatus(ctx) })
+	reads.Go(func() { members, membersErr = s.etcdMembers(ctx, true) })
+	reads.Go(func() { alarms, alarmsErr = s.etcdAlarms(ctx) })
+	reads.Wait()
 
-	if said != nil {
-		view.Problem = "etcd is not responding: " + asNodeError(said).message
+	if statusErr != nil {
+		view.Problem = "etcd is not responding: " + asNodeError(statusErr).message
 
 		return
 	}
@@ -81,57 +79,38 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	node.Learner, node.EtcdStorage = own.GetIsLearner(), own.GetStorageVersion()
 
 	// A learner cannot list members, which is not a failure.
-	if list != nil && !node.Learner {
-		view.Problem = "failed to list etcd members: " + asNodeError(list).message
-		node.gap("its etcd members", list)
+	if membersErr != nil && !node.Learner {
+		view.Problem = "failed to list etcd members: " + asNodeError(membersErr).message
+		node.gap("its etcd members", membersErr)
 	}
 
-	if bad != nil && !node.Learner {
-		node.gap("its etcd alarms", bad)
+	if alarmsErr != nil && !node.Learner {
+		node.gap("its etcd alarms", alarmsErr)
 	}
 
 	view.Members, view.Alarms = members, alarms
 }
 
 func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus, error) {
+	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.EtcdStatus, &emptypb.Empty{})
+
 	var own *machineapi.EtcdMemberStatus
+	for _, message := range response.GetMessages() {
+		own = message.GetMemberStatus()
+	}
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		response, err := s.conn.machine.EtcdStatus(ctx, &emptypb.Empty{})
-		if err != nil {
-			return err
-		}
-
-		for _, message := range response.GetMessages() {
-			own = message.GetMemberStatus()
-		}
-
-		if own.GetMemberId() == 0 {
-			return status.Error(codes.Internal, "its node did not report its etcd member ID")
-		}
-
-		return nil
-	})
+	if err == nil && own.GetMemberId() == 0 {
+		return nil, &nodeError{ErrFailed, "its node did not report its etcd member ID"}
+	}
 
 	return own, err
 }
 
 // etcdMembers lists the members, from the node's own member if local is set, and otherwise from any that the node can reach.
 func (s *session) etcdMembers(ctx context.Context, local bool) ([]etcd.Member, error) {
-	var members []etcd.Member
+	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.EtcdMemberList, &machineapi.EtcdMemberListRequest{QueryLocal: local})
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		response, err := s.conn.machine.EtcdMemberList(ctx, &machineapi.EtcdMemberListRequest{QueryLocal: local})
-		if err != nil {
-			return err
-		}
-
-		members = membersIn(response)
-
-		return nil
-	})
-
-	return members, err
+	return membersIn(response), err
 }
 
 func membersIn(response *machineapi.EtcdMemberListResponse) (members []etcd.Member) {
@@ -146,25 +125,16 @@ func membersIn(response *machineapi.EtcdMemberListResponse) (members []etcd.Memb
 	return members
 }
 
-func (s *session) etcdAlarms(ctx context.Context) ([]etcd.Alarm, error) {
-	var alarms []etcd.Alarm
+func (s *session) etcdAlarms(ctx context.Context) (alarms []etcd.Alarm, _ error) {
+	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.EtcdAlarmList, &emptypb.Empty{})
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		response, err := s.conn.machine.EtcdAlarmList(ctx, &emptypb.Empty{})
-		if err != nil {
-			return err
-		}
-
-		for _, message := range response.GetMessages() {
-			for _, alarm := range message.GetMemberAlarms() {
-				if alarm.GetAlarm() != machineapi.EtcdMemberAlarm_NONE {
-					alarms = append(alarms, etcd.Alarm{Member: etcd.MemberID(alarm.GetMemberId()), Type: alarm.GetAlarm().String()})
-				}
+	for _, message := range response.GetMessages() {
+		for _, alarm := range message.GetMemberAlarms() {
+			if alarm.GetAlarm() != machineapi.EtcdMemberAlarm_NONE {
+				alarms = append(alarms, etcd.Alarm{Member: etcd.MemberID(alarm.GetMemberId()), Type: alarm.GetAlarm().String()})
 			}
 		}
-
-		return nil
-	})
+	}
 
 	return alarms, err
 }

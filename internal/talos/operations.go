@@ -38,11 +38,7 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 			return err
 		}
 
-		err := s.call(ctx, operationBound, func(ctx context.Context) error {
-			_, err := s.conn.machine.Bootstrap(ctx, &machineapi.BootstrapRequest{})
-
-			return err
-		})
+		err := send(ctx, s, operationBound, s.conn.machine.Bootstrap, &machineapi.BootstrapRequest{})
 		if errors.Is(err, ErrPrecondition) {
 			// Talos is waiting for time sync or for boot to finish.
 			return &nodeError{ErrNotReady, "etcd cannot be bootstrapped yet: " + asNodeError(err).message}
@@ -67,14 +63,12 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 			return nil
 		}
 
-		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			response, err := s.conn.machine.EtcdForfeitLeadership(ctx, &machineapi.EtcdForfeitLeadershipRequest{})
-			for _, message := range response.GetMessages() {
-				leader = message.GetMember()
-			}
+		response, err := invoke(ctx, s, operationBound, s.conn.machine.EtcdForfeitLeadership, &machineapi.EtcdForfeitLeadershipRequest{})
+		for _, message := range response.GetMessages() {
+			leader = message.GetMember()
+		}
 
-			return err
-		})
+		return err
 	})
 
 	return leader, err
@@ -110,12 +104,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			logr.FromContextOrDiscard(ctx).Error(err, "Failed to hand over the virtual IP; it may be unavailable for up to a minute", "Machine", machine)
 		}
 
-		err = s.call(ctx, leaveBound, func(ctx context.Context) error {
-			_, err := s.conn.machine.EtcdLeaveCluster(ctx, &machineapi.EtcdLeaveClusterRequest{})
-
-			return err
-		})
-		if err != nil {
+		if err := send(ctx, s, leaveBound, s.conn.machine.EtcdLeaveCluster, &machineapi.EtcdLeaveClusterRequest{}); err != nil {
 			return err
 		}
 
@@ -143,11 +132,7 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 			return err
 		}
 
-		err = s.call(ctx, operationBound, func(ctx context.Context) error {
-			_, err := s.conn.machine.EtcdRemoveMemberByID(ctx, &machineapi.EtcdRemoveMemberByIDRequest{MemberId: uint64(member)})
-
-			return err
-		})
+		err = send(ctx, s, operationBound, s.conn.machine.EtcdRemoveMemberByID, &machineapi.EtcdRemoveMemberByIDRequest{MemberId: uint64(member)})
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
@@ -164,12 +149,8 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 			return err
 		}
 
-		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
-			_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
-
-			return err
-		})
+		// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
+		return send(ctx, s, operationBound, s.conn.machine.Shutdown, &machineapi.ShutdownRequest{Force: true})
 	})
 }
 

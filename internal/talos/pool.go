@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -216,18 +217,8 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 		}
 	}
 
-	for name := range c.last {
-		if machines[name] == nil {
-			delete(c.last, name)
-		}
-	}
-
-	for name := range c.silences {
-		if machines[name] == nil {
-			delete(c.silences, name)
-		}
-	}
-
+	maps.DeleteFunc(c.last, func(name string, _ candidate) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.silences, func(name string, _ silence) bool { return machines[name] == nil })
 	c.mu.Unlock()
 
 	for _, conn := range stale {
@@ -235,13 +226,12 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 	}
 }
 
-func (c *Cluster) lastWay(machine string) (candidate, bool) {
+// lastWay returns the zero value if no route has worked yet.
+func (c *Cluster) lastWay(machine string) candidate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	way, ok := c.last[machine]
-
-	return way, ok
+	return c.last[machine]
 }
 
 func (c *Cluster) found(machine string, way candidate) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
-	"github.com/cosi-project/runtime/pkg/safe"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
@@ -141,43 +140,32 @@ func (s *session) configs(ctx context.Context) (active, persistent []byte, err e
 
 // failedKeySyncs returns the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 func (s *session) failedKeySyncs(ctx context.Context) (map[string]int, error) {
+	volumes, err := readAll[*block.VolumeStatus](ctx, s)
 	slots := map[string]int{}
 
-	return slots, s.ask(ctx, func(ctx context.Context) error {
-		volumes, err := safe.StateListAll[*block.VolumeStatus](ctx, s.conn.state)
-		if err != nil {
-			return err
+	for _, volume := range volumes {
+		if spec := volume.TypedSpec(); len(spec.EncryptionFailedSyncs) > 0 {
+			slots[volume.Metadata().ID()] = ptr.Deref(spec.EncryptionSlot, 0)
 		}
+	}
 
-		for volume := range volumes.All() {
-			if spec := volume.TypedSpec(); len(spec.EncryptionFailedSyncs) > 0 {
-				slots[volume.Metadata().ID()] = ptr.Deref(spec.EncryptionSlot, 0)
-			}
-		}
-
-		return nil
-	})
+	return slots, err
 }
 
 // schematicExtension is the virtual extension that the Image Factory adds. Its version is the schematic's ID.
 const schematicExtension = "schematic"
 
 func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error {
-	return s.ask(ctx, func(ctx context.Context) error {
-		extensions, err := safe.StateListAll[*runtimeres.ExtensionStatus](ctx, s.conn.state)
-		if err != nil {
-			return err
-		}
+	extensions, err := readAll[*runtimeres.ExtensionStatus](ctx, s)
 
-		for extension := range extensions.All() {
-			if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
-				node.Schematic = metadata.Version
-			} else {
-				node.HasExtensions = true
-				node.HasISCSI = node.HasISCSI || metadata.Name == nodeops.ISCSIExtension
-			}
+	for _, extension := range extensions {
+		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
+			node.Schematic = metadata.Version
+		} else {
+			node.HasExtensions = true
+			node.HasISCSI = node.HasISCSI || metadata.Name == nodeops.ISCSIExtension
 		}
+	}
 
-		return nil
-	})
+	return err
 }

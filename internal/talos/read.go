@@ -7,9 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/cosi-project/runtime/pkg/resource"
+	"github.com/cosi-project/runtime/pkg/resource/meta"
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
@@ -30,15 +33,12 @@ func (s *session) readFacts(ctx context.Context) (facts, error) {
 	)
 
 	reads.Go(func() error {
-		return s.ask(ctx, func(ctx context.Context) error {
-			response, err := s.conn.machine.Version(ctx, &emptypb.Empty{})
-			if len(response.GetMessages()) > 0 {
-				f.version = response.GetMessages()[0].GetVersion().GetTag()
-				f.platform = response.GetMessages()[0].GetPlatform().GetName()
-			}
+		response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Version, &emptypb.Empty{})
+		if messages := response.GetMessages(); len(messages) > 0 {
+			f.version, f.platform = messages[0].GetVersion().GetTag(), messages[0].GetPlatform().GetName()
+		}
 
-			return err
-		})
+		return err
 	})
 	reads.Go(func() error {
 		return read(ctx, s, runtimeres.NewMachineStatus(), func(r *runtimeres.MachineStatus) {
@@ -102,6 +102,18 @@ func read[T resource.Resource](ctx context.Context, s *session, wanted T, take f
 	})
 }
 
+// readAll returns all resources of a type, or none after an error.
+func readAll[T meta.ResourceWithRD](ctx context.Context, s *session) (all []T, _ error) {
+	err := s.ask(ctx, func(ctx context.Context) error {
+		list, err := safe.StateListAll[T](ctx, s.conn.state)
+		all = slices.Collect(list.All())
+
+		return err
+	})
+
+	return all, err
+}
+
 // observe reads the rest of the node's state and records failed reads as gaps. If the deadline expires, it reports the node
 // as slow and discards the partial result.
 func (s *session) observe(ctx context.Context) Node {
@@ -128,30 +140,24 @@ func (s *session) say(ctx context.Context) Node {
 
 	var (
 		services, pods, wanted error
-		reads                  errgroup.Group
+		reads                  sync.WaitGroup
 	)
 
-	reads.Go(func() error {
-		node.Services, services = s.readServices(ctx)
-
-		return nil
-	})
+	reads.Go(func() { node.Services, services = s.readServices(ctx) })
 
 	if f.controlPlane {
-		reads.Go(func() error { wanted = s.readWantedPods(ctx, &node); return nil })
-		reads.Go(func() error {
+		reads.Go(func() { wanted = s.readWantedPods(ctx, &node) })
+		reads.Go(func() {
 			node.StaticPods, pods = s.readStaticPods(ctx)
 			node.PodsKnown = pods == nil
 
 			if node.PodsKnown && len(node.StaticPods) == 0 {
 				pods = read(ctx, s, runtimeres.NewDiagnostic(runtimeres.NamespaceName, "kubelet-csr"), func(*runtimeres.Diagnostic) { node.KubeletCSRPending = true })
 			}
-
-			return nil
 		})
 	}
 
-	_ = reads.Wait() // errors are recorded as gaps
+	reads.Wait()
 
 	node.gap("its services", services)
 	node.gap("its static pods", cmp.Or(pods, wanted))

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cosi-project/runtime/pkg/safe"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
@@ -105,11 +104,7 @@ func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
 
 // stopContainer uses a reset that names nothing to wipe, because a container rejects Shutdown.
 func (s *session) stopContainer(ctx context.Context) error {
-	return s.call(ctx, operationBound, func(ctx context.Context) error {
-		_, err := s.conn.machine.Reset(ctx, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
-
-		return err
-	})
+	return send(ctx, s, operationBound, s.conn.machine.Reset, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
 }
 
 func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(context.Context, *session) error) error {
@@ -137,11 +132,7 @@ func (s *session) reset(ctx context.Context, disks []string) (err error) {
 		}
 	}
 
-	return s.call(ctx, operationBound, func(ctx context.Context) error {
-		_, err := s.conn.machine.Reset(ctx, request)
-
-		return err
-	})
+	return send(ctx, s, operationBound, s.conn.machine.Reset, request)
 }
 
 // systemPartitions is never empty, because Talos would then wipe the whole system disk.
@@ -151,47 +142,35 @@ func (s *session) systemPartitions(ctx context.Context) ([]*machineapi.ResetPart
 		{Label: constants.EphemeralPartitionLabel, Wipe: true},
 	}
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		volumes, err := safe.StateListAll[*block.VolumeStatus](ctx, s.conn.state)
-		if err != nil {
-			return err
+	volumes, err := readAll[*block.VolumeStatus](ctx, s)
+	for _, volume := range volumes {
+		if id := volume.Metadata().ID(); slices.Contains(separateVolumes, id) && volume.TypedSpec().Location != "" {
+			partitions = append(partitions, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
 		}
-
-		for volume := range volumes.All() {
-			if id := volume.Metadata().ID(); slices.Contains(separateVolumes, id) && volume.TypedSpec().Location != "" {
-				partitions = append(partitions, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
-			}
-		}
-
-		return nil
-	})
+	}
 
 	return partitions, err
 }
 
 // devicePaths resolves links below /dev/disk, which Talos does not accept in a reset.
 func (s *session) devicePaths(ctx context.Context, names []string) ([]string, error) {
+	disks, err := readAll[*block.Disk](ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
 	var paths []string
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		disks, err := safe.StateListAll[*block.Disk](ctx, s.conn.state)
-		if err != nil {
-			return err
+	for _, name := range names {
+		i := slices.IndexFunc(disks, func(disk *block.Disk) bool {
+			return disk.TypedSpec().DevPath == name || slices.Contains(disk.TypedSpec().Symlinks, name)
+		})
+		if i < 0 {
+			return nil, &nodeError{ErrNotFound, fmt.Sprintf("it has no disk %s; correct spec.release.wipeDisks", name)}
 		}
 
-		for _, name := range names {
-			disk, found := disks.Find(func(disk *block.Disk) bool {
-				return disk.TypedSpec().DevPath == name || slices.Contains(disk.TypedSpec().Symlinks, name)
-			})
-			if !found {
-				return &nodeError{ErrNotFound, fmt.Sprintf("it has no disk %s; correct spec.release.wipeDisks", name)}
-			}
+		paths = append(paths, disks[i].TypedSpec().DevPath)
+	}
 
-			paths = append(paths, disk.TypedSpec().DevPath)
-		}
-
-		return nil
-	})
-
-	return paths, err
+	return paths, nil
 }

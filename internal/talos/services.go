@@ -76,22 +76,15 @@ func (s Service) Problem() string {
 }
 
 func (s *session) readServices(ctx context.Context) ([]Service, error) {
+	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.ServiceList, &emptypb.Empty{})
+
 	var services []Service
 
-	err := s.ask(ctx, func(ctx context.Context) error {
-		response, err := s.conn.machine.ServiceList(ctx, &emptypb.Empty{})
-		if err != nil {
-			return err
+	for _, message := range response.GetMessages() {
+		for _, info := range message.GetServices() {
+			services = append(services, serviceOf(info))
 		}
-
-		for _, message := range response.GetMessages() {
-			for _, info := range message.GetServices() {
-				services = append(services, serviceOf(info))
-			}
-		}
-
-		return nil
-	})
+	}
 
 	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.ID, b.ID) })
 

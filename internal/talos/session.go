@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/role"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 )
@@ -51,9 +52,9 @@ func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, e
 		return nil, &nodeError{ErrNoAddress, why}
 	}
 
-	if last, ok := n.cluster.lastWay(m.Name); ok {
-		// Try the last working route first.
-		slices.SortStableFunc(ways, func(a, b candidate) int { return index(b == last) - index(a == last) })
+	// Try the last working route first.
+	if last := n.cluster.lastWay(m.Name); slices.Contains(ways, last) {
+		ways = slices.Insert(slices.DeleteFunc(ways, func(way candidate) bool { return way == last }), 0, last)
 	}
 
 	s, err := n.race(ctx, m, ways, of)
@@ -78,14 +79,6 @@ func leftOut(err error, why string) error {
 
 // elsewhere lists the error classes after which another route may succeed.
 var elsewhere = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrOtherCA, ErrAnotherNode, ErrNoAddress}
-
-func index(first bool) int {
-	if first {
-		return 1
-	}
-
-	return 0
-}
 
 // attempt is the result of trying one route.
 type attempt struct {
@@ -217,9 +210,12 @@ func (s *session) outgoing(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "node", s.way.node)
 }
 
-// ask makes a read call with half the node timeout, so that a hung call leaves time for the next.
+// readTimeout is half the node timeout, so that a hung read leaves time for the next.
+func (s *session) readTimeout() time.Duration { return s.nodes.cluster.timeout / 2 }
+
+// ask makes a read call.
 func (s *session) ask(ctx context.Context, call func(context.Context) error) error {
-	return s.call(ctx, s.nodes.cluster.timeout/2, call)
+	return s.call(ctx, s.readTimeout(), call)
 }
 
 // call makes one call with a timeout and classifies its error. It discards the connection after a transport failure, but not
@@ -242,4 +238,26 @@ func (s *session) call(ctx context.Context, bound time.Duration, call func(conte
 	}
 
 	return failed
+}
+
+// unary is a Talos API method with one request and one response.
+type unary[Request, Response any] func(context.Context, Request, ...grpc.CallOption) (Response, error)
+
+// invoke is session.call for a unary method.
+func invoke[Request, Response any](ctx context.Context, s *session, timeout time.Duration, method unary[Request, Response], request Request,
+) (response Response, err error) {
+	err = s.call(ctx, timeout, func(ctx context.Context) error {
+		response, err = method(ctx, request)
+
+		return err
+	})
+
+	return response, err
+}
+
+// send is invoke for a call whose response is not needed.
+func send[Request, Response any](ctx context.Context, s *session, timeout time.Duration, method unary[Request, Response], request Request) error {
+	_, err := invoke(ctx, s, timeout, method, request)
+
+	return err
 }

@@ -145,33 +145,31 @@ func podProblem(reported *corev1.PodStatus) string {
 func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	node.APIServerPort = constants.DefaultControlPlanePort
 
-	return s.ask(ctx, func(ctx context.Context) error {
-		list, err := safe.StateListAll[*k8s.StaticPod](ctx, s.conn.state)
-		if err != nil {
-			return err
+	pods, err := readAll[*k8s.StaticPod](ctx, s)
+	if err != nil {
+		return err
+	}
+
+	node.WantedPods = map[string]health.StaticPod{}
+
+	for _, wanted := range pods {
+		name, pod := wanted.Metadata().ID(), corev1.Pod{}
+		if !slices.Contains(components, name) {
+			continue
 		}
 
-		node.WantedPods = map[string]health.StaticPod{}
-
-		for wanted := range list.All() {
-			name, pod := wanted.Metadata().ID(), corev1.Pod{}
-			if !slices.Contains(components, name) {
-				continue
-			}
-
-			if runtime.DefaultUnstructuredConverter.FromUnstructured(wanted.TypedSpec().Pod, &pod) != nil || len(pod.Spec.Containers) == 0 {
-				return status.Errorf(codes.Internal, "static pod %s cannot be read", name)
-			}
-
-			node.WantedPods[name] = health.StaticPod{Versions: pod.Annotations, Image: pod.Spec.Containers[0].Image}
-
-			if name == k8s.APIServerID {
-				node.APIServerPort = cmp.Or(securePort(pod.Spec.Containers[0].Command), node.APIServerPort)
-			}
+		if runtime.DefaultUnstructuredConverter.FromUnstructured(wanted.TypedSpec().Pod, &pod) != nil || len(pod.Spec.Containers) == 0 {
+			return &nodeError{ErrFailed, fmt.Sprintf("static pod %s cannot be read", name)}
 		}
 
-		return nil
-	})
+		node.WantedPods[name] = health.StaticPod{Versions: pod.Annotations, Image: pod.Spec.Containers[0].Image}
+
+		if name == k8s.APIServerID {
+			node.APIServerPort = cmp.Or(securePort(pod.Spec.Containers[0].Command), node.APIServerPort)
+		}
+	}
+
+	return nil
 }
 
 func securePort(command []string) (port int) {

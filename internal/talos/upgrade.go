@@ -82,12 +82,8 @@ func (n *Nodes) Pull(ctx context.Context, machine, image string, system bool) er
 			return err
 		}
 
-		return s.call(ctx, imageTimeout, func(ctx context.Context) error {
-			//nolint:staticcheck // It is the only pull of Talos 1.12.
-			_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(system).GetNamespace(), Reference: image})
-
-			return err
-		})
+		//nolint:staticcheck // It is the only pull of Talos 1.12.
+		return send(ctx, s, imageTimeout, s.conn.machine.ImagePull, &machineapi.ImagePullRequest{Namespace: imageStore(system).GetNamespace(), Reference: image})
 	})
 }
 
@@ -205,11 +201,7 @@ func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOption
 			request.Mode = machineapi.RebootRequest_POWERCYCLE
 		}
 
-		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			_, err := s.conn.machine.Reboot(ctx, request)
-
-			return err
-		})
+		return send(ctx, s, operationBound, s.conn.machine.Reboot, request)
 	})
 }
 
@@ -220,11 +212,8 @@ func (s *session) legacyUpgrade(ctx context.Context, options RebootOptions) erro
 		request.RebootMode = machineapi.UpgradeRequest_POWERCYCLE
 	}
 
-	return s.call(ctx, imageTimeout, func(ctx context.Context) error {
-		_, err := s.conn.machine.Upgrade(ctx, request) //nolint:staticcheck // Talos 1.12 has no other, and no other passes kernel arguments.
-
-		return err
-	})
+	//nolint:staticcheck // Talos 1.12 has no other, and no other passes kernel arguments.
+	return send(ctx, s, imageTimeout, s.conn.machine.Upgrade, request)
 }
 
 // Rollback reboots a node into its other image.
@@ -234,10 +223,6 @@ func (n *Nodes) Rollback(ctx context.Context, machine string, once Once) error {
 			return err
 		}
 
-		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			_, err := s.conn.machine.Rollback(ctx, &machineapi.RollbackRequest{})
-
-			return err
-		})
+		return send(ctx, s, operationBound, s.conn.machine.Rollback, &machineapi.RollbackRequest{})
 	})
 }

@@ -3,6 +3,7 @@
 package talos
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -86,22 +87,15 @@ func (s *session) holdsVIP(ctx context.Context) (bool, error) {
 }
 
 func (s *session) readVIPs(ctx context.Context) (VIPs, error) {
+	operators, operatorsErr := safe.StateListAll[*network.OperatorSpec](ctx, s.conn.state)
+	addresses, addressesErr := safe.StateListAll[*network.AddressStatus](ctx, s.conn.state)
+	links, linksErr := safe.StateListAll[*network.LinkStatus](ctx, s.conn.state)
+
+	if err := cmp.Or(operatorsErr, addressesErr, linksErr); err != nil {
+		return VIPs{}, err
+	}
+
 	var vips VIPs
-
-	operators, err := safe.StateListAll[*network.OperatorSpec](ctx, s.conn.state)
-	if err != nil {
-		return vips, err
-	}
-
-	addresses, err := safe.StateListAll[*network.AddressStatus](ctx, s.conn.state)
-	if err != nil {
-		return vips, err
-	}
-
-	links, err := safe.StateListAll[*network.LinkStatus](ctx, s.conn.state)
-	if err != nil {
-		return vips, err
-	}
 
 	up := map[string]bool{}
 	for link := range links.All() {
