@@ -157,11 +157,11 @@ func setSubnets(in *Input, name string, blocks []string, target *[]string) error
 }
 
 func clusterError(in *Input, path string, err error) *Error {
-	return &Error{Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: KindCluster, Name: in.Cluster.Name, Path: path}, Err: err}
+	return renderError(Source{Layer: LayerBase, Kind: KindCluster, Name: in.Cluster.Name, Path: path}, "", err)
 }
 
 func machineError(in *Input, path string, err error) *Error {
-	return &Error{Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: in.Machine.Kind, Name: in.Machine.Name, Path: path}, Err: err}
+	return renderError(Source{Layer: LayerBase, Kind: in.Machine.Kind, Name: in.Machine.Name, Path: path}, "", err)
 }
 
 // repairEncryption corrects the generated etcd encryption keys so that existing data stays readable. Clusters created before

@@ -33,7 +33,7 @@ func (k *keyDocuments) resolve(clusterConfig *bootstrapv1.TalosClusterConfig, se
 		return nil
 	}
 
-	k.source, k.secret = Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: clusterConfig.Name, Path: keyDocumentsPath}, ref.Name
+	k.source, k.secret = clusterConfigSource(LayerBase, clusterConfig, keyDocumentsPath), ref.Name
 
 	values, err := secretValues(secrets, ref.Name, machineconfigv1alpha1.MaxCredential, bootstrapv1.KeyDocumentsKey)
 	if err != nil {

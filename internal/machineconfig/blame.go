@@ -101,7 +101,7 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	fault := newError(ReasonValidationFailed, Source{Layer: LayerBase, Kind: KindCluster, Name: r.in.Cluster.Name}, f)
 
 	if f.Rule == rules.InstallDisk {
-		fault.Source = Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: r.in.TalosConfig.Name, Path: "spec.install"}
+		fault.Source = talosConfigSource(LayerSystem, r.in.TalosConfig, "spec.install")
 
 		return fault
 	}
@@ -146,7 +146,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 	}
 
 	// Prefer values in the finding's document. If the step set none, the cause is in another document.
-	if within := ofDocument(set, f.Document); len(within) > 0 {
+	if within := slices.DeleteFunc(slices.Clone(set), func(each address) bool { return each.id != f.Document }); len(within) > 0 {
 		set = within
 	}
 
@@ -169,18 +169,6 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 	}
 
 	return id.String(), commonPointer(set)
-}
-
-func ofDocument(set []address, id merge.ID) []address {
-	var within []address
-
-	for _, each := range set {
-		if each.id == id {
-			within = append(within, each)
-		}
-	}
-
-	return within
 }
 
 // causingValue returns the value whose removal resolves the finding. It prefers one whose removal causes no new finding, because removing

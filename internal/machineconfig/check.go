@@ -29,9 +29,9 @@ func (r *render) platform() bootstrapv1.Platform {
 // addressing returns what besides the config can give the machine an address.
 func (r *render) addressing() rules.Addressing {
 	_, onHost := r.in.Machine.Labels[infrastructurev1.HostLabel]
-	platform := r.settings.installer.Platform
+	platform := r.settings.Installer.Platform
 
-	switch schematic := r.settings.schematic; {
+	switch schematic := r.settings.Schematic; {
 	case r.platform() != bootstrapv1.PlatformMetal, schematic != nil && rules.ConfiguresIP(schematic.ExtraKernelArgs):
 		return rules.AddressedElsewhere
 	case onHost && (platform == "" || platform == "metal"):

@@ -28,25 +28,21 @@ func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []stri
 // CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The source locates the
 // settings.
 func CheckInstall(source Source, install bootstrapv1.InstallSpec, contract version.Contract) error {
-	fault := func(field string, err error) error {
-		return &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err}
-	}
-
 	var errs []error
 
 	if install.DiskSelector != "" {
 		if _, err := expression.ParseSelector(install.DiskSelector, celenv.DiskLocator()); err != nil {
-			errs = append(errs, fault("diskSelector", notExpression(err)))
+			errs = append(errs, renderError(source, "diskSelector", notExpression(err)))
 		}
 	}
 
 	if !contract.IsZero() {
 		if install.DiskSelector != "" && !contract.AtLeast(firstUnattended) {
-			errs = append(errs, fault("diskSelector", noExpressions(contract)))
+			errs = append(errs, renderError(source, "diskSelector", noExpressions(contract)))
 		}
 
 		if len(install.ExtraKernelArgs) > 0 && contract.AtLeast(firstUnattended) {
-			errs = append(errs, fault("extraKernelArgs", noKernelArgs(contract)))
+			errs = append(errs, renderError(source, "extraKernelArgs", noKernelArgs(contract)))
 		}
 	}
 

@@ -60,7 +60,7 @@ func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 
 	add := func(layer Layer, path, field string, ref *corev1.LocalObjectReference) {
 		if ref != nil {
-			uses = append(uses, secretUse{Source{Layer: layer, Kind: KindTalosClusterConfig, Name: config.Name, Path: path}, field, ref.Name})
+			uses = append(uses, secretUse{clusterConfigSource(layer, config, path), field, ref.Name})
 		}
 	}
 
@@ -134,24 +134,14 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 	for i := range config.Spec.Registries {
 		registry := &config.Spec.Registries[i]
 
-		resolved, errs := resolveRegistry(registry, secrets)
-		for _, err := range errs {
-			faults = append(faults, &Error{
-				Reason: ReasonInvalidReference,
-				Source: Source{
-					Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name,
-					Path: fmt.Sprintf("spec.registries[%s]", registry.Host),
-				},
-				Field: err.field,
-				Err:   err.err,
-			})
-		}
+		source := clusterConfigSource(LayerSystem, config, fmt.Sprintf("spec.registries[%s]", registry.Host))
 
-		credentials.registries[registry.Host] = resolved
+		resolved, errs := resolveRegistry(source, registry, secrets)
+		credentials.registries[registry.Host], faults = resolved, append(faults, errs...)
 	}
 
 	if ref := config.Spec.AcceptedCAsSecretRef; ref != nil {
-		source := Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec.acceptedCAsSecretRef"}
+		source := clusterConfigSource(LayerBase, config, "spec.acceptedCAsSecretRef")
 		credentials.acceptedCAs.source = source
 
 		if err := credentials.acceptedCAs.resolve(ref.Name, secrets); err != nil {
@@ -164,21 +154,15 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 	return credentials, errors.Join(faults...)
 }
 
-type referenceError struct {
-	field string
-	err   error
-}
-
-func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) (registryCredentials, []referenceError) {
-	var (
-		resolved registryCredentials
-		faults   []referenceError
-	)
+func resolveRegistry(source Source, registry *bootstrapv1.Registry, secrets map[string]Object) (resolved registryCredentials, errs []error) {
+	report := func(field string, err error) {
+		if err != nil {
+			errs = append(errs, &Error{Reason: ReasonInvalidReference, Source: source, Field: field, Err: err})
+		}
+	}
 
 	if ref := registry.AuthSecretRef; ref != nil {
-		if err := resolved.setAuth(registry.Username, ref.Name, secrets); err != nil {
-			faults = append(faults, referenceError{"authSecretRef", err})
-		}
+		report("authSecretRef", resolved.setAuth(registry.Username, ref.Name, secrets))
 	}
 
 	if ref := registry.TLS.CASecretRef; ref != nil {
@@ -187,10 +171,7 @@ func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) 
 			_, err = certificatesIn(values, ref.Name, bootstrapv1.CACertificateKey)
 		}
 
-		if err != nil {
-			faults = append(faults, referenceError{"tls.caSecretRef", err})
-		}
-
+		report("tls.caSecretRef", err)
 		resolved.ca = values[bootstrapv1.CACertificateKey]
 	}
 
@@ -200,14 +181,11 @@ func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) 
 			err = checkKeyPair(values, ref.Name)
 		}
 
-		if err != nil {
-			faults = append(faults, referenceError{"tls.clientCertificateSecretRef", err})
-		}
-
+		report("tls.clientCertificateSecretRef", err)
 		resolved.clientCert, resolved.clientKey = values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey]
 	}
 
-	return resolved, faults
+	return resolved, errs
 }
 
 func (c *registryCredentials) setAuth(username, name string, secrets map[string]Object) error {
@@ -218,13 +196,11 @@ func (c *registryCredentials) setAuth(username, name string, secrets map[string]
 
 	forms := []string{bootstrapv1.RegistryPasswordKey, bootstrapv1.RegistryAuthKey, bootstrapv1.RegistryIdentityTokenKey}
 
-	var present []string
+	present := slices.DeleteFunc(slices.Clone(forms), func(key string) bool {
+		_, ok := data[key]
 
-	for _, key := range forms {
-		if _, ok := data[key]; ok {
-			present = append(present, key)
-		}
-	}
+		return !ok
+	})
 
 	switch {
 	case len(present) == 0:

@@ -25,10 +25,10 @@ func (r *render) addDocumentsStep() error {
 		return nil
 	}
 
-	source := Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec.talos.configDocuments"}
+	source := clusterConfigSource(LayerSystem, config, "spec.talos.configDocuments")
 
 	if err := r.selectDocuments(config.Spec.Talos.ConfigDocuments); err != nil {
-		return &Error{Reason: ReasonRenderFailed, Source: source, Err: err}
+		return renderError(source, "", err)
 	}
 
 	sections := modern.Sections()

@@ -113,6 +113,11 @@ func ReasonOf(err error) Reason {
 	return ""
 }
 
+// renderError reports that a field of the source, which may be empty, cannot be applied.
+func renderError(source Source, field string, err error) *Error {
+	return &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err}
+}
+
 func newError(reason Reason, source Source, found rules.Finding) *Error {
 	err := &Error{Reason: reason, Source: source, Field: found.Field, Rule: found.Rule, Err: found.Detail()}
 	if found.Document != (merge.ID{}) {

@@ -17,7 +17,6 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
@@ -150,14 +149,11 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 func (r References) factsOf(patch *Patch) []keyFacts {
 	var facts []keyFacts
 
-	add := func(source machineconfigv1alpha1.Source) {
-		value, ok := r.value(source)
-		facts = append(facts, keyFacts{Kind: source.Kind, Name: source.Name, Key: source.Key, Value: []byte(value), Missing: !ok})
-	}
-
 	for _, i := range patch.waiting {
 		for _, reference := range patch.object.Spec.Documents[i].References() {
-			add(reference.Source)
+			source := reference.Source
+			value, ok := r.value(source)
+			facts = append(facts, keyFacts{Kind: source.Kind, Name: source.Name, Key: source.Key, Value: []byte(value), Missing: !ok})
 		}
 	}
 

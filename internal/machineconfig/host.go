@@ -35,12 +35,10 @@ func (c Config) UsesNodeIDKey() bool {
 
 	documents := c.merged.Documents()
 
-	for _, document := range documents {
-		if volume, ok := document.(interface {
-			Encryption() config.EncryptionConfig
-		}); ok {
-			settings = append(settings, volume.Encryption())
-		}
+	for _, volume := range merge.FindAll[interface {
+		Encryption() config.EncryptionConfig
+	}](documents) {
+		settings = append(settings, volume.Encryption())
 	}
 
 	if machine, _ := merge.Legacy(documents); machine.MachineSystemDiskEncryption != nil {

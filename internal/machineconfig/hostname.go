@@ -75,9 +75,6 @@ func (r *render) checkHostname(documents []config.Document) error {
 		return nil
 	}
 
-	return &Error{
-		Reason: ReasonRenderFailed,
-		Source: Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: r.in.TalosConfig.Name, Path: "spec.hostname"}, Field: "source",
-		Err: fmt.Errorf("the name %q %s", hostname.ConfigHostname, fault),
-	}
+	return renderError(talosConfigSource(LayerSystem, r.in.TalosConfig, "spec.hostname"), "source",
+		fmt.Errorf("the name %q %s", hostname.ConfigHostname, fault))
 }

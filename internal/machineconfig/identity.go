@@ -36,10 +36,8 @@ func identityOf(in *Input) (bootstrapv1.ClusterIdentity, error) {
 	standard := EndpointURL(endpoint)
 
 	if kept.Endpoint != "" && withPort(kept.Endpoint) != standard {
-		return kept, &Error{
-			Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: in.ClusterConfig.Name, Path: "spec.identity.endpoint"},
-			Err: fmt.Errorf("is not a spelling of %s, the control-plane endpoint of Cluster %s: correct or remove it", standard, in.Cluster.Name),
-		}
+		return kept, renderError(clusterConfigSource(LayerBase, in.ClusterConfig, "spec.identity.endpoint"), "",
+			fmt.Errorf("is not a spelling of %s, the control-plane endpoint of Cluster %s: correct or remove it", standard, in.Cluster.Name))
 	}
 
 	return bootstrapv1.ClusterIdentity{Name: cmp.Or(kept.Name, in.Cluster.Name), Endpoint: cmp.Or(kept.Endpoint, standard)}, nil

@@ -69,3 +69,11 @@ func (s Source) Object() Source {
 
 	return s
 }
+
+func talosConfigSource(layer Layer, config *bootstrapv1.TalosConfig, path string) Source {
+	return Source{Layer: layer, Kind: KindTalosConfig, Name: config.Name, Path: path}
+}
+
+func clusterConfigSource(layer Layer, config *bootstrapv1.TalosClusterConfig, path string) Source {
+	return Source{Layer: layer, Kind: KindTalosClusterConfig, Name: config.Name, Path: path}
+}

@@ -189,14 +189,6 @@ func (p *Patch) Err() error { return p.err }
 // Object returns the TalosConfigPatch. Callers must not modify it.
 func (p *Patch) Object() *bootstrapv1.TalosConfigPatch { return p.object }
 
-func (p *Patch) priority() int32 {
-	if p.object.Spec.Priority == nil {
-		return 0
-	}
-
-	return *p.object.Spec.Priority
-}
-
 // inLayer returns a copy in another layer. A referenced patch always applies in the Pool layer.
 func (p *Patch) inLayer(layer Layer) *Patch {
 	moved := *p
@@ -210,7 +202,7 @@ func (p *Patch) source(path string) Source {
 }
 
 func (p *Patch) fault(path string, err error) *Error {
-	return &Error{Reason: ReasonRenderFailed, Source: p.source(path), Err: err}
+	return renderError(p.source(path), "", err)
 }
 
 // targets reports whether the patch selects the machine. A patch without a cluster target applies only by reference.

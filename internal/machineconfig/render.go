@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
@@ -200,21 +201,32 @@ func prepare(in *Input) (*render, error) {
 
 func (c contribution) step() (step, error) {
 	if c.remove != nil {
-		return step{source: c.source, touches: []merge.ID{c.remove.id}, apply: func(merged *merge.Config, observer merge.Observer) error {
-			_, err := merged.Delete(c.remove.id, c.remove.pointer, observer)
-
-			return err
-		}}, nil
+		return deletionStep(c.source, c.remove.id, c.remove.pointer), nil
 	}
 
 	built, err := merge.Build(c.document)
 	if err != nil {
-		return step{}, &Error{Reason: ReasonRenderFailed, Source: c.source, Err: err}
+		return step{}, renderError(c.source, "", err)
 	}
 
-	return step{source: c.source, touches: []merge.ID{merge.IDOf(c.document)}, apply: func(merged *merge.Config, observer merge.Observer) error {
-		return merged.Apply(built, observer)
-	}}, nil
+	return mergeStep(c.source, built), nil
+}
+
+func deletionStep(source Source, id merge.ID, pointer string) step {
+	return step{source: source, touches: []merge.ID{id}, apply: func(merged *merge.Config, observer merge.Observer) error {
+		_, err := merged.Delete(id, pointer, observer)
+
+		return err
+	}}
+}
+
+func mergeStep(source Source, patch *merge.Patch) step {
+	s := step{source: source, apply: func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) }}
+	for _, document := range patch.Documents() {
+		s.touches = append(s.touches, document.ID)
+	}
+
+	return s
 }
 
 func (r *render) addPatches(patches []*Patch) error {
@@ -248,33 +260,19 @@ func (r *render) addPatches(patches []*Patch) error {
 			}
 
 			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
-			r.steps = append(r.steps, step{source: patch.source(documentPath(i)), patch: patch, emptied: patch.emptied[i], touches: touchedBy(document), apply: func(merged *merge.Config, observer merge.Observer) error {
-				return merged.Apply(document, observer)
-			}})
+			s := mergeStep(patch.source(documentPath(i)), document)
+			s.patch, s.emptied = patch, patch.emptied[i]
+			r.steps = append(r.steps, s)
 		}
 
 		for i, deletion := range patch.object.Spec.Deletions {
-			id := merge.ID{Kind: deletion.Kind, Name: deletion.Name}
-			r.steps = append(r.steps, step{source: patch.source(deletionPath(i)), patch: patch, touches: []merge.ID{id}, apply: func(merged *merge.Config, observer merge.Observer) error {
-				_, err := merged.Delete(id, deletion.Path, observer)
-
-				return err
-			}})
+			s := deletionStep(patch.source(deletionPath(i)), merge.ID{Kind: deletion.Kind, Name: deletion.Name}, deletion.Path)
+			s.patch = patch
+			r.steps = append(r.steps, s)
 		}
 	}
 
 	return errors.Join(errs...)
-}
-
-func touchedBy(patch *merge.Patch) []merge.ID {
-	documents := patch.Documents()
-	ids := make([]merge.ID, len(documents))
-
-	for i, document := range documents {
-		ids[i] = document.ID
-	}
-
-	return ids
 }
 
 // merge applies the steps to the base.
@@ -318,7 +316,7 @@ func (r *render) settle(merged *merge.Config) error {
 
 // stepError attributes a merge error, which names the document and field, to the step's source.
 func stepError(source Source, err error) *Error {
-	fault := &Error{Reason: ReasonRenderFailed, Source: source, Err: err}
+	fault := renderError(source, "", err)
 
 	if detail, ok := errors.AsType[*merge.Error](err); ok {
 		fault.Document, fault.Field, fault.Err = detail.ID.String(), detail.Pointer, detail.Err
@@ -344,14 +342,11 @@ func (r *render) inputs() []Source {
 		}
 	}
 
-	seen := map[Source]bool{}
-	for _, input := range inputs {
-		seen[input] = true
-	}
+	seen := sets.New(inputs...)
 
 	add := func(object Source) {
-		if !seen[object] && object.Kind != kind {
-			seen[object] = true
+		if !seen.Has(object) && object.Kind != kind {
+			seen.Insert(object)
 			inputs = append(inputs, object)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -35,11 +36,7 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 
 		ok, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, cluster)
 		if err != nil {
-			errs = append(errs, &Error{
-				Reason: ReasonRenderFailed,
-				Source: Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec"},
-				Err:    err,
-			})
+			errs = append(errs, renderError(clusterConfigSource(LayerSystem, config, "spec"), "", err))
 		}
 
 		if ok {
@@ -97,33 +94,27 @@ func MachinePin(talosConfig *bootstrapv1.TalosConfig, machine Machine) string {
 // pin, and the cluster's Talos version. There is no default, because a provider upgrade would then change existing clusters.
 func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstrapv1.TalosClusterConfig, pins Pins) (version.Contract, error) {
 	type candidate struct {
-		value string
-		fault Error
+		value  string
+		source Source
 	}
 
 	candidates := []candidate{
-		{pins.Machine, Error{Source: Source{Layer: LayerBase, Kind: KindTalosConfig, Name: talosConfig.Name, Path: "status.configContract"}}},
-		{talosConfig.Spec.ConfigContract, Error{Source: Source{Layer: LayerBase, Kind: KindTalosConfig, Name: talosConfig.Name, Path: "spec.configContract"}}},
+		{pins.Machine, talosConfigSource(LayerBase, talosConfig, "status.configContract")},
+		{talosConfig.Spec.ConfigContract, talosConfigSource(LayerBase, talosConfig, "spec.configContract")},
 	}
 
 	if clusterConfig != nil {
-		source := Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: clusterConfig.Name, Path: "spec.talos.configContract"}
-		candidates = append(candidates, candidate{clusterConfig.Spec.Talos.ConfigContract, Error{Source: source}})
+		candidates = append(candidates, candidate{clusterConfig.Spec.Talos.ConfigContract, clusterConfigSource(LayerBase, clusterConfig, "spec.talos.configContract")})
 	}
 
-	candidates = append(candidates, candidate{pins.Cluster, Error{}})
-
-	for _, each := range candidates {
+	for _, each := range append(candidates, candidate{value: pins.Cluster}) {
 		if each.value == "" {
 			continue
 		}
 
 		contract, err := version.ParseContract(each.value)
 		if err != nil {
-			fault := each.fault
-			fault.Reason, fault.Err = ReasonRenderFailed, err
-
-			return version.Contract{}, &fault
+			return version.Contract{}, renderError(each.source, "", err)
 		}
 
 		return contract, nil
@@ -132,11 +123,7 @@ func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstr
 	if clusterConfig != nil && clusterConfig.Spec.Talos.Version != "" {
 		talos, err := version.ParseTalos(cmp.Or(clusterConfig.Spec.Talos.BootVersion, clusterConfig.Spec.Talos.Version))
 		if err != nil {
-			return version.Contract{}, &Error{
-				Reason: ReasonRenderFailed,
-				Source: Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: clusterConfig.Name, Path: "spec.talos.version"},
-				Err:    err,
-			}
+			return version.Contract{}, renderError(clusterConfigSource(LayerBase, clusterConfig, "spec.talos.version"), "", err)
 		}
 
 		return talos.Contract(), nil
@@ -152,22 +139,18 @@ func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstr
 
 // talosSettings combine the cluster's Talos settings with those of the first matching pool.
 type talosSettings struct {
-	bootVersion          string
-	version, schematicID string
-	installer            bootstrapv1.InstallerSpec
-	source               Source
+	Talos
 
-	// schematic is nil unless schematicID was computed from it.
-	schematic *bootstrapv1.Schematic
+	source Source
 }
 
 // useSchematic replaces the schematic if either form is set.
 func (s *talosSettings) useSchematic(id string, content *bootstrapv1.Schematic) {
 	switch {
 	case id != "":
-		s.schematicID, s.schematic = id, nil
+		s.SchematicID, s.Schematic = id, nil
 	case !content.IsZero():
-		s.schematicID, s.schematic = schematic.ID(content), content
+		s.SchematicID, s.Schematic = schematic.ID(content), content
 	}
 }
 
@@ -178,14 +161,14 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 
 	spec := &config.Spec.Talos
 	settings := talosSettings{
-		version: spec.Version, bootVersion: spec.BootVersion, installer: spec.Installer,
-		source: Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec.talos"},
+		Talos:  Talos{Version: spec.Version, BootVersion: spec.BootVersion, Installer: spec.Installer},
+		source: clusterConfigSource(LayerSystem, config, "spec.talos"),
 	}
 
 	settings.useSchematic(spec.SchematicID, &spec.Schematic)
 
-	if _, host, found := strings.Cut(spec.ImageFactory.URL, "://"); found && settings.installer.Registry == "" {
-		settings.installer.Registry = host
+	if _, host, found := strings.Cut(spec.ImageFactory.URL, "://"); found && settings.Installer.Registry == "" {
+		settings.Installer.Registry = host
 	}
 
 	for i := range spec.Pools {
@@ -194,22 +177,19 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 
 		selector, err := metav1.LabelSelectorAsSelector(pool.MachineSelector)
 		if err != nil {
-			source := settings.source
-			source.Path = path
-
-			return talosSettings{}, &Error{Reason: ReasonRenderFailed, Source: source, Field: "machineSelector", Err: err}
+			return talosSettings{}, renderError(clusterConfigSource(LayerSystem, config, path), "machineSelector", err)
 		}
 
 		if !selector.Matches(labels.Set(machineLabels)) {
 			continue
 		}
 
-		settings.version = cmp.Or(pool.Version, settings.version)
-		settings.bootVersion = cmp.Or(pool.BootVersion, settings.bootVersion)
+		settings.Version = cmp.Or(pool.Version, settings.Version)
+		settings.BootVersion = cmp.Or(pool.BootVersion, settings.BootVersion)
 		settings.useSchematic(pool.SchematicID, &pool.Schematic)
-		settings.installer.Registry = cmp.Or(pool.Installer.Registry, settings.installer.Registry)
-		settings.installer.Platform = cmp.Or(pool.Installer.Platform, settings.installer.Platform)
-		settings.installer.SecureBoot = cmp.Or(pool.Installer.SecureBoot, settings.installer.SecureBoot)
+		settings.Installer.Registry = cmp.Or(pool.Installer.Registry, settings.Installer.Registry)
+		settings.Installer.Platform = cmp.Or(pool.Installer.Platform, settings.Installer.Platform)
+		settings.Installer.SecureBoot = cmp.Or(pool.Installer.SecureBoot, settings.Installer.SecureBoot)
 		settings.source.Path = path
 
 		break
@@ -278,7 +258,7 @@ func selectPatches(in *Input) ([]*Patch, error) {
 func referencedPatch(in *Input, byName map[string]*Patch, index int, name string) (*Patch, error) {
 	fault := &Error{
 		Reason: ReasonInvalidReference,
-		Source: Source{Layer: LayerPool, Kind: KindTalosConfig, Name: in.TalosConfig.Name, Path: fmt.Sprintf("spec.patchRefs[%d]", index)},
+		Source: talosConfigSource(LayerPool, in.TalosConfig, fmt.Sprintf("spec.patchRefs[%d]", index)),
 	}
 
 	patch, ok := byName[name]
@@ -315,7 +295,7 @@ func strayReferences(in *Input) []string {
 		}
 
 		if ok, err := targeting.Cluster(target, in.Cluster.Namespace, in.Cluster); err == nil && !ok {
-			source := Source{Layer: LayerPool, Kind: KindTalosConfig, Name: in.TalosConfig.Name, Path: fmt.Sprintf("spec.patchRefs[%d]", i)}
+			source := talosConfigSource(LayerPool, in.TalosConfig, fmt.Sprintf("spec.patchRefs[%d]", i))
 			warnings = append(warnings, fmt.Sprintf(
 				"%s: TalosConfigPatch %q targets other clusters, but applies here because it is referenced: remove its clusterName or clusterSelector if that is intended, or the reference if not",
 				source, ref.Name))
@@ -327,7 +307,33 @@ func strayReferences(in *Input) []string {
 
 func comparePatches(a, b *Patch) int {
 	return cmp.Or(
-		cmp.Compare(a.priority(), b.priority()),
+		cmp.Compare(ptr.Deref(a.object.Spec.Priority, 0), ptr.Deref(b.object.Spec.Priority, 0)),
 		cmp.Compare(a.object.Name, b.object.Name),
 	)
+}
+
+// Talos is the part of a TalosClusterConfig's spec.talos that applies to one machine. Unset fields are empty.
+type Talos struct {
+	Version, BootVersion, SchematicID string
+	Installer                         bootstrapv1.InstallerSpec
+
+	// Schematic is nil unless SchematicID was computed from it.
+	Schematic *bootstrapv1.Schematic
+}
+
+// TalosFor returns the settings for a machine with the given labels. The config may be nil.
+func TalosFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) (Talos, error) {
+	s, err := settingsFor(config, machineLabels)
+
+	return s.Talos, err
+}
+
+// InstallerImage returns the Image Factory installer for the settings. It fails without a version or a platform.
+func (t Talos) InstallerImage() (string, error) {
+	return installerImage(bootstrapv1.InstallSpec{}, talosSettings{Talos: t})
+}
+
+// talosVersion is the Talos version that the config is validated for, or empty if none is specified.
+func (r *render) talosVersion() string {
+	return cmp.Or(r.in.Talos.String(), r.settings.BootVersion, r.settings.Version)
 }

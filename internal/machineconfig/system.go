@@ -97,17 +97,13 @@ func (s *system) collect(settings talosSettings) error {
 	return s.storage(settings)
 }
 
-func (s *system) clusterConfigSource(config *bootstrapv1.TalosClusterConfig, path string) Source {
-	return Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: path}
-}
-
 // talos applies the settings of TalosClusterConfig.spec.talos other than versions.
 func (s *system) talos(config *bootstrapv1.TalosClusterConfig) {
 	if config.Spec.Talos.CloudProvider != bootstrapv1.CloudProviderExternal {
 		return
 	}
 
-	s.put(s.clusterConfigSource(config, "spec.talos.cloudProvider"), legacy(func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
+	s.put(clusterConfigSource(LayerSystem, config, "spec.talos.cloudProvider"), legacy(func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 		cluster.ExternalCloudProviderConfig = &v1alpha1.ExternalCloudProviderConfig{ExternalEnabled: new(true)}
 	}))
 }
@@ -115,7 +111,7 @@ func (s *system) talos(config *bootstrapv1.TalosClusterConfig) {
 // hostname generates a HostnameConfig, which is valid for every contract on Talos 1.12 and later.
 func (s *system) hostname() error {
 	name := ""
-	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.hostname"}
+	source := talosConfigSource(LayerSystem, s.in.TalosConfig, "spec.hostname")
 
 	switch s.in.TalosConfig.Spec.Hostname.Source {
 	case "", bootstrapv1.HostnameSourceAutomatic:
@@ -127,18 +123,14 @@ func (s *system) hostname() error {
 	}
 
 	if s.in.Machine.Kind == KindMachinePool {
-		return &Error{
-			Reason: ReasonRenderFailed, Source: source, Field: "source",
-			Err: fmt.Errorf("all machines of a MachinePool share one config, so they cannot be named %s: use %s",
-				s.in.TalosConfig.Spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic),
-		}
+		return renderError(source, "source",
+			fmt.Errorf("all machines of a MachinePool share one config, so they cannot be named %s: use %s",
+				s.in.TalosConfig.Spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic))
 	}
 
 	if name == "" {
-		return &Error{
-			Reason: ReasonRenderFailed, Source: source, Field: "source",
-			Err: fmt.Errorf("the machine has no infrastructure object to be named after: use %s", bootstrapv1.HostnameSourceMachineName),
-		}
+		return renderError(source, "source",
+			fmt.Errorf("the machine has no infrastructure object to be named after: use %s", bootstrapv1.HostnameSourceMachineName))
 	}
 
 	document := network.NewHostnameConfigV1Alpha1()
@@ -202,7 +194,7 @@ func (s *system) storage(settings talosSettings) error {
 		s.put(source, s.nodeDocument(preparation.NodeLabels, preparation.NodeAnnotations))
 	}
 
-	if problem := storage.SchematicProblem(settings.schematic); problem != "" {
+	if problem := storage.SchematicProblem(settings.Schematic); problem != "" {
 		s.warn(source, "%s in TalosClusterConfig %s", problem, settings.source.Name)
 	}
 
@@ -218,12 +210,7 @@ func storageError(err error) error {
 	var errs []error
 
 	for _, each := range storage.Errors(err) {
-		errs = append(errs, &Error{
-			Reason: ReasonRenderFailed,
-			Source: Source{Layer: LayerSystem, Kind: KindTalosStorage, Name: each.Storage},
-			Field:  each.Field,
-			Err:    each.Err,
-		})
+		errs = append(errs, renderError(Source{Layer: LayerSystem, Kind: KindTalosStorage, Name: each.Storage}, each.Field, each.Err))
 	}
 
 	return errors.Join(errs...)

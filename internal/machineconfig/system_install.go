@@ -25,8 +25,8 @@ const (
 	// defaultInstallerRegistry is the Image Factory that Sidero Labs runs.
 	defaultInstallerRegistry = "factory.talos.dev"
 
-	// vanillaSchematic is the Image Factory's ID of a schematic without any customization: the SHA-256 of "customization: {}\n".
-	vanillaSchematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
+	// VanillaSchematic is the Image Factory's ID of a schematic without any customization: the SHA-256 of "customization: {}\n".
+	VanillaSchematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
 )
 
 // install applies TalosConfig.spec.install in the format of the contract.
@@ -36,11 +36,11 @@ func (s *system) install(settings talosSettings) error {
 		return s.installerOfHost(settings)
 	}
 
-	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.install"}
+	source := talosConfigSource(LayerSystem, s.in.TalosConfig, "spec.install")
 
 	image, err := installerImage(install, settings)
 	if err != nil {
-		return &Error{Reason: ReasonRenderFailed, Source: source, Field: "image", Err: err}
+		return renderError(source, "image", err)
 	}
 
 	if s.in.Contract.Machinery().UnattendedInstallConfig() {
@@ -56,11 +56,11 @@ func (s *system) installerOfHost(settings talosSettings) error {
 		return nil
 	}
 
-	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.platform"}
+	source := talosConfigSource(LayerSystem, s.in.TalosConfig, "spec.platform")
 
 	image, err := installerImage(bootstrapv1.InstallSpec{}, settings)
 	if err != nil {
-		return &Error{Reason: ReasonRenderFailed, Source: source, Err: err}
+		return renderError(source, "", err)
 	}
 
 	if s.in.Contract.Machinery().UnattendedInstallConfig() {
@@ -140,34 +140,31 @@ func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (st
 		return install.Image, nil
 	}
 
-	if settings.version == "" {
+	if settings.Version == "" {
 		return "", errors.New("the Talos version to install is not specified: set image, or spec.talos.version and spec.talos.installer.platform in the TalosClusterConfig")
 	}
 
-	if settings.installer.Platform == "" {
+	if settings.Installer.Platform == "" {
 		return "", errors.New("the installer platform is not specified: set spec.talos.installer.platform in the TalosClusterConfig (for example metal or nocloud), or image")
 	}
 
-	if _, err := version.ParseTalos(settings.version); err != nil {
+	if _, err := version.ParseTalos(settings.Version); err != nil {
 		return "", fmt.Errorf("%s.version: %w", settings.source.Path, err)
 	}
 
 	suffix := ""
-	if settings.installer.SecureBoot == bootstrapv1.Enabled {
+	if settings.Installer.SecureBoot == bootstrapv1.Enabled {
 		suffix = "-secureboot"
 	}
 
 	return fmt.Sprintf("%s/%s-installer%s/%s:%s",
-		cmp.Or(settings.installer.Registry, defaultInstallerRegistry), settings.installer.Platform, suffix,
-		cmp.Or(settings.schematicID, vanillaSchematic), settings.version), nil
+		cmp.Or(settings.Installer.Registry, defaultInstallerRegistry), settings.Installer.Platform, suffix,
+		cmp.Or(settings.SchematicID, VanillaSchematic), settings.Version), nil
 }
 
 func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpec, image string) error {
 	if len(install.ExtraKernelArgs) > 0 {
-		return &Error{
-			Reason: ReasonRenderFailed, Source: source, Field: "extraKernelArgs",
-			Err: noKernelArgs(s.in.Contract),
-		}
+		return renderError(source, "extraKernelArgs", noKernelArgs(s.in.Contract))
 	}
 
 	selector, field := install.DiskSelector, "diskSelector"
@@ -177,10 +174,10 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 
 	match, err := expression.ParseSelector(selector, celenv.DiskLocator())
 	if err != nil {
-		return &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: notExpression(err)}
+		return renderError(source, field, notExpression(err))
 	}
 
-	document := unattendedInstall(image, install.Wipe != nil && *install.Wipe)
+	document := unattendedInstall(image, ptr.Deref(install.Wipe, false))
 	document.ProvisioningSpec.DiskSelector.Match = match
 	s.put(source, document)
 
@@ -189,17 +186,14 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 
 func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, image string) error {
 	if install.Disk == "" {
-		return &Error{
-			Reason: ReasonRenderFailed, Source: source, Field: "diskSelector",
-			Err: noExpressions(s.in.Contract),
-		}
+		return renderError(source, "diskSelector", noExpressions(s.in.Contract))
 	}
 
 	s.put(source, legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) {
 		settings := &v1alpha1.InstallConfig{
 			InstallDisk:            install.Disk,
 			InstallImage:           image,
-			InstallWipe:            new(install.Wipe != nil && *install.Wipe),
+			InstallWipe:            new(ptr.Deref(install.Wipe, false)),
 			InstallExtraKernelArgs: install.ExtraKernelArgs,
 		}
 

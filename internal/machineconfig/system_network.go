@@ -32,19 +32,19 @@ func (s *system) network(config *bootstrapv1.TalosClusterConfig) error {
 	}
 
 	if spec.Network.KubeProxy == bootstrapv1.Disabled {
-		s.disableKubeProxy(s.clusterConfigSource(config, "spec.network.kubeProxy"))
+		s.disableKubeProxy(clusterConfigSource(LayerSystem, config, "spec.network.kubeProxy"))
 	}
 
 	if port := spec.Network.KubePrismPort; port != nil {
-		s.kubePrism(s.clusterConfigSource(config, "spec.network.kubePrismPort"), int(*port))
+		s.kubePrism(clusterConfigSource(LayerSystem, config, "spec.network.kubePrismPort"), int(*port))
 	}
 
 	if len(spec.CertSANs) > 0 {
-		s.certSANs(s.clusterConfigSource(config, "spec.certSANs"), spec.CertSANs)
+		s.certSANs(clusterConfigSource(LayerSystem, config, "spec.certSANs"), spec.CertSANs)
 	}
 
 	if spec.AllowSchedulingOnControlPlanes == bootstrapv1.Enabled && s.in.Machine.ControlPlane {
-		s.allowScheduling(s.clusterConfigSource(config, "spec.allowSchedulingOnControlPlanes"))
+		s.allowScheduling(clusterConfigSource(LayerSystem, config, "spec.allowSchedulingOnControlPlanes"))
 	}
 
 	return nil
@@ -52,7 +52,7 @@ func (s *system) network(config *bootstrapv1.TalosClusterConfig) error {
 
 func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 	cni := config.Spec.Network.CNI
-	source := s.clusterConfigSource(config, "spec.network.cni")
+	source := clusterConfigSource(LayerSystem, config, "spec.network.cni")
 
 	if cni.Type == "" || cni.Type == bootstrapv1.CNIFlannel {
 		return nil
@@ -66,10 +66,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 		parsed, err := url.Parse(each)
 		if err != nil || parsed.Host == "" || parsed.User != nil || merge.HasCredentialQuery(each) {
 			// Drop the parser's error: it quotes the URL, which may contain a password.
-			errs = append(errs, &Error{
-				Reason: ReasonRenderFailed, Source: source, Field: fmt.Sprintf("urls[%d]", i),
-				Err: errors.New("not a URL of the form https://host/path without credentials"),
-			})
+			errs = append(errs, renderError(source, fmt.Sprintf("urls[%d]", i), errors.New("not a URL of the form https://host/path without credentials")))
 		}
 
 		urls[i] = parsed

@@ -35,7 +35,7 @@ func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 
 	for i := range config.Spec.Registries {
 		registry := &config.Spec.Registries[i]
-		source := s.clusterConfigSource(config, fmt.Sprintf("spec.registries[%s]", registry.Host))
+		source := clusterConfigSource(LayerSystem, config, fmt.Sprintf("spec.registries[%s]", registry.Host))
 
 		errs = append(errs, s.mirror(source, registry, hosts))
 
@@ -72,7 +72,7 @@ func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map
 
 		parsed, err := mirrorURL(endpoint.URL)
 		if err != nil {
-			errs = append(errs, &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err})
+			errs = append(errs, renderError(source, field, err))
 
 			continue
 		}

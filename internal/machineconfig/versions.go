@@ -14,11 +14,11 @@ func (r *render) checkVersions() error {
 	}
 
 	kubernetes, err := version.ParseKubernetes(r.in.Machine.KubernetesVersion)
-	if err != nil {
-		return machineError(r.in, "spec.version", err)
+	if err == nil {
+		err = version.CheckKubernetes(talos, kubernetes)
 	}
 
-	if err = version.CheckKubernetes(talos, kubernetes); err != nil {
+	if err != nil {
 		return machineError(r.in, "spec.version", err)
 	}
 
@@ -27,7 +27,7 @@ func (r *render) checkVersions() error {
 	}
 
 	if err = version.CheckContract(r.in.Contract, talos); err != nil {
-		return &Error{Reason: ReasonRenderFailed, Source: r.settings.source, Field: "version", Err: err}
+		return renderError(r.settings.source, "version", err)
 	}
 
 	return nil
@@ -41,7 +41,7 @@ func (r *render) talos() (version.Talos, error) {
 
 	talos, err := version.ParseTalos(r.talosVersion())
 	if err != nil {
-		return version.Talos{}, &Error{Reason: ReasonRenderFailed, Source: r.settings.source, Field: "version", Err: err}
+		return version.Talos{}, renderError(r.settings.source, "version", err)
 	}
 
 	return talos, nil

@@ -139,13 +139,8 @@ func settled(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
 		}
 	}
 
-	if spec.Hostname.Source == "" {
-		spec.Hostname.Source = bootstrapv1.HostnameSourceAutomatic
-	}
-
-	if spec.Install.Wipe == nil {
-		spec.Install.Wipe = new(bool)
-	}
+	spec.Hostname.Source = cmp.Or(spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic)
+	spec.Install.Wipe = cmp.Or(spec.Install.Wipe, new(bool))
 
 	return spec
 }

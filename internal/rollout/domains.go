@@ -3,6 +3,7 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -26,11 +27,7 @@ func (p *planner) emptiest() string {
 	domains := slices.Sorted(slices.Values(p.Cluster.FailureDomains))
 
 	return slices.MinFunc(domains, func(a, b string) int {
-		if current[a] != current[b] {
-			return current[a] - current[b]
-		}
-
-		return all[a] - all[b]
+		return cmp.Or(current[a]-current[b], all[a]-all[b])
 	})
 }
 
@@ -50,11 +47,5 @@ func (p *planner) fullest(among []*Machine) *Machine {
 		return all[m.FailureDomain]
 	}
 
-	return slices.MinFunc(among, func(a, b *Machine) int {
-		if wa, wb := weight(a), weight(b); wa != wb {
-			return wb - wa
-		}
-
-		return oldest(a, b)
-	})
+	return slices.MinFunc(among, func(a, b *Machine) int { return cmp.Or(weight(b)-weight(a), oldest(a, b)) })
 }

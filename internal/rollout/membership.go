@@ -212,15 +212,7 @@ func (p *planner) leaderCandidate(of etcd.MemberID) etcd.MemberState {
 func (p *planner) leaderCandidates() []*Machine {
 	out := slices.Clone(p.live)
 	slices.SortStableFunc(out, func(a, b *Machine) int {
-		if au, bu := len(a.Differences) == 0, len(b.Differences) == 0; au != bu {
-			if au {
-				return -1
-			}
-
-			return 1
-		}
-
-		return oldest(b, a)
+		return cmp.Or(truth(len(a.Differences) > 0)-truth(len(b.Differences) > 0), oldest(b, a))
 	})
 
 	return out

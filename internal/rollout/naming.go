@@ -3,6 +3,7 @@
 package rollout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -36,11 +37,7 @@ type Naming struct {
 // MachineName renders spec.machineNaming.template, or the default if it is empty. An overlong name is truncated and ends
 // with the random part.
 func MachineName(text string, naming Naming) (string, error) {
-	if text == "" {
-		text = defaultNaming
-	}
-
-	parsed, err := parseNaming(text)
+	parsed, err := parseNaming(cmp.Or(text, defaultNaming))
 	if err != nil {
 		return "", err
 	}

@@ -98,17 +98,12 @@ func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Sec
 		return err
 	}
 
-	parsed, name, err := readTalosconfig(talosconfig.Data[TalosconfigKey], cluster)
+	opened, err := openTalosconfig(talosconfig.Data[TalosconfigKey], cluster)
 	if err != nil {
 		return nil //nolint:nilerr // an unreadable talosconfig proves no mismatch
 	}
 
-	authority, _, err := clientOf(parsed.Contexts[name])
-	if err != nil {
-		return nil //nolint:nilerr // an unreadable talosconfig proves no mismatch
-	}
-
-	if theirs, err := parseCertificate(authority); err == nil && !ours.Equal(theirs) {
+	if theirs, err := parseCertificate(opened.authority); err == nil && !ours.Equal(theirs) {
 		return &MismatchError{Secret: talosconfig.Name, Key: TalosconfigKey, What: "the Talos certificate authority"}
 	}
 

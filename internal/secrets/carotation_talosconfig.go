@@ -18,13 +18,12 @@ func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bun
 		return review
 	}
 
-	parsed, name, err := readTalosconfig(object.Data[TalosconfigKey], cluster)
+	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
 		return review
 	}
 
-	cas, _ := base64.StdEncoding.DecodeString(parsed.Contexts[name].CA) // the review has decoded it
-	trusted, accepted := Fingerprints(cas), Fingerprints(r.Accepted)
+	trusted, accepted := Fingerprints(opened.authority), Fingerprints(r.Accepted)
 
 	switch {
 	case len(accepted) > 0 && !slices.Contains(trusted, accepted[0]):
@@ -42,19 +41,12 @@ func (r CARotation) Trusting(talosconfig []byte, cluster string) ([]byte, error)
 		return talosconfig, nil
 	}
 
-	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	opened, err := openTalosconfig(talosconfig, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
 	}
 
-	own := parsed.Contexts[name]
+	opened.context.CA = base64.StdEncoding.EncodeToString(slices.Concat(opened.authority, []byte("\n"), r.Accepted))
 
-	issuing, _, err := clientOf(own)
-	if err != nil {
-		return nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
-	}
-
-	own.CA = base64.StdEncoding.EncodeToString(slices.Concat(issuing, []byte("\n"), r.Accepted))
-
-	return encodeTalosconfig(parsed, cluster)
+	return encodeTalosconfig(opened.config, cluster)
 }

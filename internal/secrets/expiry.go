@@ -79,15 +79,10 @@ func authorityCertificates(bundle *Bundle) map[string]*stdx509.Certificate {
 
 // TalosconfigExpiry returns the expiry of a talosconfig's client certificate. Errors never quote the talosconfig.
 func TalosconfigExpiry(talosconfig []byte, cluster string) (time.Time, error) {
-	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	opened, err := openTalosconfig(talosconfig, cluster)
 	if err != nil {
 		return time.Time{}, err
 	}
 
-	_, certificate, err := clientOf(parsed.Contexts[name])
-	if err != nil {
-		return time.Time{}, err
-	}
-
-	return certificate.NotAfter, nil
+	return opened.certificate.NotAfter, nil
 }

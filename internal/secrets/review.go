@@ -13,6 +13,7 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Review is the result of checking a talosconfig Secret.
@@ -78,19 +79,15 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 
 // clientCertificate returns the certificate of a talosconfig, whether it is the one that was issued last, and what is wrong with it.
 func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Certificate) (certificate *stdx509.Certificate, issued bool, reason string) {
-	parsed, name, err := readTalosconfig(object.Data[TalosconfigKey], cluster)
+	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
 		return nil, false, err.Error()
 	}
 
-	authority, certificate, err := clientOf(parsed.Contexts[name])
-	if err != nil {
-		return nil, false, err.Error()
-	}
-
+	certificate = opened.certificate
 	issued = object.Annotations[IssuedCertificateAnnotation] == fingerprint(certificate)
 
-	theirs, err := parseCertificate(authority)
+	theirs, err := parseCertificate(opened.authority)
 
 	switch {
 	case err != nil || !ours.Equal(theirs) || certificate.CheckSignatureFrom(ours) != nil:
@@ -102,35 +99,18 @@ func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Cert
 	return certificate, issued, ""
 }
 
-// clientCertificateOf returns nil for an unreadable talosconfig.
-func clientCertificateOf(talosconfig []byte, cluster string) *stdx509.Certificate {
-	parsed, name, err := readTalosconfig(talosconfig, cluster)
-	if err != nil {
-		return nil
-	}
-
-	_, certificate, _ := clientOf(parsed.Contexts[name])
-
-	return certificate
-}
-
 // talosconfigRotation is how a user asks for a new talosconfig.
 var talosconfigRotation = Rotation{Ask: RotateAnnotation, Answered: RotatedAnnotation}
 
 // SetTalosconfig stores a newly issued talosconfig in its Secret and records the certificate and the fulfilled rotation
 // request in annotations.
 func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) error {
-	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	opened, err := openTalosconfig(talosconfig, cluster)
 	if err != nil {
 		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
 	}
 
-	authority, certificate, err := clientOf(parsed.Contexts[name])
-	if err != nil {
-		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
-	}
-
-	ca, err := parseCertificate(authority)
+	ca, err := parseCertificate(opened.authority)
 	if err != nil {
 		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
 	}
@@ -139,17 +119,13 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 		object.Data = map[string][]byte{}
 	}
 
-	if replaced := clientCertificateOf(object.Data[TalosconfigKey], cluster); replaced != nil && replaced.CheckSignatureFrom(ca) != nil {
+	if replaced, err := openTalosconfig(object.Data[TalosconfigKey], cluster); err == nil && replaced.certificate.CheckSignatureFrom(ca) != nil {
 		object.Data[PreviousTalosconfigKey] = object.Data[TalosconfigKey]
 	}
 
 	object.Data[TalosconfigKey] = talosconfig
 
-	if object.Annotations == nil {
-		object.Annotations = map[string]string{}
-	}
-
-	object.Annotations[IssuedCertificateAnnotation] = fingerprint(certificate)
+	metav1.SetMetaDataAnnotation(&object.ObjectMeta, IssuedCertificateAnnotation, fingerprint(opened.certificate))
 	SettleRotation(object)
 
 	return nil
@@ -158,26 +134,19 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 // GiveEndpoints updates the endpoints of an Ichor-issued talosconfig and reports whether anything changed. It preserves the
 // key and user-edited endpoints.
 func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (bool, error) {
-	parsed, name, err := readTalosconfig(object.Data[TalosconfigKey], cluster)
-	if err != nil {
+	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
+	if err != nil || object.Annotations[IssuedCertificateAnnotation] != fingerprint(opened.certificate) {
 		return false, nil //nolint:nilerr // user-managed; ReviewTalosconfig reports it
 	}
 
-	own := parsed.Contexts[name]
-
-	_, certificate, err := clientOf(own)
-	if err != nil || object.Annotations[IssuedCertificateAnnotation] != fingerprint(certificate) {
-		return false, nil //nolint:nilerr // as above
-	}
-
-	given, has, wanted := object.Annotations[GivenEndpointsAnnotation], strings.Join(own.Endpoints, ","), strings.Join(endpoints, ",")
+	given, has, wanted := object.Annotations[GivenEndpointsAnnotation], strings.Join(opened.context.Endpoints, ","), strings.Join(endpoints, ",")
 	if has == wanted && given == wanted || has != "" && has != given && has != wanted {
 		return false, nil
 	}
 
-	own.Endpoints = slices.Clone(endpoints)
+	opened.context.Endpoints = slices.Clone(endpoints)
 
-	data, err := encodeTalosconfig(parsed, cluster)
+	data, err := encodeTalosconfig(opened.config, cluster)
 	if err != nil {
 		return false, err
 	}

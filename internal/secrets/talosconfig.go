@@ -3,6 +3,7 @@
 package secrets
 
 import (
+	"cmp"
 	stdx509 "crypto/x509"
 	"encoding/base64"
 	"errors"
@@ -154,25 +155,36 @@ func readTalosconfig(talosconfig []byte, cluster string) (parsed *clientconfig.C
 	return nil, "", errUnusable
 }
 
-// clientOf returns the CA and client certificate of a talosconfig context.
-func clientOf(current *clientconfig.Context) ([]byte, *stdx509.Certificate, error) {
-	decoded := map[string][]byte{}
+// openedTalosconfig is a talosconfig whose context for a cluster has a client certificate and its key.
+type openedTalosconfig struct {
+	config      *clientconfig.Config
+	context     *clientconfig.Context
+	authority   []byte
+	certificate *stdx509.Certificate
+}
 
-	for name, text := range map[string]string{"ca": current.CA, "crt": current.Crt, "key": current.Key} {
-		data, err := base64.StdEncoding.DecodeString(text)
-		if err != nil {
-			return nil, nil, errUnusable
-		}
-
-		decoded[name] = data
+// openTalosconfig is readTalosconfig that also decodes the context's CA and client certificate.
+func openTalosconfig(talosconfig []byte, cluster string) (openedTalosconfig, error) {
+	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	if err != nil {
+		return openedTalosconfig{}, err
 	}
 
-	certificate, certificateErr := parseCertificate(decoded["crt"])
-	key, keyErr := parseKey(decoded["key"])
+	own := parsed.Contexts[name]
+	authority, authorityErr := base64.StdEncoding.DecodeString(own.CA)
+	certificatePEM, certificateErr := base64.StdEncoding.DecodeString(own.Crt)
+	keyPEM, keyErr := base64.StdEncoding.DecodeString(own.Key)
+
+	if cmp.Or(authorityErr, certificateErr, keyErr) != nil {
+		return openedTalosconfig{}, errUnusable
+	}
+
+	certificate, certificateErr := parseCertificate(certificatePEM)
+	key, keyErr := parseKey(keyPEM)
 
 	if certificateErr != nil || keyErr != nil || !samePublicKey(certificate.PublicKey, key.Public()) {
-		return nil, nil, errUnusable
+		return openedTalosconfig{}, errUnusable
 	}
 
-	return decoded["ca"], certificate, nil
+	return openedTalosconfig{parsed, own, authority, certificate}, nil
 }

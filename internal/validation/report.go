@@ -4,6 +4,7 @@ package validation
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,7 +13,6 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/storage"
 )
 
 // Report is the result of validating an object.
@@ -68,7 +68,7 @@ func (f Fault) Path() string {
 
 	for token := range strings.SplitSeq(strings.TrimPrefix(f.Pointer, "/"), "/") {
 		token = merge.UnescapePointer(token)
-		if isName(token) {
+		if identifier.MatchString(token) {
 			path.WriteString("." + token)
 		} else {
 			path.WriteString("[" + token + "]")
@@ -78,17 +78,8 @@ func (f Fault) Path() string {
 	return path.String()
 }
 
-// isName reports whether a token is an identifier that can follow a dot in a field path.
-func isName(token string) bool {
-	for i, r := range token {
-		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || r == '_'
-		if !letter && (i == 0 || r < '0' || r > '9') {
-			return false
-		}
-	}
-
-	return token != ""
-}
+// identifier matches a token that can follow a dot in a field path.
+var identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // Error converts the fault to an API field error. It omits the value, which may be a misplaced password.
 func (f Fault) Error() *field.Error {
@@ -125,12 +116,7 @@ func (r *Report) warn(path *field.Path, message string) {
 // addErrors adds Kubernetes validation errors, omitting their values.
 func (r *Report) addErrors(errs field.ErrorList) {
 	for _, err := range errs {
-		message := err.Detail
-		if message == "" {
-			message = strings.ToLower(err.Type.String())
-		}
-
-		r.Faults = append(r.Faults, Fault{Field: err.Field, Message: message})
+		r.Faults = append(r.Faults, Fault{Field: err.Field, Message: cmp.Or(err.Detail, strings.ToLower(err.Type.String()))})
 	}
 }
 
@@ -151,12 +137,6 @@ func (r *Report) addConfigErrors(err error) {
 		}
 
 		r.Faults = append(r.Faults, fault)
-	}
-}
-
-func (r *Report) addStorageErrors(err error) {
-	for _, each := range storage.Errors(err) {
-		r.Faults = append(r.Faults, Fault{Field: cmp.Or(each.Field, "spec"), Message: each.Err.Error()})
 	}
 }
 

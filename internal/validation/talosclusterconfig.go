@@ -56,8 +56,8 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 // talosSpec checks that the versions are supported and compatible. Talos reads older config contracts, but not newer ones.
 func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	path := field.NewPath("spec", "talos")
-	talos := r.talos(path.Child("version"), spec.Version)
-	contract := r.contract(path.Child("configContract"), spec.ConfigContract)
+	talos := parseOptional(r, path.Child("version"), spec.Version, version.ParseTalos)
+	contract := parseOptional(r, path.Child("configContract"), spec.ConfigContract, version.ParseContract)
 
 	if !talos.IsZero() && !contract.IsZero() {
 		if err := version.CheckContract(contract, talos); err != nil {
@@ -81,7 +81,7 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 
 // bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of existing ones.
 func (r *Report) bootVersion(path *field.Path, bootVersion, desired string) {
-	boot := r.talos(path, bootVersion)
+	boot := parseOptional(r, path, bootVersion, version.ParseTalos)
 
 	if target, err := version.ParseTalos(desired); err == nil && !boot.IsZero() && version.CheckTalosUpgrade(boot, target) != nil {
 		r.warn(path, fmt.Sprintf("new Machines cannot be upgraded directly from %s to %s; use an image of the same or the previous minor version", boot, target))
@@ -92,7 +92,7 @@ func (r *Report) pool(path *field.Path, pool *bootstrapv1.TalosPool, clusterTalo
 	r.selector(path.Child("machineSelector"), pool.MachineSelector)
 	r.imageRegistry(path.Child("installer"), pool.Installer)
 
-	talos := r.talos(path.Child("version"), pool.Version)
+	talos := parseOptional(r, path.Child("version"), pool.Version, version.ParseTalos)
 	if talos.IsZero() {
 		return
 	}

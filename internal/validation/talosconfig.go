@@ -42,7 +42,7 @@ func TalosConfigTemplate(object *bootstrapv1.TalosConfigTemplate) Report {
 }
 
 func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec) {
-	contract := r.contract(path.Child("configContract"), spec.ConfigContract)
+	contract := parseOptional(r, path.Child("configContract"), spec.ConfigContract, version.ParseContract)
 
 	install := path.Child("install")
 	r.addConfigErrors(machineconfig.CheckInstall(machineconfig.Source{Path: install.String()}, spec.Install, contract))
@@ -58,30 +58,12 @@ func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec)
 	}
 }
 
-// contract parses a config contract. It returns the zero value if text is empty or invalid.
-func (r *Report) contract(path *field.Path, text string) version.Contract {
-	if text == "" {
-		return version.Contract{}
-	}
-
-	contract, err := version.ParseContract(text)
-	if err != nil {
+// parseOptional parses a version or a config contract. It returns the zero value if text is empty or invalid.
+func parseOptional[T any](r *Report, path *field.Path, text string, parse func(string) (T, error)) T {
+	parsed, err := parse(text)
+	if text != "" && err != nil {
 		r.fail(path, err.Error())
 	}
 
-	return contract
-}
-
-// talos parses a Talos version. It returns the zero value if text is empty or invalid.
-func (r *Report) talos(path *field.Path, text string) version.Talos {
-	if text == "" {
-		return version.Talos{}
-	}
-
-	talos, err := version.ParseTalos(text)
-	if err != nil {
-		r.fail(path, err.Error())
-	}
-
-	return talos
+	return parsed
 }

@@ -3,6 +3,7 @@
 package validation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -26,7 +27,9 @@ func TalosStorage(object *bootstrapv1.TalosStorage) Report {
 
 		if i == 0 {
 			common = faults
-			report.Rendered = prefixed(object, preparation.Warnings)
+			for _, warning := range preparation.Warnings {
+				report.Rendered = append(report.Rendered, fmt.Sprintf("TalosStorage %s: %s", object.Name, warning))
+			}
 		}
 
 		common = slices.DeleteFunc(common, func(known *storage.Error) bool {
@@ -35,17 +38,8 @@ func TalosStorage(object *bootstrapv1.TalosStorage) Report {
 	}
 
 	for _, fault := range common {
-		report.addStorageErrors(fault)
+		report.Faults = append(report.Faults, Fault{Field: cmp.Or(fault.Field, "spec"), Message: fault.Err.Error()})
 	}
 
 	return report.done()
-}
-
-func prefixed(object *bootstrapv1.TalosStorage, warnings []string) []string {
-	all := make([]string, len(warnings))
-	for i, warning := range warnings {
-		all[i] = fmt.Sprintf("TalosStorage %s: %s", object.Name, warning)
-	}
-
-	return all
 }

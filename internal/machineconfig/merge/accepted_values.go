@@ -3,11 +3,11 @@
 package merge
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
@@ -15,8 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 	"github.com/maesh-dev/ichor/internal/version"
 )
-
-func itoa(i int) string { return strconv.Itoa(i) }
 
 // describeType describes the values that a primitive type accepts.
 func describeType(t reflect.Type) string {
@@ -68,11 +66,7 @@ func unknownField(p *plan, name string) error {
 		names = append(names, p.fields[i].name)
 	}
 
-	if near := suggest.Nearest(name, names); near != "" {
-		return &UnknownFieldError{Suggestion: near}
-	}
-
-	if near := suggest.Longer(name, names); near != "" {
+	if near := cmp.Or(suggest.Nearest(name, names), suggest.Longer(name, names)); near != "" {
 		return &UnknownFieldError{Suggestion: near}
 	}
 

@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"cmp"
 	"errors"
 	"reflect"
 
@@ -32,12 +33,8 @@ func Build(docs ...config.Document) (*Patch, error) {
 			return nil, &Error{Index: i, ID: id, Err: err}
 		}
 
-		s := presenceOf(v.Elem(), p)
-		if s == nil {
-			s = wholeValue
-		}
-
-		patch.documents = append(patch.documents, &patchDocument{index: i, id: id, plan: p, doc: clone, presence: s})
+		presence := cmp.Or(presenceOf(v.Elem(), p), wholeValue)
+		patch.documents = append(patch.documents, &patchDocument{index: i, id: id, plan: p, doc: clone, presence: presence})
 	}
 
 	return patch, nil
@@ -47,7 +44,12 @@ func Build(docs ...config.Document) (*Patch, error) {
 func presenceOf(v reflect.Value, p *plan) *presence {
 	switch p.shape {
 	case shapePointer:
-		return pointerPresence(v, p)
+		if v.IsNil() {
+			return nil
+		}
+
+		// Any other pointer is explicitly set.
+		return cmp.Or(presenceOf(v.Elem(), p.elem), wholeValue)
 	case shapeStruct:
 		return structPresence(v, p)
 	case shapeMap, shapeList:
@@ -61,19 +63,6 @@ func presenceOf(v reflect.Value, p *plan) *presence {
 
 	if isZero(v) {
 		return nil
-	}
-
-	return wholeValue
-}
-
-// pointerPresence treats any non-nil pointer as explicitly set.
-func pointerPresence(v reflect.Value, p *plan) *presence {
-	if v.IsNil() {
-		return nil
-	}
-
-	if s := presenceOf(v.Elem(), p.elem); s != nil {
-		return s
 	}
 
 	return wholeValue
@@ -96,13 +85,7 @@ func structPresence(v reflect.Value, p *plan) *presence {
 }
 
 func elementPresence(v reflect.Value, p *plan) *presence {
-	part := func(v reflect.Value) *presence {
-		if s := presenceOf(v, p.elem); s != nil {
-			return s
-		}
-
-		return wholeValue
-	}
+	part := func(v reflect.Value) *presence { return cmp.Or(presenceOf(v, p.elem), wholeValue) }
 
 	s := &presence{}
 

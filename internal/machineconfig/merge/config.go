@@ -288,22 +288,20 @@ func (c *Config) Encode() ([]byte, error) {
 		return nil, c.err
 	}
 
-	var buf bytes.Buffer
+	return c.joinDocuments((*document).encode)
+}
 
-	for _, d := range c.docs {
-		if buf.Len() > 0 {
-			buf.WriteString("---\n")
-		}
+// joinDocuments returns the encoded documents as one YAML stream.
+func (c *Config) joinDocuments(encode func(*document) ([]byte, error)) (_ []byte, err error) {
+	encoded := make([][]byte, len(c.docs))
 
-		b, err := d.encode()
-		if err != nil {
+	for i, d := range c.docs {
+		if encoded[i], err = encode(d); err != nil {
 			return nil, err
 		}
-
-		buf.Write(b)
 	}
 
-	return buf.Bytes(), nil
+	return bytes.Join(encoded, []byte("---\n")), nil
 }
 
 func (d *document) encode() ([]byte, error) {
@@ -319,4 +317,20 @@ func (d *document) encode() ([]byte, error) {
 	d.encoded = b
 
 	return b, nil
+}
+
+// Clone returns a copy that shares no mutable state.
+func (c *Config) Clone() (*Config, error) {
+	clone := &Config{err: c.err, docs: make([]*document, len(c.docs), cap(c.docs))}
+
+	for i, d := range c.docs {
+		doc, err := cloneDocument(d.doc)
+		if err != nil {
+			return nil, &Error{Index: -1, ID: d.id, Err: err}
+		}
+
+		clone.docs[i] = &document{id: d.id, doc: doc, base: d.base, reached: d.reached, marks: d.marks}
+	}
+
+	return clone, nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
@@ -55,7 +56,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	case shapeList:
 		for i, item := range s.items {
 			if err := firstScalarError(item, p.elem, secrets.element("")); err != nil {
-				return under(itoa(i), err)
+				return under(strconv.Itoa(i), err)
 			}
 		}
 

@@ -5,8 +5,8 @@ package merge
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
+	"strconv"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
@@ -39,12 +39,7 @@ func CheckDeletion(id ID, pointer string) error {
 		return inDocument(-1, id, err)
 	}
 
-	empty, err := head{id: id, apiVersion: "v1alpha1", legacy: id.Kind == LegacyKind}.prototype()
-	if err != nil {
-		return inDocument(-1, id, err)
-	}
-
-	p, err := planFor(reflect.TypeOf(empty).Elem())
+	empty, p, err := headOf(id).plan()
 	if err != nil {
 		return inDocument(-1, id, err)
 	}
@@ -157,13 +152,13 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 
 		if isDelete(item) {
 			if inList {
-				return false, under(itoa(i), at(item, errors.New("an element of a list inside a list element cannot be deleted; "+
+				return false, under(strconv.Itoa(i), at(item, errors.New("an element of a list inside a list element cannot be deleted; "+
 					"use a deletion with a path")))
 			}
 
 			key, value, err := selectorOf(item)
 			if err != nil {
-				return false, under(itoa(i), err)
+				return false, under(strconv.Itoa(i), err)
 			}
 
 			t.out = append(t.out, Deletion{Tokens: slices.Clone(path), Key: key, Value: value, Line: item.Line})
@@ -172,8 +167,8 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 			continue
 		}
 
-		if _, err := t.walk(item, append(slices.Clone(path), itoa(i)), true, depth+1); err != nil {
-			return false, under(itoa(i), err)
+		if _, err := t.walk(item, append(slices.Clone(path), strconv.Itoa(i)), true, depth+1); err != nil {
+			return false, under(strconv.Itoa(i), err)
 		}
 
 		i++

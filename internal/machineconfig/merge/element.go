@@ -18,20 +18,13 @@ func ElementPointer(id ID, list, key, value string) (string, error) {
 		return "", err
 	}
 
-	empty, err := head{id: id, apiVersion: "v1alpha1", legacy: id.Kind == LegacyKind}.prototype()
+	_, p, err := headOf(id).plan()
 	if err != nil {
 		return "", err
 	}
 
-	p, err := planFor(reflect.TypeOf(empty).Elem())
-	if err != nil {
-		return "", err
-	}
-
-	for _, token := range tokens {
-		if p = p.below(token); p == nil {
-			return "", errors.New("there is no such list")
-		}
+	if p = p.descend(tokens); p == nil {
+		return "", errors.New("there is no such list")
 	}
 
 	if p = p.target(); p.shape == shapeList {
@@ -56,6 +49,15 @@ func (p *plan) target() *plan {
 	}
 
 	return p
+}
+
+// descend returns the plan at a path, or nil.
+func (p *plan) descend(tokens []string) *plan {
+	if p == nil || len(tokens) == 0 {
+		return p
+	}
+
+	return p.below(tokens[0]).descend(tokens[1:])
 }
 
 // below returns the plan of the child at token, or nil. Children of free-form values are free-form.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
@@ -81,7 +82,7 @@ func (m *merging) mergeAny(base, patch any) (any, error) {
 		}
 
 		for _, item := range patch {
-			m.rec.push(itoa(len(list)))
+			m.rec.push(strconv.Itoa(len(list)))
 			list = append(list, copyAny(item))
 			m.rec.mark()
 			m.rec.pop()

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -343,7 +344,7 @@ func decodedLeaves(value any, pointer string, out map[string]bool) {
 		}
 	case []any:
 		for i, v := range value {
-			decodedLeaves(v, pointer+"/"+itoa(i), out)
+			decodedLeaves(v, pointer+"/"+strconv.Itoa(i), out)
 		}
 
 		if len(value) == 0 {

@@ -161,7 +161,7 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 		}
 
 		for i := range v.Len() {
-			f.under(itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element("")) })
+			f.under(strconv.Itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element("")) })
 		}
 	case shapeFreeForm:
 		object, _ := reflect.TypeAssert[meta.Unstructured](v)
@@ -188,7 +188,7 @@ func (f *flattener) scalar(v reflect.Value, p *plan, secrets *secretNode) {
 	}
 
 	for i := range max(items, 1) {
-		f.under(itoa(i), func() { f.leaf(text, secrets) })
+		f.under(strconv.Itoa(i), func() { f.leaf(text, secrets) })
 	}
 }
 
@@ -231,7 +231,7 @@ func (f *flattener) any(value any, secrets *secretNode) {
 		}
 
 		for i, item := range value {
-			f.under(itoa(i), func() { f.any(item, secrets.element("")) })
+			f.under(strconv.Itoa(i), func() { f.any(item, secrets.element("")) })
 		}
 	default:
 		f.leaf(printAny(value), secrets)

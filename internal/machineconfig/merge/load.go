@@ -80,14 +80,9 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 
 	head := readHead(node)
 
-	empty, err := head.prototype()
+	empty, p, err := head.plan()
 	if err != nil {
 		return nil, &Error{Index: index, ID: head.id, Line: node.Line, Err: err}
-	}
-
-	p, err := planFor(reflect.TypeOf(empty).Elem())
-	if err != nil {
-		return nil, &Error{Index: index, ID: head.id, Err: err}
 	}
 
 	if _, named := empty.(config.NamedDocument); !named {
@@ -183,6 +178,20 @@ var kindName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]{0,62}$`)
 
 // prototypes caches an empty document per valid kind.
 var prototypes sync.Map
+
+func headOf(id ID) head { return head{id: id, apiVersion: "v1alpha1", legacy: id.Kind == LegacyKind} }
+
+// plan returns an empty document of the kind, and the plan of its type.
+func (h head) plan() (config.Document, *plan, error) {
+	empty, err := h.prototype()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	p, err := planFor(reflect.TypeOf(empty).Elem())
+
+	return empty, p, err
+}
 
 // prototype returns an empty document of the kind. Machinery's kind registry is internal, so this calls its loader once per
 // kind.

@@ -4,6 +4,7 @@ package merge
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -144,8 +145,8 @@ func TestAliasExplosionIsRejected(t *testing.T) {
 	b.WriteString("a0: &a0 {x: y}\n")
 
 	for i := 1; i < 12; i++ {
-		b.WriteString("a" + itoa(i) + ": &a" + itoa(i) + " [")
-		b.WriteString(strings.TrimSuffix(strings.Repeat("*a"+itoa(i-1)+", ", 10), ", ") + "]\n")
+		b.WriteString("a" + strconv.Itoa(i) + ": &a" + strconv.Itoa(i) + " [")
+		b.WriteString(strings.TrimSuffix(strings.Repeat("*a"+strconv.Itoa(i-1)+", ", 10), ", ") + "]\n")
 	}
 
 	text := doc("KubeletConfig", "", "config:\n  "+strings.ReplaceAll(b.String(), "\n", "\n  "))

@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"cmp"
 	"reflect"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -22,21 +23,27 @@ func Find[T config.Document](documents []config.Document) (T, bool) {
 	return none, false
 }
 
-// Legacy returns the legacy document's parts, never nil.
-func Legacy(documents []config.Document) (*v1alpha1.MachineConfig, *v1alpha1.ClusterConfig) {
-	machine, cluster := &v1alpha1.MachineConfig{}, &v1alpha1.ClusterConfig{}
+// FindAll returns the documents of type T, which may be an interface.
+func FindAll[T any](documents []config.Document) []T {
+	var all []T
 
-	if document, ok := Find[*v1alpha1.Config](documents); ok {
-		if document.MachineConfig != nil {
-			machine = document.MachineConfig
-		}
-
-		if document.ClusterConfig != nil {
-			cluster = document.ClusterConfig
+	for _, document := range documents {
+		if typed, ok := document.(T); ok {
+			all = append(all, typed)
 		}
 	}
 
-	return machine, cluster
+	return all
+}
+
+// Legacy returns the legacy document's parts, never nil.
+func Legacy(documents []config.Document) (*v1alpha1.MachineConfig, *v1alpha1.ClusterConfig) {
+	document, ok := Find[*v1alpha1.Config](documents)
+	if !ok {
+		document = &v1alpha1.Config{}
+	}
+
+	return cmp.Or(document.MachineConfig, &v1alpha1.MachineConfig{}), cmp.Or(document.ClusterConfig, &v1alpha1.ClusterConfig{})
 }
 
 // Replaces reports whether a patch replaces the field at the path as a whole instead of merging into it.
@@ -62,4 +69,17 @@ func Replaces(document config.Document, path []string) bool {
 	}
 
 	return false
+}
+
+// HasField reports whether the document's kind defines the field at a JSON Pointer, set or not. Any path below a free-form
+// value is valid.
+func HasField(document config.Document, pointer string) bool {
+	tokens, err := splitPointer(pointer)
+	if err != nil {
+		return false
+	}
+
+	p, err := planFor(reflect.TypeOf(document).Elem())
+
+	return err == nil && p.descend(tokens) != nil
 }

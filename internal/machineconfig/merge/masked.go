@@ -11,43 +11,27 @@ import (
 )
 
 // EncodeMasked is like Encode but replaces every secret with Mask, for display.
-func (c *Config) EncodeMasked() ([]byte, error) {
-	secrets := map[ID]map[string]bool{}
+func (c *Config) EncodeMasked() ([]byte, error) { return c.joinDocuments((*document).encodeMasked) }
 
-	for _, leaf := range c.Leaves() {
-		if !leaf.Value.Secret() {
-			continue
+func (d *document) encodeMasked() ([]byte, error) {
+	secrets := map[string]bool{}
+
+	for _, leaf := range d.flat() {
+		if leaf.Value.Secret() {
+			secrets[leaf.Pointer] = true
 		}
-
-		if secrets[leaf.ID] == nil {
-			secrets[leaf.ID] = map[string]bool{}
-		}
-
-		secrets[leaf.ID][leaf.Pointer] = true
 	}
 
-	var buf bytes.Buffer
-
-	for _, d := range c.docs {
-		encoded, err := d.encode()
-		if err != nil {
-			return nil, err
-		}
-
-		if len(secrets[d.id]) > 0 {
-			if encoded, err = maskYAML(encoded, secrets[d.id]); err != nil {
-				return nil, &Error{Index: -1, ID: d.id, Err: fmt.Errorf("cannot be masked: %w", err)}
-			}
-		}
-
-		if buf.Len() > 0 {
-			buf.WriteString("---\n")
-		}
-
-		buf.Write(encoded)
+	encoded, err := d.encode()
+	if err != nil || len(secrets) == 0 {
+		return encoded, err
 	}
 
-	return buf.Bytes(), nil
+	if encoded, err = maskYAML(encoded, secrets); err != nil {
+		return nil, &Error{Index: -1, ID: d.id, Err: fmt.Errorf("cannot be masked: %w", err)}
+	}
+
+	return encoded, nil
 }
 
 func maskYAML(encoded []byte, secrets map[string]bool) ([]byte, error) {

@@ -2,7 +2,10 @@
 
 package merge
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+)
 
 // Op is the type of change to a leaf.
 type Op uint8
@@ -185,7 +188,7 @@ func (r *recorder) moved(pointer string) (string, bool) {
 	token, rest, deeper := strings.Cut(rest, "/")
 
 	for i := r.gone; i < r.length; i++ {
-		if token != itoa(i) {
+		if token != strconv.Itoa(i) {
 			continue
 		}
 
@@ -193,7 +196,7 @@ func (r *recorder) moved(pointer string) (string, bool) {
 			return pointer, true
 		}
 
-		moved := r.list + "/" + itoa(i-1)
+		moved := r.list + "/" + strconv.Itoa(i-1)
 		if deeper {
 			moved += "/" + rest
 		}

@@ -77,20 +77,15 @@ func FieldPointer(path string) string {
 	var b strings.Builder
 
 	for path != "" {
-		end := strings.IndexAny(path, ".[")
+		key := cutAtAny(path, ".[")
+		rest := path[len(key):]
 
-		switch {
-		case path[0] == '[':
-			key, rest, _ := strings.Cut(path[1:], "]")
-			b.WriteString("/" + EscapePointer(key))
-			path = strings.TrimPrefix(rest, ".")
-		case end < 0:
-			b.WriteString("/" + EscapePointer(path))
-			path = ""
-		default:
-			b.WriteString("/" + EscapePointer(path[:end]))
-			path = strings.TrimPrefix(path[end:], ".")
+		if path[0] == '[' {
+			key, rest, _ = strings.Cut(path[1:], "]")
 		}
+
+		b.WriteString("/" + EscapePointer(key))
+		path = strings.TrimPrefix(rest, ".")
 	}
 
 	return b.String()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -254,7 +255,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 		}
 
 		if err != nil {
-			return nil, under(itoa(i), err)
+			return nil, under(strconv.Itoa(i), err)
 		}
 
 		s.items = append(s.items, is)
@@ -294,7 +295,7 @@ func (r *reader) checkFreeForm(node *yaml.Node) error {
 	case yaml.SequenceNode:
 		for i, item := range node.Content {
 			if err := r.checkFreeForm(item); err != nil {
-				return under(itoa(i), err)
+				return under(strconv.Itoa(i), err)
 			}
 		}
 	case yaml.ScalarNode:

@@ -159,7 +159,7 @@ func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 		return true
 	}
 
-	r.rec.push(itoa(i))
+	r.rec.push(strconv.Itoa(i))
 	defer r.rec.pop()
 
 	return r.remove(v.Index(i), p.elem, tokens[1:])
@@ -312,7 +312,7 @@ func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 		return slices.Delete(slices.Clone(list), i, i+1), true
 	}
 
-	r.rec.push(itoa(i))
+	r.rec.push(strconv.Itoa(i))
 	defer r.rec.pop()
 
 	changed, done := r.removeAny(list[i], tokens[1:])

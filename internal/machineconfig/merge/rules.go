@@ -5,6 +5,7 @@ package merge
 import (
 	"fmt"
 	"reflect"
+	"strconv"
 )
 
 // listRule defines how a list of objects merges by key.
@@ -162,7 +163,7 @@ func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *presence, replac
 			}
 		}
 
-		m.rec.push(itoa(dst.Len()))
+		m.rec.push(strconv.Itoa(dst.Len()))
 		dst.Set(reflect.Append(dst, cloneValue(item, p.elem)))
 		m.rec.mark()
 		m.rec.pop()
@@ -172,7 +173,7 @@ func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *presence, replac
 }
 
 func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *presence, index int) error {
-	m.rec.push(itoa(index))
+	m.rec.push(strconv.Itoa(index))
 	defer m.rec.pop()
 
 	if p.list.replace {
@@ -181,7 +182,7 @@ func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *presence, index
 		return nil
 	}
 
-	return under(itoa(index), m.merge(dst, item, p.elem, s, false))
+	return under(strconv.Itoa(index), m.merge(dst, item, p.elem, s, false))
 }
 
 func (s *presence) item(i int) *presence {

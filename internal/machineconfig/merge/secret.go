@@ -3,8 +3,10 @@
 package merge
 
 import (
+	"cmp"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -75,46 +77,31 @@ func (n *secretNode) element(key string) *secretNode {
 
 // isCredentialKey reports whether the key contains a keyword from Talos' redaction audit.
 func isCredentialKey(key string) bool {
-	if key == "" {
-		return false
-	}
-
 	key = strings.ToLower(key)
-	for _, word := range []string{"password", "passphrase", "token", "secret", "privatekey", "presharedkey", "apikey"} {
-		if strings.Contains(key, word) {
-			return true
-		}
-	}
+	keywords := []string{"password", "passphrase", "token", "secret", "privatekey", "presharedkey", "apikey"}
 
-	return false
+	return slices.ContainsFunc(keywords, func(keyword string) bool { return strings.Contains(key, keyword) })
 }
 
+// add marks the field at a path as secret. "*" stands for every element.
 func (n *secretNode) add(tokens []string) {
-	for i, token := range tokens {
-		last := i == len(tokens)-1
-
+	for _, token := range tokens {
 		if token == "*" {
-			if n.any == nil {
-				n.any = &secretNode{}
-			}
-
+			n.any = cmp.Or(n.any, &secretNode{})
 			n = n.any
-		} else {
-			if n.names == nil {
-				n.names = map[string]*secretNode{}
-			}
 
-			if n.names[token] == nil {
-				n.names[token] = &secretNode{}
-			}
-
-			n = n.names[token]
+			continue
 		}
 
-		if last {
-			n.secret = true
+		if n.names == nil {
+			n.names = map[string]*secretNode{}
 		}
+
+		n.names[token] = cmp.Or(n.names[token], &secretNode{})
+		n = n.names[token]
 	}
+
+	n.secret = n.secret || len(tokens) > 0
 }
 
 // contentSecrets are fields that Talos does not redact but that carry

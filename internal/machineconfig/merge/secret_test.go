@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -254,7 +255,7 @@ func plainLeaves(value any, pointer string, secrets map[string]bool, out map[str
 		}
 	case []any:
 		for i, v := range value {
-			plainLeaves(v, pointer+"/"+itoa(i), secrets, out)
+			plainLeaves(v, pointer+"/"+strconv.Itoa(i), secrets, out)
 		}
 	default:
 		if secrets[pointer] {

@@ -33,14 +33,17 @@ func HasUserInfo(text string) bool {
 	return false
 }
 
-// firstWord strips the text that follows a URL.
-func firstWord(text string) string {
-	if end := strings.IndexAny(text, " \t\r\n\"'<>`"); end >= 0 {
+// cutAtAny returns the text before the first of the characters.
+func cutAtAny(text, characters string) string {
+	if end := strings.IndexAny(text, characters); end >= 0 {
 		return text[:end]
 	}
 
 	return text
 }
+
+// firstWord strips the text that follows a URL.
+func firstWord(text string) string { return cutAtAny(text, " \t\r\n\"'<>`") }
 
 // hasUser reports whether the part of a URL after the scheme has user info.
 func hasUser(rest string) bool {
@@ -61,13 +64,7 @@ func hasPassword(text string) bool {
 	return strings.Contains(authority, "@") || slashInPassword(authority, text)
 }
 
-func authorityOf(text string) string {
-	if end := strings.IndexAny(text, "/?#"); end >= 0 {
-		return text[:end]
-	}
-
-	return text
-}
+func authorityOf(text string) string { return cutAtAny(text, "/?#") }
 
 // slashInPassword detects a password with an unescaped character that ends the URL authority early, leaving an invalid port.
 func slashInPassword(authority, rest string) bool {
@@ -82,4 +79,15 @@ func slashInPassword(authority, rest string) bool {
 
 	// A URL may end its host with a bare colon.
 	return port != "" && strings.Contains(rest[len(authority):], "@")
+}
+
+// credentialQuery matches URL query parameters with credential-like names. Some keywords match as any suffix (accessToken),
+// and others only as a separate word (api-key, but not monkey).
+var credentialQuery = regexp.MustCompile(
+	`(?i)://\S*[?&;](?:[a-z0-9_.-]*(?:token|secret|password|passwd|apikey|authkey|accesskey|secretkey|privatekey|signature|credentials?)` +
+		`|(?:[a-z0-9_.-]*[_.-])?(?:key|sig|auth|pass|pwd|jwt))=[^&\s"'` + "`]")
+
+// HasCredentialQuery reports whether text contains a URL with a credential in its query ("?token=...").
+func HasCredentialQuery(text string) bool {
+	return strings.Contains(text, "?") && credentialQuery.MatchString(text)
 }

@@ -97,7 +97,7 @@ func (a arguments) misspelledRule(flag string) ID {
 	switch name := canonicalFlag(flag); {
 	case slices.Contains(a.denied, name):
 		return ClusterSecret
-	case slices.Contains(a.own, name) && slices.Contains(dataFlags, name):
+	case slices.Contains(a.flags, name) && slices.Contains(dataFlags, name):
 		return DataLoss
 	case slices.Contains(membershipFlags, name), name == noFsyncFlag, name == quorumCheckFlag:
 		return DataLoss
@@ -112,18 +112,13 @@ func canonicalFlag(flag string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
 }
 
-// arguments holds one component's extra arguments in one document, and the flags that are reserved there.
+// arguments holds one component's extra arguments in one document. Its component has the denied flags and checks of that document format.
 type arguments struct {
+	component
+
 	document merge.ID
 	pointer  string
 	args     meta.Args
-	denied   []string
-	own      []string
-	usual    map[string]string
-	cluster  map[string]string
-	known    string
-	removed  removals
-	open     func(flag string, values []string) error
 }
 
 func (a arguments) finding(flag string, err error) Finding {
@@ -140,22 +135,23 @@ func (a arguments) isUsual(flag string) bool {
 // argumentsOf returns the extra arguments from legacy and modern documents.
 func argumentsOf(documents []config.Document) []arguments {
 	var all []arguments
-
-	machine, cluster := merge.Legacy(documents)
-
 	for _, each := range components {
-		all = append(all, arguments{
-			document: legacyID, pointer: each.legacyPointer, denied: slices.Concat(each.denied, each.legacyDenied),
-			args: each.legacy(machine, cluster), own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, removed: each.removed, open: each.open,
-		})
+		all = append(all, each.argumentsIn(documents)...)
+	}
 
-		for _, document := range documents {
-			if args, ok := each.modern(document); ok {
-				all = append(all, arguments{
-					document: merge.IDOf(document), pointer: "/extraArgs/", denied: slices.Concat(each.denied, each.modernDenied),
-					args: args, own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, removed: each.removed,
-				})
-			}
+	return all
+}
+
+func (c component) argumentsIn(documents []config.Document) []arguments {
+	legacy, modern := c, c
+	legacy.denied = slices.Concat(c.denied, c.legacyDenied)
+	modern.denied, modern.open = slices.Concat(c.denied, c.modernDenied), nil
+
+	all := []arguments{{legacy, legacyID, c.legacyPointer, c.legacy(merge.Legacy(documents))}}
+
+	for _, document := range documents {
+		if args, ok := c.modern(document); ok {
+			all = append(all, arguments{modern, merge.IDOf(document), "/extraArgs/", args})
 		}
 	}
 
@@ -176,7 +172,7 @@ func ownArgs(merged *merge.Config, inContainer bool) []Finding {
 			case each.isUsual(flag) && (flag != kernelDefaultsFlag || !inContainer):
 			case slices.Contains(each.denied, flag):
 				err = as(ClusterSecret, errOwnFlag)
-			case slices.Contains(each.own, flag):
+			case slices.Contains(each.flags, flag):
 				err = managedFlagError(flag, inContainer)
 			case each.cluster[flag] != "":
 				err = fromClusterError(each.cluster[flag])
@@ -213,11 +209,9 @@ func openServer(flag string, values []string) error {
 		return nil
 	}
 
-	for _, value := range values {
-		for mode := range strings.SplitSeq(value, ",") {
-			if mode = strings.TrimSpace(mode); strings.HasPrefix(mode, "Always") {
-				return fmt.Errorf("has the mode %s, which bypasses authorization checks: use Node, RBAC and Webhook", mode)
-			}
+	for mode := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		if mode = strings.TrimSpace(mode); strings.HasPrefix(mode, "Always") {
+			return fmt.Errorf("has the mode %s, which bypasses authorization checks: use Node, RBAC and Webhook", mode)
 		}
 	}
 
@@ -254,8 +248,8 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 
 	var findings []Finding
 
-	for _, each := range argumentsOf(documents) {
-		if _, set := each.args[tlsOfServer]; set && each.known == apiServerKnown {
+	for _, each := range apiServerProgram.argumentsIn(documents) {
+		if _, set := each.args[tlsOfServer]; set {
 			findings = append(findings, each.finding(tlsOfServer, errors.New("is managed by Talos since 1.14, and setting it stops Talos from configuring the API server: remove it")))
 		}
 	}
@@ -272,11 +266,11 @@ func anonymousRequests(patch *merge.Patch) []Finding {
 
 	for _, part := range patch.Documents() {
 		legacy, ok := part.Document.(*v1alpha1.Config)
-		if !ok || legacy.ClusterConfig == nil || legacy.ClusterConfig.APIServerConfig == nil {
+		if !ok {
 			continue
 		}
 
-		values := legacy.ClusterConfig.APIServerConfig.ExtraArgsConfig.ToMap()[flag]
+		values := orEmpty(orEmpty(legacy.ClusterConfig).APIServerConfig).ExtraArgsConfig.ToMap()[flag]
 		if slices.ContainsFunc(values, func(value string) bool { return value != "false" }) {
 			findings = append(findings, findingf(part.ID, "/cluster/apiServer/extraArgs/"+flag, "allows unauthenticated requests, with the RBAC permissions of "+
 				"system:anonymous and system:unauthenticated: set it to false unless a health check needs it; since config contract v1.14, a "+
@@ -317,29 +311,12 @@ const labelFlag = "node-labels"
 func labelFlags(documents []config.Document) []Finding {
 	var findings []Finding
 
-	look := func(document merge.ID, pointer string, args meta.Args) {
-		for _, value := range args.ToMap()[labelFlag] {
-			for label := range strings.SplitSeq(value, ",") {
-				key, _, _ := strings.Cut(label, "=")
-				if !forbiddenToKubelet(key) {
-					continue
-				}
-
-				findings = append(findings, Finding{
-					Document: document, Field: pointer + labelFlag,
-					Err: fmt.Errorf("the kubelet does not start with the label %s: put it on the Machine if Cluster API syncs it "+
-						"(node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix", key),
-				})
+	for _, kubelet := range kubeletProgram.argumentsIn(documents) {
+		for label := range strings.SplitSeq(strings.Join(kubelet.args.ToMap()[labelFlag], ","), ",") {
+			if key, _, _ := strings.Cut(label, "="); forbiddenToKubelet(key) {
+				findings = append(findings, kubelet.finding(labelFlag, fmt.Errorf("the kubelet does not start with the label %s: put it on the Machine if Cluster API syncs it "+
+					"(node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix", key)))
 			}
-		}
-	}
-
-	machine, cluster := merge.Legacy(documents)
-	look(legacyID, kubeletProgram.legacyPointer, kubeletProgram.legacy(machine, cluster))
-
-	for _, document := range documents {
-		if args, ok := kubeletProgram.modern(document); ok {
-			look(merge.IDOf(document), "/extraArgs/", args)
 		}
 	}
 

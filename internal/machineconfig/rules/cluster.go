@@ -36,9 +36,7 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 		unused := modern && each.id == legacyID && (value == "" || value == "[]")
 
 		if !unused && was[each.from] != value {
-			findings = append(findings, Finding{
-				Document: each.id, Field: each.pointer, Err: fromClusterError(each.from),
-			})
+			findings = append(findings, Finding{Document: each.id, Field: each.pointer, Err: fromClusterError(each.from)})
 		}
 	}
 
@@ -125,23 +123,20 @@ func imagesIn(documents []config.Document) []programImage {
 }
 
 func legacyImages(documents []config.Document) []programImage {
-	id := legacyID
 	machine, cluster := merge.Legacy(documents)
 	legacy := &v1alpha1.Config{MachineConfig: machine, ClusterConfig: cluster}
 
 	var all []programImage
 
 	add := func(pointer, image string, kubernetes bool) {
-		all = append(all, programImage{address{id, pointer}, image, kubernetes})
+		all = append(all, programImage{address{legacyID, pointer}, image, kubernetes})
 	}
 
 	if machine.MachineKubelet != nil {
 		add("/machine/kubelet/image", machine.MachineKubelet.KubeletImage, true)
 	}
 
-	if machine.MachineInstall != nil {
-		add("/machine/install/image", machine.MachineInstall.InstallImage, false)
-	}
+	add("/machine/install/image", orEmpty(machine.MachineInstall).InstallImage, false)
 
 	if cluster.APIServerConfig != nil {
 		add("/cluster/apiServer/image", cluster.APIServerConfig.ContainerImage, true)
@@ -159,13 +154,8 @@ func legacyImages(documents []config.Document) []programImage {
 		add("/cluster/proxy/image", cluster.ProxyConfig.ContainerImage, !ptr.Deref(cluster.ProxyConfig.Disabled, false))
 	}
 
-	if cluster.CoreDNSConfig != nil {
-		add("/cluster/coreDNS/image", cluster.CoreDNSConfig.CoreDNSImage, false)
-	}
-
-	if cluster.EtcdConfig != nil {
-		add("/cluster/etcd/image", cluster.EtcdConfig.ContainerImage, false)
-	}
+	add("/cluster/coreDNS/image", orEmpty(cluster.CoreDNSConfig).CoreDNSImage, false)
+	add("/cluster/etcd/image", orEmpty(cluster.EtcdConfig).ContainerImage, false)
 
 	return all
 }

@@ -27,20 +27,9 @@ var kubeletProgram = component{
 	known:         kubeletKnown,
 	removed:       kubeletRemoved,
 	legacy: func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) meta.Args {
-		if machine.MachineKubelet == nil {
-			return nil
-		}
-
-		return machine.MachineKubelet.KubeletExtraArgs
+		return orEmpty(machine.MachineKubelet).KubeletExtraArgs
 	},
-	modern: func(document config.Document) (meta.Args, bool) {
-		kubelet, ok := document.(*k8s.KubeletConfigV1Alpha1)
-		if !ok {
-			return nil, false
-		}
-
-		return kubelet.KubeletArgs, true
-	},
+	modern: argsIn(func(kubelet *k8s.KubeletConfigV1Alpha1) meta.Args { return kubelet.KubeletArgs }),
 }
 
 var etcdProgram = component{
@@ -60,11 +49,7 @@ var etcdProgram = component{
 	open:          endangersEtcd,
 	legacyPointer: "/cluster/etcd/extraArgs/",
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-		if cluster.EtcdConfig == nil {
-			return nil
-		}
-
-		return cluster.EtcdConfig.EtcdExtraArgs
+		return orEmpty(cluster.EtcdConfig).EtcdExtraArgs
 	},
 	modern: func(config.Document) (meta.Args, bool) { return nil, false },
 }
@@ -86,20 +71,9 @@ var apiServerProgram = component{
 	known:         apiServerKnown,
 	removed:       apiServerRemoved,
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-		if cluster.APIServerConfig == nil {
-			return nil
-		}
-
-		return cluster.APIServerConfig.ExtraArgsConfig
+		return orEmpty(cluster.APIServerConfig).ExtraArgsConfig
 	},
-	modern: func(document config.Document) (meta.Args, bool) {
-		server, ok := document.(*k8s.KubeAPIServerConfigV1Alpha1)
-		if !ok {
-			return nil, false
-		}
-
-		return server.PodArgs, true
-	},
+	modern: argsIn(func(server *k8s.KubeAPIServerConfigV1Alpha1) meta.Args { return server.PodArgs }),
 }
 
 var controllerManagerProgram = component{
@@ -119,20 +93,9 @@ var controllerManagerProgram = component{
 	known:         controllerManagerKnown,
 	removed:       controllerManagerRemoved,
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-		if cluster.ControllerManagerConfig == nil {
-			return nil
-		}
-
-		return cluster.ControllerManagerConfig.ExtraArgsConfig
+		return orEmpty(cluster.ControllerManagerConfig).ExtraArgsConfig
 	},
-	modern: func(document config.Document) (meta.Args, bool) {
-		manager, ok := document.(*k8s.KubeControllerManagerConfigV1Alpha1)
-		if !ok {
-			return nil, false
-		}
-
-		return manager.PodArgs, true
-	},
+	modern: argsIn(func(manager *k8s.KubeControllerManagerConfigV1Alpha1) meta.Args { return manager.PodArgs }),
 }
 
 var components = []component{
@@ -145,20 +108,9 @@ var components = []component{
 		legacyPointer: "/cluster/scheduler/extraArgs/",
 		known:         schedulerKnown,
 		legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-			if cluster.SchedulerConfig == nil {
-				return nil
-			}
-
-			return cluster.SchedulerConfig.ExtraArgsConfig
+			return orEmpty(cluster.SchedulerConfig).ExtraArgsConfig
 		},
-		modern: func(document config.Document) (meta.Args, bool) {
-			scheduler, ok := document.(*k8s.KubeSchedulerConfigV1Alpha1)
-			if !ok {
-				return nil, false
-			}
-
-			return scheduler.PodArgs, true
-		},
+		modern: argsIn(func(scheduler *k8s.KubeSchedulerConfigV1Alpha1) meta.Args { return scheduler.PodArgs }),
 	},
 	{
 		legacyDenied:  []string{"kubeconfig"},
@@ -168,20 +120,21 @@ var components = []component{
 		legacyPointer: "/cluster/proxy/extraArgs/",
 		known:         proxyKnown,
 		legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-			if cluster.ProxyConfig == nil {
-				return nil
-			}
-
-			return cluster.ProxyConfig.ExtraArgsConfig
+			return orEmpty(cluster.ProxyConfig).ExtraArgsConfig
 		},
-		modern: func(document config.Document) (meta.Args, bool) {
-			proxy, ok := document.(*k8s.KubeProxyConfigV1Alpha1)
-			if !ok {
-				return nil, false
-			}
-
-			return proxy.ProxyExtraArgs, true
-		},
+		modern: argsIn(func(proxy *k8s.KubeProxyConfigV1Alpha1) meta.Args { return proxy.ProxyExtraArgs }),
 	},
 	etcdProgram,
+}
+
+// argsIn returns a component.modern for the documents of type T.
+func argsIn[T config.Document](args func(T) meta.Args) func(config.Document) (meta.Args, bool) {
+	return func(document config.Document) (meta.Args, bool) {
+		typed, ok := document.(T)
+		if !ok {
+			return nil, false
+		}
+
+		return args(typed), true
+	}
 }

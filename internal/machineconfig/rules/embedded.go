@@ -109,20 +109,12 @@ func embeddedIn(documents []config.Document) []embedded {
 }
 
 func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []mistake, add func(string, map[string]any, func(map[string]any) []mistake)) {
-	if machine := document.MachineConfig; machine != nil && machine.MachineKubelet != nil {
-		add("/machine/kubelet/extraConfig", machine.MachineKubelet.KubeletExtraConfig.Object, kubelet)
-		add("/machine/kubelet/credentialProviderConfig", machine.MachineKubelet.KubeletCredentialProviderConfig.Object, checkCredentialProviders)
-	}
+	machine, cluster := orEmpty(document.MachineConfig), orEmpty(document.ClusterConfig)
+	server := orEmpty(cluster.APIServerConfig)
 
-	if document.ClusterConfig != nil && document.ClusterConfig.SchedulerConfig != nil {
-		add("/cluster/scheduler/config", document.ClusterConfig.SchedulerConfig.SchedulerConfig.Object, checkScheduler)
-	}
-
-	if document.ClusterConfig == nil || document.ClusterConfig.APIServerConfig == nil {
-		return
-	}
-
-	server := document.ClusterConfig.APIServerConfig
+	add("/machine/kubelet/extraConfig", orEmpty(machine.MachineKubelet).KubeletExtraConfig.Object, kubelet)
+	add("/machine/kubelet/credentialProviderConfig", orEmpty(machine.MachineKubelet).KubeletCredentialProviderConfig.Object, checkCredentialProviders)
+	add("/cluster/scheduler/config", orEmpty(cluster.SchedulerConfig).SchedulerConfig.Object, checkScheduler)
 	add("/cluster/apiServer/auditPolicy", server.AuditPolicyConfig.Object, checkAuditPolicy)
 
 	for i, plugin := range server.AdmissionControlConfig {

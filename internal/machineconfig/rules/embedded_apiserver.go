@@ -194,10 +194,8 @@ func doubleAuthorizers(documents []config.Document) []Finding {
 	seen := map[string]string{}
 	look := func(document merge.ID, pointer, kind, name string) {
 		if first, double := seen[kind]; double && kind != string(apiserver.TypeWebhook) {
-			findings = append(findings, Finding{
-				Document: document, Field: pointer + "/type",
-				Err: fmt.Errorf("an authorizer of type %s already exists, named %s, and the API server accepts only one: remove this one", kind, first),
-			})
+			findings = append(findings, findingf(document, pointer+"/type",
+				"an authorizer of type %s already exists, named %s, and the API server accepts only one: remove this one", kind, first))
 		}
 
 		seen[kind] = name
@@ -208,16 +206,12 @@ func doubleAuthorizers(documents []config.Document) []Finding {
 	}
 
 	_, cluster := merge.Legacy(documents)
-	if cluster.APIServerConfig != nil {
-		for i, authorizer := range cluster.APIServerConfig.AuthorizationConfigConfig {
-			look(legacyID, fmt.Sprintf("/cluster/apiServer/authorizationConfig/%d", i), authorizer.AuthorizerType, authorizer.AuthorizerName)
-		}
+	for i, authorizer := range orEmpty(cluster.APIServerConfig).AuthorizationConfigConfig {
+		look(legacyID, fmt.Sprintf("/cluster/apiServer/authorizationConfig/%d", i), authorizer.AuthorizerType, authorizer.AuthorizerName)
 	}
 
-	for _, document := range documents {
-		if authorizer, ok := document.(*k8s.KubeAuthorizerConfigV1Alpha1); ok {
-			look(merge.IDOf(document), "", authorizer.AuthorizerType, authorizer.MetaName)
-		}
+	for _, authorizer := range merge.FindAll[*k8s.KubeAuthorizerConfigV1Alpha1](documents) {
+		look(merge.IDOf(authorizer), "", authorizer.AuthorizerType, authorizer.MetaName)
 	}
 
 	return findings

@@ -67,20 +67,15 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
 
 // kubeletFlags returns a predicate for the kubelet flags that are set in either layout.
 func kubeletFlags(documents []config.Document) func(string) bool {
-	set := map[string]bool{}
+	all := kubeletProgram.argumentsIn(documents)
 
-	for flag := range kubeletProgram.legacy(merge.Legacy(documents)) {
-		set[flag] = true
+	return func(flag string) bool {
+		return slices.ContainsFunc(all, func(kubelet arguments) bool {
+			_, set := kubelet.args[flag]
+
+			return set
+		})
 	}
-
-	for _, document := range documents {
-		args, _ := kubeletProgram.modern(document)
-		for flag := range args {
-			set[flag] = true
-		}
-	}
-
-	return func(flag string) bool { return set[flag] }
 }
 
 // oneOf rejects a non-empty value that is not in allowed.

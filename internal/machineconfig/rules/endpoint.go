@@ -33,23 +33,15 @@ func hostIP(endpoint clusterv1.APIEndpoint) (netip.Addr, bool) {
 func virtualIPs(documents []config.Document) []netip.Addr {
 	var addresses []netip.Addr
 
-	for _, document := range documents {
-		if vip, ok := document.(config.NetworkVirtualIPConfig); ok {
-			addresses = append(addresses, vip.VIP())
-		}
-	}
-
-	add := func(vip *v1alpha1.DeviceVIPConfig) {
-		if vip != nil {
-			addresses = append(addresses, parseAddresses(vip.SharedIP)...)
-		}
+	for _, vip := range merge.FindAll[config.NetworkVirtualIPConfig](documents) {
+		addresses = append(addresses, vip.VIP())
 	}
 
 	for _, device := range legacyDevices(documents) {
-		add(device.DeviceVIPConfig)
+		addresses = append(addresses, parseAddresses(orEmpty(device.DeviceVIPConfig).SharedIP)...)
 
 		for _, vlan := range device.DeviceVlans {
-			add(vlan.VlanVIP)
+			addresses = append(addresses, parseAddresses(orEmpty(vlan.VlanVIP).SharedIP)...)
 		}
 	}
 
@@ -59,11 +51,9 @@ func virtualIPs(documents []config.Document) []netip.Addr {
 func staticAddresses(documents []config.Document) []netip.Addr {
 	var addresses []netip.Addr
 
-	for _, document := range documents {
-		if link, ok := document.(config.NetworkCommonLinkConfig); ok {
-			for _, each := range link.Addresses() {
-				addresses = append(addresses, each.Address().Addr())
-			}
+	for _, link := range merge.FindAll[config.NetworkCommonLinkConfig](documents) {
+		for _, each := range link.Addresses() {
+			addresses = append(addresses, each.Address().Addr())
 		}
 	}
 
@@ -80,11 +70,7 @@ func staticAddresses(documents []config.Document) []netip.Addr {
 
 func legacyDevices(documents []config.Document) []*v1alpha1.Device {
 	machine, _ := merge.Legacy(documents)
-	if machine.MachineNetwork == nil {
-		return nil
-	}
-
-	return machine.MachineNetwork.NetworkInterfaces
+	return orEmpty(machine.MachineNetwork).NetworkInterfaces
 }
 
 // parseAddresses ignores prefix lengths, and skips malformed values, which Talos reports.

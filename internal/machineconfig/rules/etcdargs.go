@@ -60,19 +60,8 @@ const (
 
 // etcdTimes finds combinations of heartbeat interval and election timeout that stop etcd from starting.
 func etcdTimes(documents []config.Document) []Finding {
-	_, cluster := merge.Legacy(documents)
-	if cluster.EtcdConfig == nil {
-		return nil
-	}
-
-	args := cluster.EtcdConfig.EtcdExtraArgs.ToMap()
 	milliseconds := func(flag string, usual uint64) uint64 {
-		values := args[flag]
-		if len(values) == 0 {
-			return usual
-		}
-
-		number, err := strconv.ParseUint(values[len(values)-1], 10, 63)
+		number, err := strconv.ParseUint(lastValue(documents, etcdProgram, flag), 10, 63)
 		if err != nil {
 			return usual
 		}
@@ -86,7 +75,7 @@ func etcdTimes(documents []config.Document) []Finding {
 	}
 
 	flag := "election-timeout"
-	if _, set := args[flag]; !set {
+	if _, set := etcdArgsOf(documents)[flag]; !set {
 		flag = "heartbeat-interval"
 	}
 
@@ -102,4 +91,15 @@ func rejectedEtcdFlag(flag string, values []string) bool {
 	err := endangersEtcd(flag, values)
 
 	return errors.Is(err, errOwnEtcdFlag) || errors.Is(err, errAdvertised)
+}
+
+func etcdArgsOf(documents []config.Document) map[string][]string {
+	return etcdProgram.legacy(merge.Legacy(documents)).ToMap()
+}
+
+// etcdImageOf returns the custom etcd image, or "".
+func etcdImageOf(documents []config.Document) string {
+	_, cluster := merge.Legacy(documents)
+
+	return orEmpty(cluster.EtcdConfig).ContainerImage
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
@@ -98,13 +97,7 @@ func isRetention(value string) bool { return etcdNumber.fits(value) || etcdDurat
 func isNoNumber(value string) bool { return !etcdNumber.fits(value) }
 
 func isCiphers(value string) bool {
-	for each := range strings.SplitSeq(value, ",") {
-		if !isCipher(each) {
-			return false
-		}
-	}
-
-	return true
+	return !slices.ContainsFunc(strings.Split(value, ","), func(name string) bool { return !isCipher(name) })
 }
 
 // etcdGates lists the feature gates of etcd 3.6. With etcd 3.7, Talos manages the gates.
@@ -197,18 +190,13 @@ func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
 
 // etcdArgs finds unknown etcd flags and invalid values.
 func (m *Machine) etcdArgs(documents []config.Document) []Finding {
-	_, cluster := merge.Legacy(documents)
-	if cluster.EtcdConfig == nil {
-		return nil
-	}
-
-	id, image := legacyID, cluster.EtcdConfig.ContainerImage
+	image := etcdImageOf(documents)
 	if err := m.strangeEtcd(image); err != nil {
-		return []Finding{{Document: id, Field: "/cluster/etcd/image", Err: err}}
+		return []Finding{{Document: legacyID, Field: "/cluster/etcd/image", Err: err}}
 	}
 
 	running, own := m.etcdVersion(image), m.ownEtcdFlags()
-	args := cluster.EtcdConfig.EtcdExtraArgs.ToMap()
+	args := etcdArgsOf(documents)
 
 	var findings []Finding
 
@@ -231,7 +219,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 		}
 
 		if err != nil {
-			findings = append(findings, Finding{Document: id, Field: etcdProgram.legacyPointer + flag, Err: err})
+			findings = append(findings, Finding{Document: legacyID, Field: etcdProgram.legacyPointer + flag, Err: err})
 		}
 	}
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -116,8 +115,7 @@ func (m *Machine) strangeEtcd(image string) error {
 
 // etcdNotices finds flags that work now but would stop etcd from starting after a Talos upgrade.
 func (m *Machine) etcdNotices(documents []config.Document) []Finding {
-	_, cluster := merge.Legacy(documents)
-	if cluster.EtcdConfig == nil || m.etcdVersion(cluster.EtcdConfig.ContainerImage) != etcd36 {
+	if m.etcdVersion(etcdImageOf(documents)) != etcd36 {
 		return nil
 	}
 
@@ -126,14 +124,9 @@ func (m *Machine) etcdNotices(documents []config.Document) []Finding {
 
 // goneFlags finds etcd 3.6 flags that stop etcd from starting on Talos 1.14.
 func goneFlags(documents []config.Document) []Finding {
-	_, cluster := merge.Legacy(documents)
-	if cluster.EtcdConfig == nil {
-		return nil
-	}
-
 	var findings []Finding
 
-	for _, flag := range slices.Sorted(maps.Keys(cluster.EtcdConfig.EtcdExtraArgs.ToMap())) {
+	for _, flag := range slices.Sorted(maps.Keys(etcdArgsOf(documents))) {
 		advice, _, gone := laterEtcdFlag(flag)
 
 		switch {
@@ -154,7 +147,7 @@ func goneFlags(documents []config.Document) []Finding {
 // RemovedEtcdFlags finds etcd flags that work before Talos 1.14 and stop etcd from starting on 1.14. It skips documents with a custom etcd image.
 func RemovedEtcdFlags(document config.Document) []Finding {
 	documents := []config.Document{document}
-	if _, cluster := merge.Legacy(documents); cluster.EtcdConfig == nil || cluster.EtcdConfig.ContainerImage != "" {
+	if etcdImageOf(documents) != "" {
 		return nil
 	}
 

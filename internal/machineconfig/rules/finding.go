@@ -37,6 +37,15 @@ type address struct {
 
 var legacyID = merge.ID{Kind: merge.LegacyKind}
 
+// orEmpty returns a section of the legacy document, or an empty one if it is not set.
+func orEmpty[T any](section *T) *T {
+	if section == nil {
+		return new(T)
+	}
+
+	return section
+}
+
 // Same reports whether both findings describe the same problem.
 func (f Finding) Same(other Finding) bool {
 	return f.Document == other.Document && f.Field == other.Field && f.Err.Error() == other.Err.Error()

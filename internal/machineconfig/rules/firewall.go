@@ -98,10 +98,8 @@ func opensCNIPort(documents []config.Document) bool {
 }
 
 func opens(documents []config.Document, protocol nethelpers.Protocol, port int) bool {
-	return slices.ContainsFunc(documents, func(document config.Document) bool {
-		rule, ok := document.(*network.RuleConfigV1Alpha1)
-
-		return ok && rule.PortSelector.Protocol == protocol && len(rule.Ingress) > 0 &&
+	return slices.ContainsFunc(merge.FindAll[*network.RuleConfigV1Alpha1](documents), func(rule *network.RuleConfigV1Alpha1) bool {
+		return rule.PortSelector.Protocol == protocol && len(rule.Ingress) > 0 &&
 			slices.ContainsFunc(rule.PortSelector.Ports, func(ports network.PortRange) bool { return int(ports.Lo) <= port && port <= int(ports.Hi) })
 	})
 }
@@ -121,10 +119,8 @@ func flannelIn(documents []config.Document) *k8s.KubeFlannelCNIConfigV1Alpha1 {
 }
 
 func hasKubeSpan(documents []config.Document) bool {
-	for _, document := range documents {
-		if kubeSpan, ok := document.(config.NetworkKubeSpanConfig); ok {
-			return kubeSpan.Enabled()
-		}
+	if all := merge.FindAll[config.NetworkKubeSpanConfig](documents); len(all) > 0 {
+		return all[0].Enabled()
 	}
 
 	machine, _ := merge.Legacy(documents)

@@ -3,8 +3,6 @@
 package rules
 
 import (
-	"fmt"
-
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
@@ -34,10 +32,8 @@ func badHardwareAddresses(documents []config.Document) []Finding {
 		}
 
 		if len(address) != 0 && len(address) != hardwareAddressLength {
-			findings = append(findings, Finding{
-				Document: merge.IDOf(document), Field: "/hardwareAddr",
-				Err: fmt.Errorf("has %d bytes, and the link needs %d, such as 02:00:5e:10:00:01", len(address), hardwareAddressLength),
-			})
+			findings = append(findings, findingf(merge.IDOf(document), "/hardwareAddr",
+				"has %d bytes, and the link needs %d, such as 02:00:5e:10:00:01", len(address), hardwareAddressLength))
 		}
 	}
 

@@ -30,13 +30,11 @@ var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.
 
 // IsHost reports whether text is a hostname or IP address, optionally with a leading wildcard label. Patches and other
 // objects share this rule.
-func IsHost(text string) bool { return isSAN(text) }
+func IsHost(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
 
 // isHost reports whether host is a hostname or an IP address.
 func isHost(host string) bool {
-	_, err := netip.ParseAddr(host)
-
-	return err == nil || len(host) <= 253 && hostName.MatchString(host)
+	return isIP(host) || len(host) <= 253 && hostName.MatchString(host)
 }
 
 var (
@@ -59,9 +57,7 @@ func (s *valueChecker) hostValues(document config.Document) {
 	case *network.ResolverConfigV1Alpha1:
 		s.each("/searchDomains/domains", typed.ResolverSearchDomains.SearchDomains, isDomain, errDomain)
 	case *network.TimeSyncConfigV1Alpha1:
-		if typed.TimeNTP != nil {
-			s.each("/ntp/servers", typed.TimeNTP.Servers, isHost, errHost)
-		}
+		s.each("/ntp/servers", orEmpty(typed.TimeNTP).Servers, isHost, errHost)
 	case *network.TCPProbeConfigV1Alpha1:
 		s.hostPort(HostAddress, "/endpoint", typed.TCPEndpoint)
 	case *runtime.EventSinkV1Alpha1:
@@ -70,12 +66,10 @@ func (s *valueChecker) hostValues(document config.Document) {
 		if typed.KmsgLogURL.URL != nil && typed.KmsgLogURL.Port() != "" {
 			s.hostPort(IneffectiveValue, "/url", typed.KmsgLogURL.Host)
 		}
-	case *cri.RegistryMirrorConfigV1Alpha1:
-		s.registry(typed.MetaName)
-	case *cri.RegistryAuthConfigV1Alpha1:
-		s.registry(typed.MetaName)
-	case *cri.RegistryTLSConfigV1Alpha1:
-		s.registry(typed.MetaName)
+	case *cri.RegistryMirrorConfigV1Alpha1, *cri.RegistryAuthConfigV1Alpha1, *cri.RegistryTLSConfigV1Alpha1:
+		if name := s.id.Name; name != "" && !isRegistry(name) {
+			s.add("/name", errHostKey)
+		}
 	default:
 		s.kubernetesHosts(document)
 	}
@@ -108,39 +102,28 @@ func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	s.each("/machine/certSANs", machine.MachineCertSANs, isSANOrEmpty, errSAN)
 	s.legacyServices(machine)
 
-	if settings := machine.MachineNetwork; settings != nil {
-		s.each("/machine/network/nameservers", settings.NameServers, isIP, errAddress)
-		s.each("/machine/network/searchDomains", settings.Searches, isDomain, errDomain)
+	settings := orEmpty(machine.MachineNetwork)
+	s.each("/machine/network/nameservers", settings.NameServers, isIP, errAddress)
+	s.each("/machine/network/searchDomains", settings.Searches, isDomain, errDomain)
 
-		for i, host := range settings.ExtraHostEntries {
-			at := fmt.Sprintf("/machine/network/extraHostEntries/%d", i)
-			s.each(at+"/aliases", host.HostAliases, isHost, errAlias)
+	for i, host := range settings.ExtraHostEntries {
+		at := fmt.Sprintf("/machine/network/extraHostEntries/%d", i)
+		s.each(at+"/aliases", host.HostAliases, isHost, errAlias)
 
-			if !isIP(host.HostIP) {
-				s.add(at+"/ip", errAddress)
-			}
+		if !isIP(host.HostIP) {
+			s.add(at+"/ip", errAddress)
 		}
 	}
 
-	if machine.MachineTime != nil {
-		s.each("/machine/time/servers", machine.MachineTime.TimeServers, isTimeSource, errHost)
-	}
+	access := orEmpty(orEmpty(machine.MachineFeatures).KubernetesTalosAPIAccessConfig)
 
-	if machine.MachineKubelet != nil {
-		s.each("/machine/kubelet/clusterDNS", machine.MachineKubelet.KubeletClusterDNS, isIP, errAddress)
-	}
+	s.each("/machine/time/servers", orEmpty(machine.MachineTime).TimeServers, isTimeSource, errHost)
+	s.each("/machine/kubelet/clusterDNS", orEmpty(machine.MachineKubelet).KubeletClusterDNS, isIP, errAddress)
+	s.each("/machine/features/kubernetesTalosAPIAccess/allowedKubernetesNamespaces", access.AccessAllowedKubernetesNamespaces, isNamespace, errNamespace)
+	s.each("/cluster/apiServer/certSANs", orEmpty(cluster.APIServerConfig).ExtraCertSANs, isSANOrEmpty, errSAN)
 
-	if features := machine.MachineFeatures; features != nil && features.KubernetesTalosAPIAccessConfig != nil {
-		s.each("/machine/features/kubernetesTalosAPIAccess/allowedKubernetesNamespaces",
-			features.KubernetesTalosAPIAccessConfig.AccessAllowedKubernetesNamespaces, isNamespace, errNamespace)
-	}
-
-	if cluster.APIServerConfig != nil {
-		s.each("/cluster/apiServer/certSANs", cluster.APIServerConfig.ExtraCertSANs, isSANOrEmpty, errSAN)
-	}
-
-	if cluster.ControlPlane != nil && cluster.ControlPlane.LocalAPIServerPort != 0 {
-		s.port("/cluster/controlPlane/localAPIServerPort", cluster.ControlPlane.LocalAPIServerPort)
+	if port := orEmpty(cluster.ControlPlane).LocalAPIServerPort; port != 0 {
+		s.port("/cluster/controlPlane/localAPIServerPort", port)
 	}
 }
 
@@ -165,10 +148,8 @@ func isDomain(text string) bool { return text == "." || hostName.MatchString(tex
 // isTimeSource accepts a time server or a clock device, which share one list in the legacy document.
 func isTimeSource(text string) bool { return strings.HasPrefix(text, "/dev/") || isHost(text) }
 
-func isSAN(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
-
 // isSANOrEmpty accepts an empty entry, which Talos skips.
-func isSANOrEmpty(text string) bool { return text == "" || isSAN(text) }
+func isSANOrEmpty(text string) bool { return text == "" || IsHost(text) }
 
 func isNamespace(text string) bool { return len(validation.IsDNS1123Label(text)) == 0 }
 
@@ -192,13 +173,6 @@ func (s *valueChecker) hostPort(rule ID, pointer, text string) {
 func (s *valueChecker) port(pointer string, port int) {
 	if port < 1 || port > 65535 {
 		s.add(pointer, fmt.Errorf("is %d, but a port must be from 1 to 65535", port))
-	}
-}
-
-// registry validates a registry host.
-func (s *valueChecker) registry(name string) {
-	if name != "" && !isRegistry(name) {
-		s.add("/name", errHostKey)
 	}
 }
 
@@ -226,19 +200,11 @@ func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	hosts(configs, slices.Sorted(maps.Keys(machine.MachineRegistries.RegistryConfig)))
 
 	for _, name := range slices.Sorted(maps.Keys(machine.MachineRegistries.RegistryMirrors)) {
-		mirror := machine.MachineRegistries.RegistryMirrors[name]
-		if mirror == nil {
-			continue
-		}
-
+		mirror := orEmpty(machine.MachineRegistries.RegistryMirrors[name])
 		s.each(mirrors+merge.EscapePointer(name)+"/endpoints", mirror.MirrorEndpoints, isWebURL, errWebURL)
 	}
 
-	if machine.MachineLogging == nil {
-		return
-	}
-
-	for i, destination := range machine.MachineLogging.LoggingDestinations {
+	for i, destination := range orEmpty(machine.MachineLogging).LoggingDestinations {
 		if endpoint := destination.LoggingEndpoint; endpoint != nil && endpoint.URL != nil && endpoint.Host != "" {
 			s.hostPort(IneffectiveValue, fmt.Sprintf("/machine/logging/destinations/%d/endpoint", i), endpoint.Host)
 		}

@@ -55,7 +55,7 @@ func ConfiguresIP(kernelArgs []string) bool {
 // and a legacy interface on its own link.
 func (m *Machine) noAddress(documents []config.Document) []Finding {
 	machine, _ := merge.Legacy(documents)
-	byKernel := machine.MachineInstall != nil && ConfiguresIP(machine.MachineInstall.InstallExtraKernelArgs)
+	byKernel := ConfiguresIP(orEmpty(machine.MachineInstall).InstallExtraKernelArgs)
 	devices := slices.DeleteFunc(slices.Clone(legacyDevices(documents)), func(device *v1alpha1.Device) bool { return !isUplink(device) })
 
 	if m.Addressing == AddressedElsewhere || byKernel || slices.ContainsFunc(documents, givesAddress) || slices.ContainsFunc(devices, hasAddress) {
@@ -64,8 +64,8 @@ func (m *Machine) noAddress(documents []config.Document) []Finding {
 
 	certain := m.Addressing == AddressedByConfig
 
-	if link, ok := findAs[config.NetworkCommonLinkConfig](documents); ok {
-		return []Finding{{Document: merge.IDOf(link), Enforced: certain, Err: errors.New(
+	if links := merge.FindAll[linkDocument](documents); len(links) > 0 {
+		return []Finding{{Document: merge.IDOf(links[0]), Enforced: certain, Err: errors.New(
 			"turns off Talos' default DHCP on all links, and no link has a static address: add a DHCPv4Config or addresses for the uplink")}}
 	}
 
@@ -87,8 +87,8 @@ func (m *Machine) noAddress(documents []config.Document) []Finding {
 
 // OnlyStaticAddresses returns the static addresses of a config, and whether it has some and ends DHCP on all links.
 func OnlyStaticAddresses(documents []config.Document) (addresses []netip.Addr, only bool) {
-	_, endsDefault := findAs[config.NetworkCommonLinkConfig](documents)
-	_, dhcp := findAs[config.NetworkDHCPConfig](documents)
+	endsDefault := len(merge.FindAll[linkDocument](documents)) > 0
+	dhcp := len(merge.FindAll[config.NetworkDHCPConfig](documents)) > 0
 	legacyDHCP := slices.ContainsFunc(legacyDevices(documents), func(device *v1alpha1.Device) bool {
 		return device.DHCP() || slices.ContainsFunc(device.DeviceVlans, (*v1alpha1.Vlan).DHCP)
 	})
@@ -96,15 +96,10 @@ func OnlyStaticAddresses(documents []config.Document) (addresses []netip.Addr, o
 	return staticAddresses(documents), endsDefault && !dhcp && !legacyDHCP && slices.ContainsFunc(documents, givesAddress)
 }
 
-// findAs returns the first document that implements an interface.
-func findAs[T any](documents []config.Document) (config.Document, bool) {
-	for _, document := range documents {
-		if _, ok := document.(T); ok {
-			return document, true
-		}
-	}
-
-	return nil, false
+// linkDocument is a document that configures a link.
+type linkDocument interface {
+	config.Document
+	config.NetworkCommonLinkConfig
 }
 
 // givesAddress reports whether a document gives the machine an address on a real network.
@@ -184,7 +179,7 @@ func RegistersWithFQDN(documents []config.Document) bool {
 
 // installExtensions finds the field with which Talos once installed system extensions. Only Talos' validation still reads it.
 func installExtensions(documents []config.Document) []Finding {
-	if machine, _ := merge.Legacy(documents); machine.MachineInstall == nil || len(machine.MachineInstall.InstallExtensions) == 0 {
+	if machine, _ := merge.Legacy(documents); len(orEmpty(machine.MachineInstall).InstallExtensions) == 0 {
 		return nil
 	}
 

@@ -97,10 +97,8 @@ func kubePrismUsers(documents []config.Document, port int) []string {
 		add(manifest.InlineManifestName, manifest.InlineManifestContents)
 	}
 
-	for _, document := range documents {
-		if manifest, ok := document.(config.K8sInlineManifestConfig); ok {
-			add(manifest.Name(), manifest.Contents())
-		}
+	for _, manifest := range merge.FindAll[config.K8sInlineManifestConfig](documents) {
+		add(manifest.Name(), manifest.Contents())
 	}
 
 	return users

@@ -171,13 +171,7 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 
 	var findings []Finding
 
-	for _, row := range present {
-		if slices.ContainsFunc(present, func(other moved) bool {
-			return strings.HasPrefix(other.pointer, row.pointer+"/")
-		}) {
-			continue
-		}
-
+	for _, row := range deepest(present) {
 		found := row.finding(contract, refused[row.kind])
 		if !slices.ContainsFunc(findings, found.Same) {
 			findings = append(findings, found)
@@ -187,13 +181,17 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 	return findings
 }
 
+// deepest drops each row that another row with a deeper pointer replaces.
+func deepest(rows []moved) []moved {
+	return slices.DeleteFunc(slices.Clone(rows), func(row moved) bool {
+		return slices.ContainsFunc(rows, func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") })
+	})
+}
+
 // finding directs the user to the form that the contract uses.
 func (m moved) finding(contract version.Contract, modern merge.ID) Finding {
 	if contract.AtLeast(m.since) {
-		return Finding{
-			Document: legacyID, Field: m.pointer,
-			Err: fmt.Errorf("config contract %s has a dedicated document for this: write it as %s", contract, m.write),
-		}
+		return findingf(legacyID, m.pointer, "config contract %s has a dedicated document for this: write it as %s", contract, m.write)
 	}
 
 	return Finding{

@@ -23,21 +23,16 @@ import (
 
 // legacyLinks applies the link document checks to legacy interfaces.
 func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
-	machine, _ := merge.Legacy([]config.Document{document})
-	if machine.MachineNetwork == nil {
-		return
-	}
-
-	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+	for i, device := range legacyDevices([]config.Document{document}) {
 		at := fmt.Sprintf("/machine/network/interfaces/%d", i)
 
 		s.reference(at+"/interface", device.DeviceInterface)
-		s.legacyMTU(at+"/mtu", device.DeviceMTU)
+		s.mtu(at+"/mtu", int64(device.DeviceMTU))
 		s.legacyRoutes(at, device.DeviceRoutes)
 
 		for j, vlan := range device.DeviceVlans {
 			at := fmt.Sprintf("%s/vlans/%d", at, j)
-			s.legacyMTU(at+"/mtu", int(vlan.VlanMTU))
+			s.mtu(at+"/mtu", int64(vlan.VlanMTU))
 			s.legacyRoutes(at, vlan.VlanRoutes)
 
 			if vlan.VlanID < 1 || vlan.VlanID > 4094 {
@@ -45,16 +40,6 @@ func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 			}
 		}
 	}
-}
-
-func (s *valueChecker) legacyMTU(pointer string, mtu int) {
-	if mtu < 0 || mtu > largestMTU {
-		s.add(pointer, fmt.Errorf("is %d, but the kernel accepts %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
-
-		return
-	}
-
-	s.mtu(pointer, uint32(mtu)) //nolint:gosec // bounded above
 }
 
 // legacyRoutes checks the values that parse. Talos rejects the rest.
@@ -77,17 +62,18 @@ var bindOptions = []string{
 
 // legacyValues checks the settings that exist only in the legacy document.
 func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
-	if machine.MachineKubelet != nil {
-		for i, mount := range machine.MachineKubelet.KubeletExtraMounts {
-			s.extraMount(fmt.Sprintf("/machine/kubelet/extraMounts/%d", i), mount)
-		}
+	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
+		s.extraMount(fmt.Sprintf("/machine/kubelet/extraMounts/%d", i), mount)
 	}
 
 	if install := machine.MachineInstall; install != nil && install.InstallDisk != "" && !isDevice(install.InstallDisk) {
 		s.add("/machine/install/disk", errors.New("is not a device path, and Talos would not be installed: use an absolute path, such as /dev/sda"))
 	}
 
-	s.programVolumes(cluster)
+	for pointer, volume := range podVolumes(cluster) {
+		s.wholePath(pointer+"/hostPath", volume.VolumeHostPath)
+		s.wholePath(pointer+"/mountPath", volume.VolumeMountPath)
+	}
 
 	for i, disk := range machine.MachineDisks {
 		s.disk(fmt.Sprintf("/machine/disks/%d", i), disk)
@@ -176,18 +162,9 @@ func (s *valueChecker) variables(document config.Document) {
 	case *v1alpha1.Config:
 		machine, cluster := merge.Legacy([]config.Document{typed})
 		look("/machine/env", machine.MachineEnv, runtime.POSIX1EnvKeyRegex.MatchString)
-
-		if cluster.APIServerConfig != nil {
-			look("/cluster/apiServer/env", cluster.APIServerConfig.EnvConfig, ofPod)
-		}
-
-		if cluster.ControllerManagerConfig != nil {
-			look("/cluster/controllerManager/env", cluster.ControllerManagerConfig.EnvConfig, ofPod)
-		}
-
-		if cluster.SchedulerConfig != nil {
-			look("/cluster/scheduler/env", cluster.SchedulerConfig.EnvConfig, ofPod)
-		}
+		look("/cluster/apiServer/env", orEmpty(cluster.APIServerConfig).EnvConfig, ofPod)
+		look("/cluster/controllerManager/env", orEmpty(cluster.ControllerManagerConfig).EnvConfig, ofPod)
+		look("/cluster/scheduler/env", orEmpty(cluster.SchedulerConfig).EnvConfig, ofPod)
 	}
 }
 
@@ -204,16 +181,5 @@ func isReadOnly(name string) bool {
 func (s *valueChecker) wholePath(pointer, name string) {
 	if name != "" && !path.IsAbs(name) {
 		s.add(pointer, errors.New("is not an absolute path: start it with /"))
-	}
-}
-
-// programVolumes validates the extra volumes of control-plane components.
-func (s *valueChecker) programVolumes(cluster *v1alpha1.ClusterConfig) {
-	for _, program := range podVolumes(cluster) {
-		for i, volume := range program.volumes {
-			at := fmt.Sprintf("/cluster/%s/extraVolumes/%d", program.field, i)
-			s.wholePath(at+"/hostPath", volume.VolumeHostPath)
-			s.wholePath(at+"/mountPath", volume.VolumeMountPath)
-		}
 	}
 }

@@ -64,21 +64,11 @@ func (p *linkPlan) add(id merge.ID, document config.Document) {
 
 // legacy records the legacy bonds and bridges. Machinery already checks them against each other.
 func (p *linkPlan) legacy(documents []config.Document) {
-	machine, _ := merge.Legacy(documents)
-	if machine.MachineNetwork == nil {
-		return
-	}
-
-	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+	for i, device := range legacyDevices(documents) {
 		at := fmt.Sprintf("/machine/network/interfaces/%d/", i)
 
-		if device.DeviceBond != nil {
-			p.remember(device.DeviceInterface, at+"bond/interfaces", device.DeviceBond.BondInterfaces)
-		}
-
-		if device.DeviceBridge != nil {
-			p.remember(device.DeviceInterface, at+"bridge/interfaces", device.DeviceBridge.BridgedInterfaces)
-		}
+		p.remember(device.DeviceInterface, at+"bond/interfaces", orEmpty(device.DeviceBond).BondInterfaces)
+		p.remember(device.DeviceInterface, at+"bridge/interfaces", orEmpty(device.DeviceBridge).BridgedInterfaces)
 	}
 }
 
@@ -135,10 +125,8 @@ func (p *linkPlan) circles() []Finding {
 	follow = func(name string, path []string) {
 		for _, next := range p.needs[name] {
 			if from := slices.Index(path, next.name); from >= 0 {
-				findings = append(findings, Finding{
-					Document: next.at.id, Field: next.at.pointer,
-					Err: fmt.Errorf("makes the link depend on itself (%s), so it cannot be created", strings.Join(append(slices.Clone(path[from:]), next.name), " on ")),
-				})
+				findings = append(findings, findingf(next.at.id, next.at.pointer,
+					"makes the link depend on itself (%s), so it cannot be created", strings.Join(append(slices.Clone(path[from:]), next.name), " on ")))
 
 				continue
 			}
@@ -170,10 +158,8 @@ func (c *claims) claim(id merge.ID, pointer, sort, name string) {
 	key := sort + " " + name
 
 	if other, double := c.taken[key]; double && name != "" {
-		c.findings = append(c.findings, Finding{
-			Document: id, Field: pointer,
-			Err: fmt.Errorf("%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort),
-		})
+		c.findings = append(c.findings, findingf(id, pointer,
+			"%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort))
 
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
@@ -71,14 +72,8 @@ func (s *valueChecker) onLinks(document config.Document) {
 		if from, to := typed.RuleSrc.Prefix, typed.RuleDst.Prefix; from.IsValid() && to.IsValid() && from.Addr().Is4() != to.Addr().Is4() {
 			s.add("/dst", fmt.Errorf("%s and the source %s have different address families, so no packet can match: write a rule for each", to, from))
 		}
-	case *network.DHCPv4ConfigV1Alpha1:
-		s.reference("/name", typed.MetaName)
-	case *network.DHCPv6ConfigV1Alpha1:
-		s.reference("/name", typed.MetaName)
-	case *network.EthernetConfigV1Alpha1:
-		s.reference("/name", typed.MetaName)
-	case *network.LinkAliasConfigV1Alpha1:
-		s.reference("/name", typed.MetaName)
+	case *network.DHCPv4ConfigV1Alpha1, *network.DHCPv6ConfigV1Alpha1, *network.EthernetConfigV1Alpha1, *network.LinkAliasConfigV1Alpha1:
+		s.reference("/name", s.id.Name)
 	case *network.Layer2VIPConfigV1Alpha1:
 		s.reference("/link", typed.LinkName)
 	case *network.HCloudVIPConfigV1Alpha1:
@@ -120,7 +115,7 @@ func (s *valueChecker) linkName(name string) {
 }
 
 func (s *valueChecker) link(at string, link *network.CommonLinkConfig) {
-	s.mtu(at+"/mtu", link.LinkMTU)
+	s.mtu(at+"/mtu", int64(link.LinkMTU))
 
 	for i, each := range link.LinkAddresses {
 		if each.AddressAddress.Addr().IsMulticast() {
@@ -130,7 +125,7 @@ func (s *valueChecker) link(at string, link *network.CommonLinkConfig) {
 
 	for i, route := range link.LinkRoutes {
 		pointer := fmt.Sprintf("%s/routes/%d", at, i)
-		s.mtu(pointer+"/mtu", route.RouteMTU)
+		s.mtu(pointer+"/mtu", int64(route.RouteMTU))
 
 		if route.RouteDestination == (meta.Prefix{}) && route.RouteGateway == (meta.Addr{}) {
 			s.add(pointer, errors.New("is an empty route: set gateway, destination, or both"))
@@ -142,7 +137,7 @@ func (s *valueChecker) link(at string, link *network.CommonLinkConfig) {
 	}
 }
 
-func (s *valueChecker) mtu(pointer string, mtu uint32) {
+func (s *valueChecker) mtu(pointer string, mtu int64) {
 	if mtu != 0 && (mtu < smallestMTU || mtu > largestMTU) {
 		s.add(pointer, fmt.Errorf("is %d, but the kernel accepts %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
 	}
@@ -196,13 +191,12 @@ func bondChecks(documents []config.Document) []Finding {
 
 	found.emptyBonds(documents)
 
-	for _, document := range documents {
-		bond, ok := document.(*network.BondConfigV1Alpha1)
-		if !ok || bond.BondARPInterval == nil || *bond.BondARPInterval == 0 {
+	for _, bond := range merge.FindAll[*network.BondConfigV1Alpha1](documents) {
+		if ptr.Deref(bond.BondARPInterval, 0) == 0 {
 			continue
 		}
 
-		found.id = merge.IDOf(document)
+		found.id = merge.IDOf(bond)
 
 		if bond.BondMIIMon != nil && *bond.BondMIIMon != 0 {
 			found.add("/arpInterval", errors.New("conflicts with miimon, because a bond supports one monitoring method: remove one"))
@@ -218,14 +212,9 @@ func bondChecks(documents []config.Document) []Finding {
 
 // emptyBonds finds legacy bonds without links. Machinery checks BondConfig documents.
 func (s *valueChecker) emptyBonds(documents []config.Document) {
-	machine, _ := merge.Legacy(documents)
-	if machine.MachineNetwork == nil {
-		return
-	}
-
 	s.id = legacyID
 
-	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+	for i, device := range legacyDevices(documents) {
 		if bond := device.DeviceBond; bond != nil && len(bond.BondInterfaces)+len(bond.BondDeviceSelectors) == 0 {
 			s.add(fmt.Sprintf("/machine/network/interfaces/%d/bond/interfaces", i),
 				errors.New("is empty, and the bond would carry nothing: name the links, or set deviceSelectors"))

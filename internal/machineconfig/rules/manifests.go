@@ -28,11 +28,7 @@ func inlineManifests(patch *merge.Patch, visit func(document merge.ID, pointer, 
 		case *k8s.KubeInlineManifestConfigV1Alpha1:
 			visit(part.ID, "/manifest", typed.ManifestSpec)
 		case *v1alpha1.Config:
-			if typed.ClusterConfig == nil {
-				continue
-			}
-
-			for i, manifest := range typed.ClusterConfig.ClusterInlineManifests {
+			for i, manifest := range orEmpty(typed.ClusterConfig).ClusterInlineManifests {
 				visit(part.ID, fmt.Sprintf("/cluster/inlineManifests/%d/contents", i), manifest.InlineManifestContents)
 			}
 		}
@@ -60,10 +56,8 @@ func badManifests(patch *merge.Patch) []Finding {
 
 		for i, manifest := range typed.ClusterConfig.ClusterInlineManifests {
 			if names[manifest.InlineManifestName] {
-				findings = append(findings, Finding{
-					Document: part.ID, Field: fmt.Sprintf("/cluster/inlineManifests/%d/name", i),
-					Err: errors.New("is the name of another manifest in this list too, which would be lost: choose another"),
-				})
+				findings = append(findings, findingf(part.ID, fmt.Sprintf("/cluster/inlineManifests/%d/name", i),
+					"is the name of another manifest in this list too, which would be lost: choose another"))
 			}
 
 			names[manifest.InlineManifestName] = true
@@ -192,23 +186,12 @@ func doubleManifests(documents []config.Document) []Finding {
 		legacy[manifest.InlineManifestName] = i
 	}
 
-	if len(legacy) == 0 {
-		return nil
-	}
-
 	var findings []Finding
 
-	for _, document := range documents {
-		manifest, ok := document.(*k8s.KubeInlineManifestConfigV1Alpha1)
-		if !ok {
-			continue
-		}
-
+	for _, manifest := range merge.FindAll[*k8s.KubeInlineManifestConfigV1Alpha1](documents) {
 		if i, double := legacy[manifest.MetaName]; double {
-			findings = append(findings, Finding{
-				Document: legacyID, Field: fmt.Sprintf("/cluster/inlineManifests/%d/name", i),
-				Err: fmt.Errorf("is the name of %s too, and Talos would apply one of the two: choose another", merge.IDOf(manifest)),
-			})
+			findings = append(findings, findingf(legacyID, fmt.Sprintf("/cluster/inlineManifests/%d/name", i),
+				"is the name of %s too, and Talos would apply one of the two: choose another", merge.IDOf(manifest)))
 		}
 	}
 

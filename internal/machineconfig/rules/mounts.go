@@ -21,11 +21,7 @@ const longhornDirectory = "/var/lib/longhorn"
 // extraMounts visits the mounts that the config adds to the kubelet. Only the legacy document has them.
 func extraMounts(documents []config.Document, visit func(pointer, source, destination string)) {
 	machine, _ := merge.Legacy(documents)
-	if machine.MachineKubelet == nil {
-		return
-	}
-
-	for i, mount := range machine.MachineKubelet.KubeletExtraMounts {
+	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
 		visit(fmt.Sprintf("/machine/kubelet/extraMounts/%d", i), path.Clean(mount.Source), path.Clean(mount.Destination))
 	}
 }
@@ -64,10 +60,8 @@ func hiddenVolumes(documents []config.Document) []Finding {
 
 		name, _, _ := strings.Cut(below, "/")
 		if volume, ok := volumes[name]; ok {
-			findings = append(findings, Finding{
-				Document: legacyID, Field: pointer,
-				Err: fmt.Errorf("mounts %s, where Talos mounts %s into the kubelet itself, and hides the volume: move any data written through the mount, then remove it", destination, volume),
-			})
+			findings = append(findings, findingf(legacyID, pointer,
+				"mounts %s, where Talos mounts %s into the kubelet itself, and hides the volume: move any data written through the mount, then remove it", destination, volume))
 		}
 	})
 

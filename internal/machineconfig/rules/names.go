@@ -60,9 +60,8 @@ func badHostname(merged *merge.Config) []Finding {
 		look(merge.IDOf(document), "/hostname", document.ConfigHostname)
 	}
 
-	if machine, _ := merge.Legacy(merged.Documents()); machine.MachineNetwork != nil {
-		look(legacyID, "/machine/network/hostname", machine.MachineNetwork.NetworkHostname)
-	}
+	machine, _ := merge.Legacy(merged.Documents())
+	look(legacyID, "/machine/network/hostname", orEmpty(machine.MachineNetwork).NetworkHostname)
 
 	return findings
 }

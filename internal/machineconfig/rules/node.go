@@ -49,13 +49,13 @@ func nodeSettingsOf(merged *merge.Config) []nodeSettings {
 	return settings
 }
 
-// pointer returns the location of an entry, for example under "/machine/nodeLabels" (legacy) or "/labels" (modern).
-func (n nodeSettings) pointer(sort, key string) string {
+// finding locates an error at an entry, for example under "/machine/nodeLabels" (legacy) or "/labels" (modern).
+func (n nodeSettings) finding(sort, key string, err error) Finding {
 	if n.id.Kind == merge.LegacyKind {
 		sort = strings.ToUpper(sort[:1]) + sort[1:]
 	}
 
-	return n.base + sort + "/" + merge.EscapePointer(key)
+	return Finding{Document: n.id, Field: n.base + sort + "/" + merge.EscapePointer(key), Err: err}
 }
 
 var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, so Talos would apply no labels: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")
@@ -66,14 +66,9 @@ func forbiddenLabels(settings nodeSettings) []Finding {
 	var findings []Finding
 
 	for _, key := range slices.Sorted(maps.Keys(settings.labels)) {
-		if !forbiddenToKubelet(key) {
-			continue
+		if forbiddenToKubelet(key) {
+			findings = append(findings, settings.finding("labels", key, errForbiddenLabel))
 		}
-
-		findings = append(findings, Finding{
-			Document: settings.id, Field: settings.pointer("labels", key),
-			Err: errForbiddenLabel,
-		})
 	}
 
 	return findings
@@ -107,7 +102,7 @@ func badEntries(settings nodeSettings, sort string, entries map[string]string, c
 		}
 
 		for _, err := range flatten(check(map[string]string{key: entries[key]})) {
-			findings = append(findings, Finding{Document: settings.id, Field: settings.pointer(sort, key), Err: err})
+			findings = append(findings, settings.finding(sort, key, err))
 		}
 	}
 
@@ -119,16 +114,14 @@ func longhornFindings(settings nodeSettings) []Finding {
 	var findings []Finding
 
 	if value, ok := settings.labels[storage.LonghornCreateDiskLabel]; ok && value != "true" && value != "config" {
-		findings = append(findings, Finding{
-			Document: settings.id, Field: settings.pointer("labels", storage.LonghornCreateDiskLabel),
-			Err: fmt.Errorf("is %q, which Longhorn ignores: set true or config, or remove the label", value),
-		})
+		findings = append(findings, settings.finding("labels", storage.LonghornCreateDiskLabel,
+			fmt.Errorf("is %q, which Longhorn ignores: set true or config, or remove the label", value)))
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(longhornAnnotations)) {
 		if value, ok := settings.annotations[key]; ok {
 			if err := longhornAnnotations[key](value); err != nil {
-				findings = append(findings, Finding{Document: settings.id, Field: settings.pointer("annotations", key), Err: err})
+				findings = append(findings, settings.finding("annotations", key, err))
 			}
 		}
 	}
@@ -147,17 +140,17 @@ func workerTaints(settings nodeSettings, talos version.Talos) []Finding {
 
 	findings := make([]Finding, 0, len(settings.taints))
 	for _, key := range slices.Sorted(maps.Keys(settings.taints)) {
-		findings = append(findings, Finding{Rule: rule, Document: settings.id, Field: settings.pointer("taints", key), Err: errors.New(message)})
+		findings = append(findings, settings.finding("taints", key, errors.New(message)))
 	}
 
-	return findings
+	return tag(rule, findings)
 }
 
 func unknownDiskFields(settings nodeSettings) []Finding {
 	var findings []Finding
 
 	for _, unknown := range storage.UnknownDiskFields(settings.annotations[storage.LonghornDisksConfigAnnotation]) {
-		findings = append(findings, findingf(settings.id, settings.pointer("annotations", storage.LonghornDisksConfigAnnotation), "%s", unknown))
+		findings = append(findings, settings.finding("annotations", storage.LonghornDisksConfigAnnotation, fmt.Errorf("%s", unknown)))
 	}
 
 	return findings

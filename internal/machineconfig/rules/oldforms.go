@@ -67,12 +67,11 @@ func OldForms(contract version.Contract, document config.Document) []OldForm {
 
 	var forms []OldForm
 
-	for _, row := range present {
-		within := func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") }
+	for _, row := range deepest(present) {
 		known := func(form OldForm) bool { return form.Pointer == row.pointer }
 
 		// If several rows match a setting, the first one wins.
-		if !slices.ContainsFunc(present, within) && !slices.ContainsFunc(forms, known) {
+		if !slices.ContainsFunc(forms, known) {
 			forms = append(forms, OldForm{row.pointer, row.write, row.kind})
 		}
 	}

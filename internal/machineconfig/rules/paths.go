@@ -4,7 +4,10 @@ package rules
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -55,41 +58,28 @@ func ownMounts(documents []config.Document) []Finding {
 
 	look := func(document merge.ID, pointer, name, words string, find func(string) (string, bool)) {
 		if owned, ok := find(name); name != "" && ok {
-			findings = append(findings, Finding{
-				Document: document, Field: pointer, Err: fmt.Errorf("%q %s %s, which is reserved for Talos: mount a directory that does not overlap it, such as one below /var/mnt", name, words, owned),
-			})
+			findings = append(findings, findingf(document, pointer,
+				"%q %s %s, which is reserved for Talos: mount a directory that does not overlap it, such as one below /var/mnt", name, words, owned))
 		}
 	}
 
-	legacy := legacyID
 	machine, cluster := merge.Legacy(documents)
 
-	if kubelet := machine.MachineKubelet; kubelet != nil {
-		for i, mount := range kubelet.KubeletExtraMounts {
-			at := fmt.Sprintf("/machine/kubelet/extraMounts/%d", i)
-			look(legacy, at+"/source", mount.Source, "gives the kubelet access to", overOwnPath)
-			look(legacy, at+"/destination", mount.Destination, "would hide", overOwnPath)
-		}
+	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
+		at := fmt.Sprintf("/machine/kubelet/extraMounts/%d", i)
+		look(legacyID, at+"/source", mount.Source, "gives the kubelet access to", overOwnPath)
+		look(legacyID, at+"/destination", mount.Destination, "would hide", overOwnPath)
 	}
 
-	for _, program := range podVolumes(cluster) {
-		for i, volume := range program.volumes {
-			at := fmt.Sprintf("/cluster/%s/extraVolumes/%d", program.field, i)
-			look(legacy, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overOwnPath)
-			look(legacy, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
-		}
+	for at, volume := range podVolumes(cluster) {
+		look(legacyID, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overOwnPath)
+		look(legacyID, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
 	}
 
-	for _, document := range documents {
-		typed, ok := document.(*container.ContainerConfigV1Alpha1)
-		if !ok {
-			continue
-		}
-
-		for i, mount := range typed.MountsConfig {
-			if mount.HostPathMount != nil {
-				look(merge.IDOf(document), fmt.Sprintf("/mounts/%d/hostPath/source", i), mount.HostPathMount.MountSource, "gives the container access to", ownPath)
-			}
+	for _, document := range merge.FindAll[*container.ContainerConfigV1Alpha1](documents) {
+		for i, mount := range document.MountsConfig {
+			at := fmt.Sprintf("/mounts/%d/hostPath/source", i)
+			look(merge.IDOf(document), at, orEmpty(mount.HostPathMount).MountSource, "gives the container access to", ownPath)
 		}
 	}
 
@@ -103,26 +93,21 @@ func overSystem(name string) (string, bool) {
 	return constants.SystemPath, clean == "/" || merge.Within(clean, constants.SystemPath)
 }
 
-// programVolumes holds the legacy extra volumes of a control-plane component.
-type programVolumes struct {
-	field   string
-	volumes []v1alpha1.VolumeMountConfig
-}
-
-func podVolumes(cluster *v1alpha1.ClusterConfig) []programVolumes {
-	var all []programVolumes
-
-	if cluster.APIServerConfig != nil {
-		all = append(all, programVolumes{"apiServer", cluster.APIServerConfig.ExtraVolumesConfig})
+// podVolumes yields the legacy extra volumes of the control-plane components, with their pointers.
+func podVolumes(cluster *v1alpha1.ClusterConfig) iter.Seq2[string, v1alpha1.VolumeMountConfig] {
+	volumes := map[string][]v1alpha1.VolumeMountConfig{
+		"apiServer":         orEmpty(cluster.APIServerConfig).ExtraVolumesConfig,
+		"controllerManager": orEmpty(cluster.ControllerManagerConfig).ExtraVolumesConfig,
+		"scheduler":         orEmpty(cluster.SchedulerConfig).ExtraVolumesConfig,
 	}
 
-	if cluster.ControllerManagerConfig != nil {
-		all = append(all, programVolumes{"controllerManager", cluster.ControllerManagerConfig.ExtraVolumesConfig})
+	return func(yield func(string, v1alpha1.VolumeMountConfig) bool) {
+		for _, component := range slices.Sorted(maps.Keys(volumes)) {
+			for i, volume := range volumes[component] {
+				if !yield(fmt.Sprintf("/cluster/%s/extraVolumes/%d", component, i), volume) {
+					return
+				}
+			}
+		}
 	}
-
-	if cluster.SchedulerConfig != nil {
-		all = append(all, programVolumes{"scheduler", cluster.SchedulerConfig.ExtraVolumesConfig})
-	}
-
-	return all
 }

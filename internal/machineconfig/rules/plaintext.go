@@ -61,13 +61,9 @@ func plainSecrets(patch *merge.Patch, secrets []string) []Finding {
 			continue
 		}
 
-		for _, leaf := range merge.LeavesOf(part.Document) {
-			if merge.WithinAny(leaf.Pointer, secrets) {
-				continue
-			}
-
-			if err := plainSecret(leaf); err != nil {
-				findings = append(findings, Finding{Document: part.ID, Field: leaf.Pointer, Err: err})
+		for pointer, err := range PlainSecrets(part.Document) {
+			if !merge.WithinAny(pointer, secrets) {
+				findings = append(findings, Finding{Document: part.ID, Field: pointer, Err: err})
 			}
 		}
 	}

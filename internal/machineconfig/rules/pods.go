@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -46,17 +47,9 @@ func resourcesIn(documents []config.Document) []podResources {
 	server, manager, scheduler := usual("200m", "512Mi"), usual("50m", "256Mi"), usual("10m", "64Mi")
 
 	_, cluster := merge.Legacy(documents)
-	if cluster.APIServerConfig != nil {
-		legacy("apiServer", cluster.APIServerConfig.ResourcesConfig, server)
-	}
-
-	if cluster.ControllerManagerConfig != nil {
-		legacy("controllerManager", cluster.ControllerManagerConfig.ResourcesConfig, manager)
-	}
-
-	if cluster.SchedulerConfig != nil {
-		legacy("scheduler", cluster.SchedulerConfig.ResourcesConfig, scheduler)
-	}
+	legacy("apiServer", orEmpty(cluster.APIServerConfig).ResourcesConfig, server)
+	legacy("controllerManager", orEmpty(cluster.ControllerManagerConfig).ResourcesConfig, manager)
+	legacy("scheduler", orEmpty(cluster.SchedulerConfig).ResourcesConfig, scheduler)
 
 	for _, document := range documents {
 		modern := func(resources k8s.ResourcesConfig, asks map[string]string) {
@@ -144,9 +137,8 @@ func (m *Machine) portUses(documents []config.Document) []Finding {
 
 	look := func(id merge.ID, pointer string, port int) {
 		if user, taken := used[port]; taken {
-			findings = append(findings, Finding{
-				Document: id, Field: pointer, Err: fmt.Errorf("%d is the port of %s on the machine: choose another, such as %d", port, user, constants.DefaultKubePrismPort),
-			})
+			findings = append(findings, findingf(id, pointer,
+				"%d is the port of %s on the machine: choose another, such as %d", port, user, constants.DefaultKubePrismPort))
 		}
 	}
 
@@ -168,11 +160,9 @@ func APIServerPort(documents []config.Document) int {
 		return *server.PodAPIPort
 	}
 
-	if _, cluster := merge.Legacy(documents); cluster.ControlPlane != nil && cluster.ControlPlane.LocalAPIServerPort != 0 {
-		return cluster.ControlPlane.LocalAPIServerPort
-	}
+	_, cluster := merge.Legacy(documents)
 
-	return constants.DefaultControlPlanePort
+	return cmp.Or(orEmpty(cluster.ControlPlane).LocalAPIServerPort, constants.DefaultControlPlanePort)
 }
 
 // ownPods lists the static pods that Talos manages.
@@ -184,9 +174,8 @@ func foreignPods(documents []config.Document) []Finding {
 
 	look := func(id merge.ID, pointer string, pod map[string]any) {
 		if name := podName(pod); slices.Contains(ownPods, name) {
-			findings = append(findings, Finding{
-				Document: id, Field: pointer, Err: fmt.Errorf("has the name of Talos' own pod %s, and one of the two would not run: choose another name or namespace", name),
-			})
+			findings = append(findings, findingf(id, pointer,
+				"has the name of Talos' own pod %s, and one of the two would not run: choose another name or namespace", name))
 		}
 	}
 
@@ -195,10 +184,8 @@ func foreignPods(documents []config.Document) []Finding {
 		look(legacyID, fmt.Sprintf("/machine/pods/%d", i), pod.Object)
 	}
 
-	for _, document := range documents {
-		if static, ok := document.(*k8s.KubeStaticPodConfigV1Alpha1); ok {
-			look(merge.IDOf(static), "/pod", static.PodSpec.Object)
-		}
+	for _, static := range merge.FindAll[*k8s.KubeStaticPodConfigV1Alpha1](documents) {
+		look(merge.IDOf(static), "/pod", static.PodSpec.Object)
 	}
 
 	return findings

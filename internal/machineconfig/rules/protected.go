@@ -193,17 +193,9 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 // FromBundle reports whether a value comes from the secrets bundle, meaning that it is protected and not a cluster identity
 // field.
 func FromBundle(id merge.ID, pointer string) bool {
-	if id.Kind == merge.LegacyKind {
-		for _, leaf := range protectedLeaves {
-			if leaf.err == errClusterSecret && merge.Within(pointer, leaf.pointer) { //nolint:errorlint // the table's own value
-				return true
-			}
-		}
-
-		return false
-	}
-
-	return protectedKinds[id.Kind] != nil
+	return protectedKinds[id.Kind] != nil || id.Kind == merge.LegacyKind && slices.ContainsFunc(protectedLeaves, func(leaf protectedLeaf) bool {
+		return errors.Is(leaf.err, errClusterSecret) && merge.Within(pointer, leaf.pointer)
+	})
 }
 
 // Protected returns the reason why no patch may change a value, or nil if patches may change it.

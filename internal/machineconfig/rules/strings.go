@@ -53,9 +53,7 @@ func (s *valueChecker) textValues(document config.Document) {
 	case *k8s.KubeFlannelCNIConfigV1Alpha1:
 		s.flannel(typed.FlannelBackendType)
 	case *network.TimeSyncConfigV1Alpha1:
-		if typed.TimePTP != nil {
-			s.each("/ptp/devices", typed.TimePTP.Devices, isDevice, errClock)
-		}
+		s.each("/ptp/devices", orEmpty(typed.TimePTP).Devices, isDevice, errClock)
 	}
 }
 

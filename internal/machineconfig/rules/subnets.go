@@ -31,14 +31,11 @@ func emptyChoices(documents []config.Document) []Finding {
 
 	machine, cluster := merge.Legacy(documents)
 
-	if cluster.EtcdConfig != nil {
-		look(legacyID, "/cluster/etcd/advertisedSubnets", cluster.EtcdConfig.EtcdAdvertisedSubnets)
-		look(legacyID, "/cluster/etcd/listenSubnets", cluster.EtcdConfig.EtcdListenSubnets)
-	}
+	nodeIP := orEmpty(orEmpty(machine.MachineKubelet).KubeletNodeIP)
 
-	if kubelet := machine.MachineKubelet; kubelet != nil && kubelet.KubeletNodeIP != nil {
-		look(legacyID, "/machine/kubelet/nodeIP/validSubnets", kubelet.KubeletNodeIP.KubeletNodeIPValidSubnets)
-	}
+	look(legacyID, "/cluster/etcd/advertisedSubnets", orEmpty(cluster.EtcdConfig).EtcdAdvertisedSubnets)
+	look(legacyID, "/cluster/etcd/listenSubnets", orEmpty(cluster.EtcdConfig).EtcdListenSubnets)
+	look(legacyID, "/machine/kubelet/nodeIP/validSubnets", nodeIP.KubeletNodeIPValidSubnets)
 
 	if node, ok := merge.Find[*k8s.KubeNodeConfigV1Alpha1](documents); ok {
 		look(merge.IDOf(node), "/nodeIP/validSubnets", node.NodeIPConfig.NodeIPValidSubnets)

@@ -168,14 +168,9 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 func legacyVIPs(documents []config.Document) []Finding {
 	const message = "virtual (shared) IP is not allowed on non-controlplane nodes: limit the patch with layer Role and role ControlPlane"
 
-	machine, _ := merge.Legacy(documents)
-	if machine.MachineNetwork == nil {
-		return nil
-	}
-
 	var findings []Finding
 
-	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+	for i, device := range legacyDevices(documents) {
 		at := fmt.Sprintf("/machine/network/interfaces/%d", i)
 		if device.DeviceVIPConfig != nil {
 			findings = append(findings, findingf(legacyID, at+"/vip", message))

@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -31,10 +32,12 @@ type twoForms struct {
 func (t *twoForms) conflict(legacy string, other address, wins, write string) {
 	place := strings.TrimSpace(other.id.String() + " " + other.pointer)
 
-	t.findings = append(t.findings, Finding{
-		Document: legacyID, Field: legacy, twin: other,
-		Err: fmt.Errorf("conflicts with %s, and the node uses %s value regardless of layers: write it as %s, where the later layer wins", place, wins, write),
-	})
+	t.add(legacy, other, fmt.Errorf("conflicts with %s, and the node uses %s value regardless of layers: write it as %s, where the later layer wins",
+		place, wins, write))
+}
+
+func (t *twoForms) add(legacy string, twin address, err error) {
+	t.findings = append(t.findings, Finding{Document: legacyID, Field: legacy, Err: err, twin: twin})
 }
 
 const (
@@ -44,10 +47,6 @@ const (
 
 // entries compares two maps.
 func (t *twoForms) entries(legacyPointer string, legacy map[string]string, id merge.ID, pointer string, modern map[string]string, name func(string) string) {
-	if len(legacy) == 0 || len(modern) == 0 {
-		return
-	}
-
 	spelt := make(map[string]string, len(modern))
 	for key := range modern {
 		spelt[name(key)] = key
@@ -111,22 +110,18 @@ func (t *twoForms) registry(machine *v1alpha1.MachineConfig, id merge.ID, docume
 			t.conflict("/machine/registries/mirrors/"+host, address{id: id}, winsDocument, id.Kind)
 		}
 	case *cri.RegistryAuthConfigV1Alpha1:
-		if auth := registryOf(machine, id.Name).RegistryAuth; auth != nil && !sameAuth(auth, typed) {
+		if auth := orEmpty(machine.MachineRegistries.RegistryConfig[id.Name]).RegistryAuth; auth != nil && !sameAuth(auth, typed) {
 			t.conflict("/machine/registries/config/"+host+"/auth", address{id: id}, winsDocument, id.Kind)
 		}
 	case *cri.RegistryTLSConfigV1Alpha1:
-		if tls := registryOf(machine, id.Name).RegistryTLS; tls != nil && !sameTLS(tls, typed) {
+		if tls := orEmpty(machine.MachineRegistries.RegistryConfig[id.Name]).RegistryTLS; tls != nil && !sameTLS(tls, typed) {
 			t.conflict("/machine/registries/config/"+host+"/tls", address{id: id}, winsDocument, id.Kind)
 		}
 	}
 }
 
 func (t *twoForms) module(machine *v1alpha1.MachineConfig, id merge.ID, module *runtime.KernelModuleConfigV1Alpha1) {
-	if machine.MachineKernel == nil {
-		return
-	}
-
-	for i, each := range machine.MachineKernel.KernelModules {
+	for i, each := range orEmpty(machine.MachineKernel).KernelModules {
 		if each.ModuleName == module.MetaName && !slices.Equal(each.ModuleParameters, module.ModuleParameters) {
 			t.conflict(fmt.Sprintf("/machine/kernel/modules/%d", i), address{id: id}, winsDocument, id.Kind)
 		}
@@ -135,28 +130,12 @@ func (t *twoForms) module(machine *v1alpha1.MachineConfig, id merge.ID, module *
 
 // udev finds legacy rules that are lost because the document replaces all of them.
 func (t *twoForms) udev(machine *v1alpha1.MachineConfig, id merge.ID, document *runtime.UdevRulesConfigV1Alpha1) {
-	if machine.MachineUdev == nil {
-		return
-	}
-
-	for i, rule := range machine.MachineUdev.UdevRules {
-		if slices.Contains(document.UdevRules, rule) {
-			continue
+	for i, rule := range orEmpty(machine.MachineUdev).UdevRules {
+		if !slices.Contains(document.UdevRules, rule) {
+			t.add(fmt.Sprintf("/machine/udev/rules/%d", i), address{id, "/rules"},
+				fmt.Errorf("is ignored, because the node uses only the rules of %s: write it as %s (rules)", id, id.Kind))
 		}
-
-		t.findings = append(t.findings, Finding{
-			Document: legacyID, Field: fmt.Sprintf("/machine/udev/rules/%d", i), twin: address{id, "/rules"},
-			Err: fmt.Errorf("is ignored, because the node uses only the rules of %s: write it as %s (rules)", id, id.Kind),
-		})
 	}
-}
-
-func registryOf(machine *v1alpha1.MachineConfig, host string) *v1alpha1.RegistryConfig {
-	if registry := machine.MachineRegistries.RegistryConfig[host]; registry != nil {
-		return registry
-	}
-
-	return &v1alpha1.RegistryConfig{}
 }
 
 func sameMirror(a, b config.RegistryMirrorConfig) bool {
@@ -187,22 +166,14 @@ func podName(pod map[string]any) string {
 	namespace, _ := metadata["namespace"].(string)
 	name, _ := metadata["name"].(string)
 
-	if namespace == "" {
-		namespace = "default"
-	}
-
-	return namespace + "/" + name
+	return cmp.Or(namespace, "default") + "/" + name
 }
 
 // link compares single-valued settings. Addresses and routes from both forms are combined.
 func (t *twoForms) link(machine *v1alpha1.MachineConfig, id merge.ID, document config.Document, link config.NetworkCommonLinkConfig) {
-	if machine.MachineNetwork == nil {
-		return
-	}
-
 	_, physical := document.(*network.LinkConfigV1Alpha1)
 
-	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+	for i, device := range orEmpty(machine.MachineNetwork).NetworkInterfaces {
 		at := fmt.Sprintf("/machine/network/interfaces/%d", i)
 
 		for j, vlan := range device.DeviceVlans {
@@ -228,10 +199,8 @@ func (t *twoForms) link(machine *v1alpha1.MachineConfig, id merge.ID, document c
 }
 
 func (t *twoForms) twoLinks(legacy string, id merge.ID) {
-	t.findings = append(t.findings, Finding{
-		Document: legacyID, Field: legacy, twin: address{id: id},
-		Err: fmt.Errorf("configures the same link as %s, and the node mixes both: write all of it as %s, where the later layer wins", id, id.Kind),
-	})
+	t.add(legacy, address{id: id},
+		fmt.Errorf("configures the same link as %s, and the node mixes both: write all of it as %s, where the later layer wins", id, id.Kind))
 }
 
 // kernelParameter normalizes a parameter name to slash-separated form. As in sysctl, the first "." or "/" is the separator,

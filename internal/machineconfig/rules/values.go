@@ -81,15 +81,11 @@ func (s *valueChecker) legacy(documents []config.Document) {
 	s.headers("/cluster/extraManifestHeaders", cluster.ExtraManifestHeaders)
 	s.legacyValues(machine, cluster)
 
-	if machine.MachineKernel != nil {
-		for i, module := range machine.MachineKernel.KernelModules {
-			s.module(fmt.Sprintf("/machine/kernel/modules/%d/name", i), module.ModuleName)
-		}
+	for i, module := range orEmpty(machine.MachineKernel).KernelModules {
+		s.module(fmt.Sprintf("/machine/kernel/modules/%d/name", i), module.ModuleName)
 	}
 
-	if machine.MachineUdev != nil {
-		s.udev("/machine/udev/rules", machine.MachineUdev.UdevRules)
-	}
+	s.udev("/machine/udev/rules", orEmpty(machine.MachineUdev).UdevRules)
 
 	for i, file := range machine.MachineFiles {
 		if file.FilePath == criCustomization {

@@ -193,10 +193,8 @@ func missingVolumes(documents []config.Document) []Finding {
 
 		for i, mount := range typed.MountsConfig {
 			if mount.UserVolumeMount != nil && mount.UserVolumeMount.VolumeName != "" && !volumes[mount.UserVolumeMount.VolumeName] {
-				findings = append(findings, Finding{
-					Document: merge.IDOf(document), Field: fmt.Sprintf("/mounts/%d/userVolume/name", i),
-					Err: fmt.Errorf("the machine has no volume %q, and the container would wait for it: add a UserVolumeConfig of that name, or correct it", mount.UserVolumeMount.VolumeName),
-				})
+				findings = append(findings, findingf(merge.IDOf(document), fmt.Sprintf("/mounts/%d/userVolume/name", i),
+					"the machine has no volume %q, and the container would wait for it: add a UserVolumeConfig of that name, or correct it", mount.UserVolumeMount.VolumeName))
 			}
 		}
 	}
