@@ -5,19 +5,17 @@ package metrics
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -36,7 +34,7 @@ func (i *Inventory) collectCluster(ctx context.Context, cluster client.ObjectKey
 
 	to <- prometheus.MustNewConstMetric(i.bundles, prometheus.GaugeValue, 1, cluster.Namespace, cluster.Name, state)
 
-	talosconfig, err := i.secret(ctx, cluster.Namespace, secrets.TalosconfigName(cluster.Name))
+	talosconfig, err := objects.FindSecret(ctx, i.reader, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.TalosconfigName(cluster.Name)})
 	if err != nil {
 		return err
 	}
@@ -50,7 +48,7 @@ func (i *Inventory) collectCluster(ctx context.Context, cluster client.ObjectKey
 	report(expiries)
 
 	if talosconfig != nil {
-		report(i.expiries.of(talosconfig, talosconfigExpiry))
+		report(i.expiriesOf(talosconfig, talosconfigExpiry))
 	}
 
 	return nil
@@ -58,13 +56,9 @@ func (i *Inventory) collectCluster(ctx context.Context, cluster client.ObjectKey
 
 // bundle returns the state of the cluster's secrets and the expiry of its CAs.
 func (i *Inventory) bundle(ctx context.Context, key client.ObjectKey) (string, map[string]time.Time, error) {
-	cluster := &clusterv1.Cluster{}
-
-	switch err := i.reader.Get(ctx, key, cluster); {
-	case apierrors.IsNotFound(err):
-		return bundleAwaited, nil, nil
-	case err != nil:
-		return "", nil, fmt.Errorf("cluster %s: %w", key, err)
+	cluster, err := objects.Find[clusterv1.Cluster](ctx, i.reader, key.Namespace, key.Name)
+	if cluster == nil {
+		return bundleAwaited, nil, err
 	}
 
 	state, err := i.secrets.State(ctx, cluster)
@@ -74,7 +68,7 @@ func (i *Inventory) bundle(ctx context.Context, key client.ObjectKey) (string, m
 
 	var expiries map[string]time.Time
 	if state.Bundle != nil {
-		expiries = i.expiries.of(state.Bundle, authorityExpiries)
+		expiries = i.expiriesOf(state.Bundle, authorityExpiries)
 	}
 
 	return reasonOf(state), expiries, nil
@@ -89,22 +83,6 @@ func reasonOf(state clustersecrets.State) string {
 	default:
 		return bundleAvailable
 	}
-}
-
-// secret returns a cached cluster Secret with its values, or nil if it does not exist.
-func (i *Inventory) secret(ctx context.Context, namespace, name string) (*corev1.Secret, error) {
-	secret := &corev1.Secret{}
-
-	err := i.reader.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, secret)
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-
-	if err != nil {
-		return nil, fmt.Errorf("secret %s/%s: %w", namespace, name, err)
-	}
-
-	return secret, nil
 }
 
 // authorityExpiries is empty for a bundle that cannot be read.
@@ -128,31 +106,15 @@ func talosconfigExpiry(secret *corev1.Secret) map[string]time.Time {
 	return map[string]time.Time{secrets.TalosconfigClient: expiry}
 }
 
-// maxExpiries limits expiryCache, which holds two Secrets per cluster.
+// maxExpiries limits the cache of expiry times, which holds two Secrets per cluster.
 const maxExpiries = 4096
 
-// expiryCache caches expiry times by Secret version, so that certificates are not parsed on every scrape.
-type expiryCache struct {
-	mu    sync.Mutex
-	known *lru.Cache
-}
-
-func newExpiryCache() *expiryCache { return &expiryCache{known: lru.New(maxExpiries)} }
-
-func (c *expiryCache) of(secret *corev1.Secret, read func(*corev1.Secret) map[string]time.Time) map[string]time.Time {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	key := inputs.ContentVersion(secret)
-
-	if cached, ok := c.known.Get(key); ok {
-		if expiries, ok := cached.(map[string]time.Time); ok {
-			return expiries
-		}
+// expiriesOf caches expiry times by Secret version, so that certificates are not parsed on every scrape.
+func (i *Inventory) expiriesOf(secret *corev1.Secret, read func(*corev1.Secret) map[string]time.Time) map[string]time.Time {
+	version := inputs.ContentVersion(secret)
+	if expiries, ok := i.expiries.Get(version); ok {
+		return expiries
 	}
 
-	expiries := read(secret)
-	c.known.Add(key, expiries)
-
-	return expiries
+	return i.expiries.GetOrAdd(version, read(secret))
 }

@@ -17,6 +17,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
@@ -27,7 +29,7 @@ const collectTimeout = 10 * time.Second
 type Inventory struct {
 	reader   client.Reader
 	secrets  secretsKeeper
-	expiries *expiryCache
+	expiries *lru.Cache[inputs.Version, map[string]time.Time]
 
 	conditions, bundles, certificates *prometheus.Desc
 }
@@ -46,7 +48,7 @@ func NewInventory(reader client.Reader, keeper secretsKeeper) *Inventory {
 	return &Inventory{
 		reader:       reader,
 		secrets:      keeper,
-		expiries:     newExpiryCache(),
+		expiries:     lru.New[inputs.Version, map[string]time.Time](maxExpiries),
 		conditions:   describe(conditions),
 		bundles:      describe(bundleState),
 		certificates: describe(certificateExpiry),
@@ -89,28 +91,32 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 
 	tally, clusters := tally{}, map[client.ObjectKey]bool{}
 
+	configs, clusterConfigs, patches := &bootstrapv1.TalosConfigList{}, &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigPatchList{}
+
 	var faults []error
 
-	faults = append(faults, each(ctx, i.reader, &bootstrapv1.TalosConfigList{}, func(list *bootstrapv1.TalosConfigList) {
-		for j := range list.Items {
-			config := &list.Items[j]
-			tally.add(machineconfig.KindTalosConfig, config.Status.Conditions)
+	// The objects are not copied, and must not be changed.
+	for _, list := range []client.ObjectList{configs, clusterConfigs, patches} {
+		if err := i.reader.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
+			faults = append(faults, fmt.Errorf("list %T: %w", list, err))
+		}
+	}
 
-			if cluster := config.Labels[clusterv1.ClusterNameLabel]; cluster != "" {
-				clusters[client.ObjectKey{Namespace: config.Namespace, Name: cluster}] = true
-			}
+	for _, config := range configs.Items {
+		tally.add(machineconfig.KindTalosConfig, config.Status.Conditions)
+
+		if cluster := config.Labels[clusterv1.ClusterNameLabel]; cluster != "" {
+			clusters[client.ObjectKey{Namespace: config.Namespace, Name: cluster}] = true
 		}
-	}))
-	faults = append(faults, each(ctx, i.reader, &bootstrapv1.TalosClusterConfigList{}, func(list *bootstrapv1.TalosClusterConfigList) {
-		for j := range list.Items {
-			tally.add(machineconfig.KindTalosClusterConfig, list.Items[j].Status.Conditions)
-		}
-	}))
-	faults = append(faults, each(ctx, i.reader, &bootstrapv1.TalosConfigPatchList{}, func(list *bootstrapv1.TalosConfigPatchList) {
-		for j := range list.Items {
-			tally.add(machineconfig.KindTalosConfigPatch, list.Items[j].Status.Conditions)
-		}
-	}))
+	}
+
+	for _, config := range clusterConfigs.Items {
+		tally.add(machineconfig.KindTalosClusterConfig, config.Status.Conditions)
+	}
+
+	for _, patch := range patches.Items {
+		tally.add(machineconfig.KindTalosConfigPatch, patch.Status.Conditions)
+	}
 
 	for labels, count := range tally {
 		to <- prometheus.MustNewConstMetric(i.conditions, prometheus.GaugeValue, float64(count),
@@ -124,17 +130,6 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	if err := errors.Join(faults...); err != nil {
 		ctrl.Log.WithName("metrics").Error(err, "Failed to collect some inventory metrics")
 	}
-}
-
-// each reads a list without copying its objects, which must not be changed.
-func each[L client.ObjectList](ctx context.Context, reader client.Reader, list L, visit func(L)) error {
-	if err := reader.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-		return fmt.Errorf("list for %T: %w", list, err)
-	}
-
-	visit(list)
-
-	return nil
 }
 
 // said is the label set of the conditions metric.

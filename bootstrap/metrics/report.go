@@ -3,6 +3,7 @@
 package metrics
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -65,11 +66,7 @@ func Rendered() {
 // RenderFailed counts a failure to render or write a machine config. reason is the condition reason, or empty for a retried
 // failure that changes no condition.
 func RenderFailed(reason string) {
-	if reason == "" {
-		reason = reasonError
-	}
-
-	rendersCounter.WithLabelValues(resultFailure, reason).Inc()
+	rendersCounter.WithLabelValues(resultFailure, cmp.Or(reason, reasonError)).Inc()
 }
 
 // RenderTook records the duration of one render.

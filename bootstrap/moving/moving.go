@@ -13,13 +13,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -41,7 +41,7 @@ type Labeller struct {
 	writer client.Writer
 	reader *inputs.Reader
 	clock  clock.PassiveClock
-	tried  *lru.Cache
+	tried  *lru.Cache[types.UID, attempt]
 
 	// failing tracks write errors other than rejections, by object.
 	failing *reporting.Failing
@@ -49,7 +49,7 @@ type Labeller struct {
 
 // NewLabeller returns a Labeller. reader provides the labels of all Secrets and ConfigMaps.
 func NewLabeller(writer client.Writer, reader *inputs.Reader, clock clock.PassiveClock) *Labeller {
-	return &Labeller{writer: writer, reader: reader, clock: clock, tried: lru.New(maxTried), failing: reporting.NewFailing(clock)}
+	return &Labeller{writer: writer, reader: reader, clock: clock, tried: lru.New[types.UID, attempt](maxTried), failing: reporting.NewFailing(clock)}
 }
 
 // attempt records the patch of an object.
@@ -122,9 +122,7 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 		return lack{}, nil
 	}
 
-	if cached, ok := l.tried.Get(object.UID); ok {
-		last, _ := cached.(attempt)
-
+	if last, ok := l.tried.Get(object.UID); ok {
 		switch same := last.version == object.ResourceVersion; {
 		case last.refused != "" && l.clock.Since(last.at) < refusalPause:
 			return refused(last.refused), nil

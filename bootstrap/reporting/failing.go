@@ -12,11 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -48,9 +50,10 @@ func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // Failing tracks how long each object has had errors unrelated to its inputs.
 type Failing struct {
-	clock   clock.PassiveClock
+	clock clock.PassiveClock
+
 	mu      sync.Mutex
-	objects *lru.Cache
+	objects *lru.Cache[types.UID, failure]
 }
 
 // failure is one object's state. said is empty until it is reported.
@@ -61,7 +64,7 @@ type failure struct {
 
 // NewFailing returns an empty tracker.
 func NewFailing(clock clock.PassiveClock) *Failing {
-	return &Failing{clock: clock, objects: lru.New(maxFailing)}
+	return &Failing{clock: clock, objects: lru.New[types.UID, failure](maxFailing)}
 }
 
 // Say returns the condition message for an error, or "" if it should not be reported yet. RBAC errors are reported
@@ -77,12 +80,7 @@ func (f *Failing) Say(object types.UID, err error) string {
 
 	now := f.clock.Now()
 
-	cached, _ := f.objects.Get(object)
-	known, ok := cached.(failure)
-
-	if !ok {
-		known = failure{since: now}
-	}
+	known := f.objects.GetOrAdd(object, failure{since: now})
 
 	said := secrets.Denied(err)
 	if said == "" && now.Sub(known.since) >= Patience {
@@ -121,4 +119,12 @@ func (f *Failing) Passed(object types.UID) {
 	defer f.mu.Unlock()
 
 	f.objects.Remove(object)
+}
+
+// Retried is a reconciler whose backoff is capped.
+type Retried = retry.Capped
+
+// Retry wraps a reconciler so that failures are retried within a minute. The controller must watch its Source.
+func Retry(reconciler reconcile.Reconciler) *Retried {
+	return retry.Within(time.Minute, reconciler)
 }

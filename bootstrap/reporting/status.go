@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 )
 
@@ -60,7 +61,7 @@ func (w Writer) Write(ctx context.Context, before, now client.Object) (ctrl.Resu
 		return ctrl.Result{}, nil
 	}
 
-	err := w.Client.Status().Patch(ctx, now, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	err := w.Client.Status().Patch(ctx, now, objects.IfUnchanged(before))
 
 	switch {
 	case err == nil:

@@ -3,6 +3,7 @@
 package reporting
 
 import (
+	"cmp"
 	"fmt"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -25,11 +26,7 @@ func NoCluster(target bootstrapv1.ClusterTargeting, namespace string, clusters [
 
 	message := fmt.Sprintf("spec.clusterName: Cluster %q does not exist in namespace %s", target.ClusterName, namespace)
 
-	if near := suggest.Nearest(target.ClusterName, names); near != "" {
-		return fmt.Sprintf("%s: did you mean %q?", message, near)
-	}
-
-	if near := suggest.Longer(target.ClusterName, names); near != "" {
+	if near := cmp.Or(suggest.Nearest(target.ClusterName, names), suggest.Longer(target.ClusterName, names)); near != "" {
 		return fmt.Sprintf("%s: did you mean %q?", message, near)
 	}
 

@@ -61,6 +61,13 @@ func WakeLater(forObject MapFunc, after time.Duration) handler.EventHandler {
 	}
 }
 
+// Typed adapts a function to a watch whose objects are of type T.
+func Typed[T client.Object](forObject func(context.Context, T) ([]client.ObjectKey, error)) MapFunc {
+	return func(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+		return forObject(ctx, object.(T))
+	}
+}
+
 // Metadata watches the Secrets or ConfigMaps of a cache that has their metadata only.
 func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr ctrl.Manager) source.Source {
 	object := &metav1.PartialObjectMetadata{}

@@ -4,13 +4,13 @@ package setup
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // cached returns the per-kind cache options. Only cluster Secrets are cached with their values.
@@ -29,12 +29,8 @@ func cached() map[client.Object]cache.ByObject {
 // dataSecrets returns the cache options for Secrets, most of which are bootstrap data. It interns the inputs and contract
 // annotations, which are the same across a pool.
 func dataSecrets() cache.ByObject {
-	return launch.Secrets(isOfCluster, bootstrapv1.RenderedInputsAnnotation, bootstrapv1.ConfigContractAnnotation)
+	return launch.Secrets(launch.IsClusterSecret, bootstrapv1.RenderedInputsAnnotation, bootstrapv1.ConfigContractAnnotation)
 }
 
-// isOfCluster reports whether name is that of a cluster's bundle or a derived Secret.
-func isOfCluster(name string) bool {
-	_, ok := secrets.ClusterOf(name)
-
-	return ok
-}
+// NewScheme returns a scheme with the kinds that the manager reads and writes.
+func NewScheme() *runtime.Scheme { return launch.NewScheme(bootstrapv1.AddToScheme) }

@@ -8,16 +8,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	capisecret "sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // cached returns the per-kind cache options. Only cluster-level Secrets, including the workload kubeconfig, are cached with
@@ -36,9 +38,7 @@ func cached() map[client.Object]cache.ByObject {
 
 // isOfCluster reports whether name is that of a cluster-level Secret.
 func isOfCluster(name string) bool {
-	_, ok := secrets.ClusterOf(name)
-
-	return ok || capisecret.HasPurposeSuffix(name)
+	return launch.IsClusterSecret(name) || capisecret.HasPurposeSuffix(name)
 }
 
 // workloadCache returns the cache options for workload clusters, which trim Nodes and managed fields.
@@ -69,4 +69,9 @@ func isOurs(cluster *clusterv1.Cluster) bool {
 	ref := cluster.Spec.ControlPlaneRef
 
 	return ref.APIGroup == controlplanev1.GroupVersion.Group && ref.Kind == "TalosControlPlane"
+}
+
+// NewScheme returns a scheme with the kinds that the manager reads and writes.
+func NewScheme() *runtime.Scheme {
+	return launch.NewScheme(apiextensionsv1.AddToScheme, bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme)
 }

@@ -111,25 +111,17 @@ func (o *Options) Validate() error {
 			o.RemoteConditionsGracePeriod, leastGracePeriod))
 	}
 
-	if o.HealthInterval < time.Second {
-		faults = append(faults, fmt.Errorf("--health-interval is %s: set at least 1s", o.HealthInterval))
-	}
-
-	if o.PollInterval < time.Second {
-		faults = append(faults, fmt.Errorf("--poll-interval is %s: set at least 1s", o.PollInterval))
-	}
-
-	if o.ClusterCacheConcurrency < 1 {
-		faults = append(faults, fmt.Errorf("--clustercache-concurrency is %d: set at least 1", o.ClusterCacheConcurrency))
-	}
+	faults = append(faults,
+		launch.AtLeast("health-interval", o.HealthInterval, time.Second),
+		launch.AtLeast("poll-interval", o.PollInterval, time.Second),
+		launch.AtLeast("clustercache-concurrency", o.ClusterCacheConcurrency, 1),
+	)
 
 	if o.ClusterCacheQPS <= 0 {
 		faults = append(faults, fmt.Errorf("--clustercache-client-qps is %g: set more than 0", o.ClusterCacheQPS))
 	}
 
-	if o.ClusterCacheBurst < 1 {
-		faults = append(faults, fmt.Errorf("--clustercache-client-burst is %d: set at least 1", o.ClusterCacheBurst))
-	}
+	faults = append(faults, launch.AtLeast("clustercache-client-burst", o.ClusterCacheBurst, 1))
 
 	return errors.Join(faults...)
 }

@@ -4,6 +4,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -19,11 +20,16 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/extension"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
 	"github.com/maesh-dev/ichor/controlplane/webhooks"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
@@ -147,4 +153,45 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	}
 
 	return withLonghornCache(mgr, clusters)
+}
+
+// addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the connections to
+// the Machines that its last caller did not know.
+func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, options *Options) error {
+	pool := talos.NewPool(talos.Options{Clock: shared.Clock})
+	if err := mgr.Add(pool); err != nil {
+		return fmt.Errorf("add the Talos connection pool: %w", err)
+	}
+
+	reconciler := &nodeoperations.Reconciler{
+		Client: shared.Client, APIReader: shared.APIReader, Metadata: shared.Metadata, Recorder: shared.Recorder, Secrets: shared.Secrets,
+		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod, SnapshotRoot: options.SnapshotRoot,
+		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
+		OperationTiming: options.OperationTiming,
+		RunsOutside:     options.RunsOutside,
+	}
+
+	return reconciler.SetupWithManager(mgr, options.Concurrency)
+}
+
+// longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.
+const longhornCacheIdle = 10 * time.Minute
+
+// withLonghornCache gives all controllers that use the connections one cache of Longhorn's objects.
+func withLonghornCache(mgr ctrl.Manager, clusters clustercache.ClusterCache) (clustercache.ClusterCache, error) {
+	cache := longhorn.NewCache(longhornCacheIdle)
+
+	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
+}
+
+func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache, options *Options) error {
+	deletions := &evacuation.Reconciler{
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), ClusterCache: clusters,
+		Recorder: mgr.GetEventRecorder(managerName), Clock: clock.RealClock{},
+		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
+	}
+	status := &talosstorage.Reconciler{Client: mgr.GetClient(), Clusters: clusters, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval}
+	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
+
+	return errors.Join(deletions.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency))
 }

@@ -6,19 +6,14 @@ package setup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -33,7 +28,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -83,18 +77,10 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 
 // Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
-	atLeast := func(flag string, value, least time.Duration) error {
-		if value < least {
-			return fmt.Errorf("--%s is %s: set at least %s", flag, value, least)
-		}
-
-		return nil
-	}
-
 	return errors.Join(o.Options.Validate(),
-		atLeast("health-interval", o.HealthInterval, time.Second),
-		atLeast("poll-interval", o.PollInterval, time.Second),
-		atLeast("release-timeout", o.Timing.ReleaseTimeout, 2*o.Timing.Retry))
+		launch.AtLeast("health-interval", o.HealthInterval, time.Second),
+		launch.AtLeast("poll-interval", o.PollInterval, time.Second),
+		launch.AtLeast("release-timeout", o.Timing.ReleaseTimeout, 2*o.Timing.Retry))
 }
 
 // Run runs the manager with command-line arguments until ctx is done. Help goes to out.
@@ -119,8 +105,8 @@ func program() launch.Program {
 // NewManager returns a manager with both reconcilers, ready to start. The change functions may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	definition := launch.Manager{
-		Name: managerName, Scheme: newScheme(), Kind: &infrastructurev1.TalosHost{},
-		Objects: map[client.Object]cache.ByObject{&corev1.Secret{}: launch.Secrets(isOfCluster), &infrastructurev1.TalosHostMachine{}: {}},
+		Name: managerName, Scheme: launch.NewScheme(bootstrapv1.AddToScheme, infrastructurev1.AddToScheme), Kind: &infrastructurev1.TalosHost{},
+		Objects: map[client.Object]cache.ByObject{&corev1.Secret{}: launch.Secrets(launch.IsClusterSecret), &infrastructurev1.TalosHostMachine{}: {}},
 	}
 
 	mgr, err := definition.New(ctx, restConfig, &options.Options, change...)
@@ -151,22 +137,4 @@ func (o *Options) controller() controller.Options {
 		MaxConcurrentReconciles: o.Concurrency, ReconciliationTimeout: reconcileTimeout,
 		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, o.PollInterval),
 	}
-}
-
-func newScheme() *runtime.Scheme {
-	scheme := runtime.NewScheme()
-
-	utilruntime.Must(clientgoscheme.AddToScheme(scheme))
-	utilruntime.Must(clusterv1.AddToScheme(scheme))
-	utilruntime.Must(bootstrapv1.AddToScheme(scheme))
-	utilruntime.Must(infrastructurev1.AddToScheme(scheme))
-
-	return scheme
-}
-
-// isOfCluster selects the Secrets that are cached with their values, among them the secrets bundles.
-func isOfCluster(name string) bool {
-	_, ok := secrets.ClusterOf(name)
-
-	return ok
 }

@@ -226,19 +226,19 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 	}
 }
 
-// lastRoute returns the zero value if no route has worked yet.
-func (c *Cluster) lastRoute(machine string) candidate {
+// lastWay returns the zero value if no route has worked yet.
+func (c *Cluster) lastWay(machine string) candidate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	return c.last[machine]
 }
 
-func (c *Cluster) recordRoute(machine string, route candidate) {
+func (c *Cluster) found(machine string, way candidate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.last[machine] = route
+	c.last[machine] = way
 }
 
 func (c *Cluster) close() {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/lru"
+	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
@@ -27,6 +27,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/targeting"
@@ -49,7 +51,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("clustersecrets: Client, Metadata, Secrets and Clock must be set")
 	}
 
-	r.told = lru.New(maxTold)
+	r.told = lru.New[types.UID, string](maxTold)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "clustersecrets")
 
 	carrier := reporting.WakeLater(forCarrier, carrierSettle)
@@ -59,12 +61,12 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		For(&clusterv1.Cluster{}, builder.WithPredicates(clusterChanged())).
 		Named("clustersecrets").
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(forSecret)).
-		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(forTalosConfig), clusterNamed()).
+		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(forCarrier), clusterNamed()).
 		Watches(&clusterv1.Machine{}, carrier, predicate.Or(clustersecrets.CarrierChanged(), addressesChanged())).
 		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&corev1.Secret{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forClusterConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), predicate.GenerationChangedPredicate{}).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, handler.EnqueueRequestsFromMapFunc(forUnlabelled), mgr)).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forUserBundle), mgr)).
 		WatchesRawSource(retried.Source()).
@@ -84,7 +86,7 @@ func forSecret(_ context.Context, object client.Object) []reconcile.Request {
 		return nil
 	}
 
-	return requestFor(object.GetNamespace(), cluster)
+	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: cluster}}}
 }
 
 // forUnlabelled skips labeled Secrets. The manager's cache reports those once it has the change.
@@ -97,27 +99,12 @@ func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Reques
 }
 
 // forClusterConfig maps a TalosClusterConfig to the Clusters that it targets.
-func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	config, ok := object.(*bootstrapv1.TalosClusterConfig)
-	if !ok {
-		return nil, fmt.Errorf("%T is not a TalosClusterConfig", object)
-	}
+func (r *Reconciler) forClusterConfig(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]client.ObjectKey, error) {
+	return objects.Keys(ctx, r.Client, &clusterv1.ClusterList{}, config.Namespace, func(cluster *clusterv1.Cluster) bool {
+		targeted, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, cluster)
 
-	clusters := &clusterv1.ClusterList{}
-	if err := r.Client.List(ctx, clusters, client.InNamespace(config.Namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list Clusters: %w", err)
-	}
-
-	var keys []client.ObjectKey
-
-	for i := range clusters.Items {
-		// The TalosClusterConfig reports an invalid selector.
-		if targeted, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, &clusters.Items[i]); targeted && err == nil {
-			keys = append(keys, client.ObjectKeyFromObject(&clusters.Items[i]))
-		}
-	}
-
-	return keys, nil
+		return targeted && err == nil // The TalosClusterConfig reports an invalid selector.
+	})
 }
 
 // forUserBundle maps a Secret to the Clusters whose TalosClusterConfig names it in spec.secretsRef.
@@ -147,19 +134,6 @@ func forCarrier(_ context.Context, object client.Object) ([]client.ObjectKey, er
 	}
 
 	return []client.ObjectKey{{Namespace: object.GetNamespace(), Name: cluster}}, nil
-}
-
-func forTalosConfig(_ context.Context, object client.Object) []reconcile.Request {
-	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
-	if cluster == "" {
-		return nil
-	}
-
-	return requestFor(object.GetNamespace(), cluster)
-}
-
-func requestFor(namespace, cluster string) []reconcile.Request {
-	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: namespace, Name: cluster}}}
 }
 
 // clusterNamed accepts TalosConfigs that are new or whose labels changed; Cluster API sets them after creation.

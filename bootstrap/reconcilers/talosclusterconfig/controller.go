@@ -11,7 +11,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/lru"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -22,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
@@ -57,9 +57,10 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosClusterConfigs to report on. Empty: all.
 	WatchFilter string
 
-	objects, secrets *lru.Cache
-	failing          *reporting.Failing
-	writer           reporting.Writer
+	objects *lru.Cache[types.UID, rememberedObject]
+	secrets *lru.Cache[clusterKey, rememberedCluster]
+	failing *reporting.Failing
+	writer  reporting.Writer
 }
 
 const (
@@ -97,7 +98,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, fmt.Errorf("observe: %w", err)
 	}
 
-	found, err := r.look(ctx, seen)
+	found, err := r.judge(ctx, seen)
 	if err != nil {
 		return r.failing.NotRead(ctx, r.writer, before, config, err,
 			bootstrapv1.RegistriesResolvedCondition, bootstrapv1.SecretsBundleAvailableCondition, bootstrapv1.TalosClusterConfigReadyCondition)
@@ -122,14 +123,6 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	}
 
 	return result, errors.Join(err, labelErr)
-}
-
-// look calls judge, leaving time to report a timeout.
-func (r *Reconciler) look(ctx context.Context, seen observation) (judgement, error) {
-	ctx, cancel := reporting.WithTimeToTell(ctx)
-	defer cancel()
-
-	return r.judge(ctx, seen)
 }
 
 // label labels the Secrets that the TalosClusterConfig refers to, unless one of its Clusters is paused.

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
@@ -31,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 )
 
 // reconcilerFixture is a Reconciler with a fake client whose live reads can fail.
@@ -76,7 +76,7 @@ func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFix
 	d.r = &Reconciler{
 		Client: d.client, APIReader: live, Inputs: reader, Labels: moving.NewLabeller(d.client, reader, d.clock),
 		Secrets: clustersecrets.New(d.client, live, api, events.NewFakeRecorder(10), d.clock),
-		objects: lru.New(10), secrets: lru.New(10), failing: reporting.NewFailing(d.clock),
+		objects: lru.New[types.UID, rememberedObject](10), secrets: lru.New[clusterKey, rememberedCluster](10), failing: reporting.NewFailing(d.clock),
 		writer: reporting.Writer{Client: d.client, Deferrer: upToDate{}},
 	}
 

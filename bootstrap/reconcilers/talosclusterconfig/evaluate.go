@@ -13,7 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -56,8 +58,11 @@ type rememberedCluster struct {
 	found []bundleFinding
 }
 
-// judge validates the Secrets, reusing results whose inputs are unchanged.
+// judge validates the Secrets, reusing results whose inputs are unchanged. It leaves time to report a timeout.
 func (r *Reconciler) judge(ctx context.Context, seen observation) (judgement, error) {
+	ctx, cancel := reporting.WithTimeToTell(ctx)
+	defer cancel()
+
 	var (
 		found judgement
 		err   error
@@ -91,8 +96,7 @@ func (r *Reconciler) judge(ctx context.Context, seen observation) (judgement, er
 }
 
 func (r *Reconciler) judgeObject(ctx context.Context, seen observation) (objectJudgement, error) {
-	cached, _ := r.objects.Get(seen.config.UID)
-	if last, ok := cached.(rememberedObject); ok && last.state.equal(seen.object) {
+	if last, ok := r.objects.Get(seen.config.UID); ok && last.state.equal(seen.object) {
 		return last.found, nil
 	}
 
@@ -125,8 +129,7 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 ) ([]bundleFinding, error) {
 	key := clusterKey{config.UID, cluster.UID}
 
-	cached, _ := r.secrets.Get(key)
-	if last, ok := cached.(rememberedCluster); ok && last.state.equal(state) {
+	if last, ok := r.secrets.Get(key); ok && last.state.equal(state) {
 		return last.found, nil
 	}
 
@@ -178,23 +181,14 @@ func (r *Reconciler) reader(seen observation) secretReader {
 		}
 
 		key := client.ObjectKey{Namespace: seen.config.Namespace, Name: name}
-		secret := &corev1.Secret{}
-
 		// The cache has values of a cluster's own Secrets only.
 		_, own := secrets.ClusterOf(name)
 
-		err := r.Client.Get(ctx, key, secret)
+		secret, err := objects.FindSecret(ctx, r.Client, key)
 		if !own || err != nil || inputs.ContentVersion(secret) != version {
-			secret = &corev1.Secret{}
-			err = r.APIReader.Get(ctx, key, secret)
-		}
-
-		if client.IgnoreNotFound(err) != nil {
-			return nil, &secrets.ReadError{Object: "Secret " + name, Err: err}
-		}
-
-		if err != nil {
-			secret = nil
+			if secret, err = objects.FindSecret(ctx, r.APIReader, key); err != nil {
+				return nil, err
+			}
 		}
 
 		known[name] = secret

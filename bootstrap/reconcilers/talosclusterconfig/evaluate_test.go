@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -22,6 +21,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -55,7 +55,7 @@ func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
 	api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, other, bundle("mine")).Build()
-	r := &Reconciler{Client: api, Secrets: clustersecrets.New(api, api, api, events.NewFakeRecorder(10), clock.RealClock{}), secrets: lru.New(10)}
+	r := &Reconciler{Client: api, Secrets: clustersecrets.New(api, api, api, events.NewFakeRecorder(10), clock.RealClock{}), secrets: lru.New[clusterKey, rememberedCluster](10)}
 	type verdict struct {
 		reason string
 		again  bool

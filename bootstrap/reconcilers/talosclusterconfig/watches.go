@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -26,6 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/targeting"
@@ -43,7 +45,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosclusterconfig: Client, APIReader, Inputs, Metadata, Secrets and Labels must be set")
 	}
 
-	r.objects, r.secrets, r.failing = lru.New(maxObjects), lru.New(maxClusters), reporting.NewFailing(clock.RealClock{})
+	r.objects, r.secrets = lru.New[types.UID, rememberedObject](maxObjects), lru.New[clusterKey, rememberedCluster](maxClusters)
+	r.failing = reporting.NewFailing(clock.RealClock{})
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosclusterconfig")
 	carrier := reporting.WakeLater(r.forCarrier, r.Settle)
 	retried := reporting.Retry(r)
@@ -52,7 +55,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.Own(), beganToSayNoCluster()))).
 		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
+		Watches(&clusterv1.Cluster{}, reporting.Wake(reporting.Typed(r.forCluster)), clusterChanged()).
 		Watches(&clusterv1.Machine{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
@@ -87,12 +90,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]cli
 
 // forCluster maps a Cluster to the configs that target it, and to those that target nothing and list the existing
 // Clusters.
-func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	cluster, ok := object.(*clusterv1.Cluster)
-	if !ok {
-		return nil, fmt.Errorf("%T is not a Cluster", object)
-	}
-
+func (r *Reconciler) forCluster(ctx context.Context, cluster *clusterv1.Cluster) ([]client.ObjectKey, error) {
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool {
 		return targets(config, cluster) || saysNoCluster(config)
 	})
@@ -105,9 +103,7 @@ func targets(config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster)
 }
 
 func saysNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
-	return slices.ContainsFunc(config.Status.Conditions, func(condition metav1.Condition) bool {
-		return condition.Type == bootstrapv1.SecretsBundleAvailableCondition && condition.Reason == bootstrapv1.SecretsBundleNoClusterReason
-	})
+	return conditions.GetReason(config, bootstrapv1.SecretsBundleAvailableCondition) == bootstrapv1.SecretsBundleNoClusterReason
 }
 
 // beganToSayNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
@@ -118,44 +114,26 @@ func beganToSayNoCluster() predicate.Predicate {
 }
 
 // forSecret handles referenced Secrets and cluster Secrets.
-func (r *Reconciler) forSecret(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]client.ObjectKey, error) {
 	var (
-		name       = object.GetName()
-		of, ofErr  = r.ownedCluster(ctx, object.GetNamespace(), name)
-		keys, err2 = r.matching(ctx, object.GetNamespace(), func(config *bootstrapv1.TalosClusterConfig) bool {
-			return slices.Contains(inputs.ReferencedSecrets(config), name) || of != nil && targets(config, of)
-		})
+		owner    *clusterv1.Cluster
+		ownerErr error
 	)
 
-	return keys, errors.Join(ofErr, err2)
-}
-
-// ownedCluster returns the Cluster that reserves the Secret's name, or nil.
-func (r *Reconciler) ownedCluster(ctx context.Context, namespace, secret string) (*clusterv1.Cluster, error) {
-	name, ok := secrets.ClusterOf(secret)
-	if !ok {
-		return nil, nil
+	if name, reserved := secrets.ClusterOf(secret.GetName()); reserved {
+		owner, ownerErr = objects.Find[clusterv1.Cluster](ctx, r.Client, secret.GetNamespace(), name)
 	}
 
-	return r.cluster(ctx, namespace, name)
-}
+	keys, err := r.matching(ctx, secret.GetNamespace(), func(config *bootstrapv1.TalosClusterConfig) bool {
+		return slices.Contains(inputs.ReferencedSecrets(config), secret.GetName()) || owner != nil && targets(config, owner)
+	})
 
-func (r *Reconciler) cluster(ctx context.Context, namespace, name string) (*clusterv1.Cluster, error) {
-	cluster := &clusterv1.Cluster{}
-	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster); err != nil {
-		if client.IgnoreNotFound(err) == nil {
-			return nil, nil
-		}
-
-		return nil, fmt.Errorf("cluster %s: %w", name, err)
-	}
-
-	return cluster, nil
+	return keys, errors.Join(ownerErr, err)
 }
 
 // forCarrier handles objects that may use the cluster's bundle.
 func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	cluster, err := r.cluster(ctx, object.GetNamespace(), clustersecrets.CarrierOf(object))
+	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, object.GetNamespace(), clustersecrets.CarrierOf(object))
 	if cluster == nil || err != nil {
 		return nil, err
 	}
@@ -165,18 +143,5 @@ func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]cl
 
 // matching names the TalosClusterConfigs of the namespace that match.
 func (r *Reconciler) matching(ctx context.Context, namespace string, matches func(*bootstrapv1.TalosClusterConfig) bool) ([]client.ObjectKey, error) {
-	configs := &bootstrapv1.TalosClusterConfigList{}
-	if err := r.Client.List(ctx, configs, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list TalosClusterConfigs: %w", err)
-	}
-
-	var keys []client.ObjectKey
-
-	for i := range configs.Items {
-		if matches(&configs.Items[i]) {
-			keys = append(keys, client.ObjectKeyFromObject(&configs.Items[i]))
-		}
-	}
-
-	return keys, nil
+	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosClusterConfigList{}, namespace, matches)
 }

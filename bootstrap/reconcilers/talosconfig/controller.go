@@ -9,19 +9,21 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
 
@@ -62,13 +64,14 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosConfigs to reconcile. Empty: all.
 	WatchFilter string
 
-	deferrer  consistency.Deferrer
-	refreshed *refreshCache
+	deferrer consistency.Deferrer
+	// refreshed holds the last result for each TalosConfig of a MachinePool. A new manager renders each of them once.
+	refreshed *lru.Cache[types.UID, refreshed]
 
 	failing *reporting.Failing
 
-	// told holds the last terminal error logged for each TalosConfig, by UID.
-	told *lru.Cache
+	// told holds the last terminal error logged for each TalosConfig, by UID, and its last rejected status write.
+	told *lru.Cache[string, string]
 }
 
 // cacheDelay is the requeue delay while a cache is stale.
@@ -117,8 +120,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	_, rendering := next.(render)
 	_, refreshing := next.(refresh)
 
-	if rendering || refreshing {
-		recordFailure(done, fault)
+	if fault != nil && (rendering || refreshing) {
+		metrics.RenderFailed(done.fault())
 	}
 
 	done = r.explain(seen, next, done, fault)
@@ -140,7 +143,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 		return ctrl.Result{}, err
 	}
 
-	return noticed(done), nil
+	return requeueForNotice(done), nil
 }
 
 // act decides and executes, leaving time to report a failure. The step is nil if observation failed.
@@ -168,8 +171,8 @@ func (r *Reconciler) notice(ctx context.Context, seen observation, done *outcome
 	return err
 }
 
-// noticed requeues while the bundle has a time-based warning, since no event marks its end.
-func noticed(done outcome) ctrl.Result {
+// requeueForNotice requeues while the bundle has a time-based warning, since no event marks its end.
+func requeueForNotice(done outcome) ctrl.Result {
 	if done.bundle.status != metav1.ConditionTrue || done.bundle.message == "" {
 		return ctrl.Result{}
 	}
@@ -180,20 +183,20 @@ func noticed(done outcome) ctrl.Result {
 // logOnce suppresses a terminal error that was already logged. The conditions still show it.
 func (r *Reconciler) logOnce(ctx context.Context, config *bootstrapv1.TalosConfig, fault error) error {
 	if fault == nil {
-		r.told.Remove(config.UID)
+		r.told.Remove(string(config.UID))
 	}
 
 	if !errors.Is(fault, reconcile.TerminalError(nil)) {
 		return fault
 	}
 
-	if last, ok := r.told.Get(config.UID); ok && last == fault.Error() {
+	if last, ok := r.told.Get(string(config.UID)); ok && last == fault.Error() {
 		ctrl.LoggerFrom(ctx).V(4).Info("Input error is still unresolved", "fault", fault.Error())
 
 		return nil
 	}
 
-	r.told.Add(config.UID, fault.Error())
+	r.told.Add(string(config.UID), fault.Error())
 
 	return fault
 }

@@ -102,11 +102,7 @@ func unready(seen observation) wait {
 
 	switch {
 	case !owner.object.GetDeletionTimestamp().IsZero():
-		return wait{
-			bootstrapv1.TalosConfigDataSecretNotAvailableReason,
-			fmt.Sprintf("%s %s is being deleted and needs no bootstrap data", owner.machine.Kind, owner.machine.Name),
-		}
-
+		return wait{bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("%s is being deleted and needs no bootstrap data", owner)}
 	case cluster == nil:
 		return wait{bootstrapv1.TalosConfigWaitingForClusterReason, fmt.Sprintf("Waiting for Cluster %s to exist", owner.clusterName)}
 

@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -101,8 +102,7 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 	metav1.SetMetaDataLabel(&claimed.ObjectMeta, clusterv1.ClusterNameLabel, seen.owner.clusterName)
 
 	// The optimistic lock preserves an owner that was set concurrently.
-	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
-	if err := r.Client.Patch(ctx, claimed, patch); err != nil {
+	if err := r.Client.Patch(ctx, claimed, objects.IfUnchanged(secret)); err != nil {
 		return r.notClaimed(ctx, seen, secret, secrets.WithoutWords(err))
 	}
 

@@ -4,6 +4,7 @@ package talosconfig
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
@@ -13,6 +14,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed, because
@@ -79,4 +83,23 @@ func behind(secret *corev1.Secret, said string) outcome {
 		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, said))
 
 	return done
+}
+
+// notCreated reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
+// For transient errors see notYet.
+func (r *Reconciler) notCreated(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
+	err = clustersecrets.CreateFault(ctx, r.Client, secret, err)
+	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)
+
+	done := outcome{
+		bundle:   good(bootstrapv1.SecretsBundleAvailableReason, ""),
+		rendered: good(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+	}
+
+	if secrets.IsRefusal(err) {
+		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+			prose.Shorten(fmt.Sprintf("The API server rejected Secret %s: %s", secret.Name, err)))
+	}
+
+	return done, fault
 }

@@ -82,12 +82,12 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
-		if got := noticed(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
+		if got := requeueForNotice(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
 			t.Errorf("%q: got %s", message, got.RequeueAfter)
 		}
 	}
 
-	if got := noticed(outcome{bundle: bad(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
+	if got := requeueForNotice(outcome{bundle: bad(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
 		t.Errorf("a fault is watched, got %s", got.RequeueAfter)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
@@ -19,8 +18,8 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // observation is the input to decide. It comes from the cache, except for an unlabeled Secret.
@@ -76,37 +75,21 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfi
 	seen := observation{config: config}
 
 	var err error
-	if seen.owner, err = r.owner(ctx, config); err != nil {
+	if seen.owner, err = r.owner(ctx, config); seen.owner == nil {
 		return seen, err
 	}
 
-	if seen.owner != nil {
-		cluster := &clusterv1.Cluster{}
+	seen.cluster, err = objects.Find[clusterv1.Cluster](ctx, r.Client, config.Namespace, seen.owner.clusterName)
 
-		err = r.Client.Get(ctx, client.ObjectKey{Namespace: config.Namespace, Name: seen.owner.clusterName}, cluster)
-		switch {
-		case err == nil:
-			seen.cluster = cluster
-		case !apierrors.IsNotFound(err):
-			return seen, fmt.Errorf("cluster %s: %w", seen.owner.clusterName, err)
-		}
-	}
-
-	return seen, nil
+	return seen, err
 }
 
 // secret returns the Secret with the TalosConfig's name, or nil. An unlabeled Secret is only in the metadata cache and is
 // read live.
 func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig) (*corev1.Secret, error) {
-	secret, key := &corev1.Secret{}, client.ObjectKeyFromObject(config)
-
-	err := r.Client.Get(ctx, key, secret)
-	if err == nil {
-		return secret, nil
-	}
-
-	if !apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("secret %s: %w", config.Name, err)
+	key := client.ObjectKeyFromObject(config)
+	if secret, err := objects.FindSecret(ctx, r.Client, key); secret != nil || err != nil {
+		return secret, err
 	}
 
 	version, err := r.Inputs.Version(ctx, config.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Name})
@@ -114,16 +97,7 @@ func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig
 		return nil, err
 	}
 
-	err = r.APIReader.Get(ctx, key, secret)
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-
-	if err != nil {
-		return nil, &secrets.ReadError{Object: "Secret " + config.Name, Err: err}
-	}
-
-	return secret, nil
+	return objects.FindSecret(ctx, r.APIReader, key)
 }
 
 // owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as none; its create event

@@ -8,11 +8,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 )
@@ -49,9 +47,4 @@ func machineChanged() predicate.Predicate {
 
 		return isMachine && isMachineNow && before.Status.NodeRef.IsDefined() != now.Status.NodeRef.IsDefined()
 	}}
-}
-
-// isUnavailable reports whether the last reconcile found the data Secret missing and could not recreate it.
-func isUnavailable(config *bootstrapv1.TalosConfig) bool {
-	return conditions.IsFalse(config, bootstrapv1.TalosConfigDataSecretAvailableCondition)
 }

@@ -9,9 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/lru"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -20,6 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -32,30 +32,6 @@ type refreshed struct {
 	inputs  inputs.Fingerprint
 	secret  inputs.Version
 	outcome outcome
-}
-
-// refreshCache keeps the last result for each TalosConfig of a MachinePool. A new manager renders each of them once.
-type refreshCache struct{ results *lru.Cache }
-
-func newRefreshCache() *refreshCache { return &refreshCache{lru.New(maxRefreshed)} }
-
-func (c *refreshCache) get(config types.UID, current inputs.Fingerprint, secret inputs.Version) (outcome, bool) {
-	cached, _ := c.results.Get(config)
-	last, ok := cached.(refreshed)
-
-	return last.outcome, ok && last.inputs == current && last.secret == secret
-}
-
-// has reports whether these inputs were already handled, for any version of the Secret.
-func (c *refreshCache) has(config types.UID, current inputs.Fingerprint) bool {
-	cached, _ := c.results.Get(config)
-	last, ok := cached.(refreshed)
-
-	return ok && last.inputs == current
-}
-
-func (c *refreshCache) set(config types.UID, current inputs.Fingerprint, secret *corev1.Secret, done outcome) {
-	c.results.Add(config, refreshed{current, inputs.ContentVersion(secret), done})
 }
 
 // refresh updates a MachinePool's Secret, but only when an input changed: a newer Ichor may render different bytes, and
@@ -81,8 +57,11 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 		return r.keepOld(seen, secret, current, renderInputs{}, err)
 	}
 
-	if done, ok := r.refreshed.get(seen.config.UID, current, inputs.ContentVersion(secret)); ok {
-		return done, nil
+	last, cached := r.refreshed.Get(seen.config.UID)
+	handled := cached && last.inputs == current
+
+	if handled && last.secret == inputs.ContentVersion(secret) {
+		return last.outcome, nil
 	}
 
 	in, err := r.resolve(ctx, seen, observed)
@@ -92,7 +71,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 
 	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite each
 	// other forever.
-	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && r.refreshed.has(seen.config.UID, current) {
+	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && handled {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
 		config, err := r.renderConfig(ctx, observed, in)
@@ -109,7 +88,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	}
 
 	done := available(secret)
-	r.refreshed.set(seen.config.UID, current, secret, done)
+	r.refreshed.Add(seen.config.UID, refreshed{current, inputs.ContentVersion(secret), done})
 
 	return done, nil
 }
@@ -157,8 +136,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 	}
 
 	// The optimistic lock preserves a newer config written by another manager.
-	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
-	if err = r.Client.Patch(ctx, updated, patch); err != nil {
+	if err = r.Client.Patch(ctx, updated, objects.IfUnchanged(secret)); err != nil {
 		done, err := notUpdated(secret, err)
 
 		return nil, done, err
@@ -176,15 +154,9 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 
 // fingerprint hashes the cached inputs, including the cluster's bundle.
 func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed inputs.Observed) (inputs.Fingerprint, error) {
-	bundle := &corev1.Secret{}
-
-	err := r.Client.Get(ctx, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secrets.BundleName(seen.cluster.Name)}, bundle)
-	if apierrors.IsNotFound(err) {
-		bundle, err = nil, nil
-	}
-
+	bundle, err := objects.FindSecret(ctx, r.Client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secrets.BundleName(seen.cluster.Name)})
 	if err != nil {
-		return inputs.Fingerprint{}, fmt.Errorf("secret %s: %w", secrets.BundleName(seen.cluster.Name), err)
+		return inputs.Fingerprint{}, err
 	}
 
 	return r.Inputs.Fingerprint(ctx, observed, inputs.ContentVersion(bundle), seen.config.Status.ConfigContract)
@@ -205,7 +177,7 @@ func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current in
 
 	// The fix may be in a Secret that the fingerprint does not cover.
 	if clustersecrets.ReasonOf(err) == "" {
-		r.refreshed.set(seen.config.UID, current, secret, done)
+		r.refreshed.Add(seen.config.UID, refreshed{current, inputs.ContentVersion(secret), done})
 	}
 
 	return done, err
@@ -251,11 +223,7 @@ func updatedSecret(secret *corev1.Secret, config machineconfig.Config, in render
 	}
 
 	updated := secret.DeepCopy()
-	if updated.Annotations == nil {
-		updated.Annotations = map[string]string{}
-	}
-
-	maps.Copy(updated.Annotations, annotations)
+	updated.Annotations = labels.Merge(secret.Annotations, annotations)
 
 	if updated.Data == nil {
 		updated.Data = map[string][]byte{}

@@ -7,8 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -16,11 +14,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -180,9 +178,7 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 
 	if done.described != nil {
 		// The contract is pinned once: a broken annotation does not unpin it.
-		if done.described.contract != "" {
-			status.ConfigContract = done.described.contract
-		}
+		status.ConfigContract = cmp.Or(done.described.contract, status.ConfigContract)
 
 		status.RenderedHash = done.described.hash
 		status.Inputs = done.described.inputs
@@ -210,7 +206,7 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 // patchStatus writes conditions and fields in one request. Cluster API's patch helper uses two, to merge conditions from
 // several writers. This status has one writer, and the optimistic lock detects any other.
 func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv1.TalosConfig) error {
-	err := r.Client.Status().Patch(ctx, config, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	err := r.Client.Status().Patch(ctx, config, objects.IfUnchanged(before))
 
 	switch {
 	case err == nil:
@@ -278,22 +274,12 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	return counting
 }
 
-// maxFaults limits the errors listed in a message.
-const maxFaults = 5
-
 // faultMessage joins the errors into a deterministic message of limited length.
 func faultMessage(faults []*machineconfig.Error) string {
 	messages := make([]string, len(faults))
 	for i, fault := range faults {
-		messages[i] = prose.Shorten(fault.Error())
+		messages[i] = fault.Error()
 	}
 
-	slices.Sort(messages)
-	messages = slices.Compact(messages)
-
-	if rest := len(messages) - maxFaults; rest > 0 {
-		return fmt.Sprintf("%s; and %d more", strings.Join(messages[:maxFaults], "; "), rest)
-	}
-
-	return strings.Join(messages, "; ")
+	return prose.Named(messages)
 }

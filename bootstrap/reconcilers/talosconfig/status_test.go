@@ -150,6 +150,8 @@ func TestDependentConditionsNameTheirCause(t *testing.T) {
 
 // The API server rejects an event note over 1024 bytes, but a condition can hold several long errors.
 func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
+	const maxFaults = 5
+
 	long := make([]*machineconfig.Error, maxFaults)
 	for i := range long {
 		long[i] = &machineconfig.Error{Err: errors.New(strings.Repeat(string(rune('a'+i))+"ä", 1024))}

@@ -9,10 +9,11 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/lru"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -26,6 +27,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -50,7 +53,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosconfig: Client, APIReader, Metadata, Inputs, Recorder, Secrets and Clock must be set")
 	}
 
-	r.refreshed, r.told, r.failing = newRefreshCache(), lru.New(maxReported), reporting.NewFailing(r.Clock)
+	r.refreshed, r.told = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
+	r.failing = reporting.NewFailing(r.Clock)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
 
@@ -58,17 +62,17 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfig{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
-		Watches(&corev1.Secret{}, reporting.Wake(r.forLabelledSecret)).
-		Watches(&clusterv1.Machine{}, reporting.Wake(r.forMachine), machineChanged()).
-		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forMachinePool), machineChanged()).
+		Watches(&corev1.Secret{}, reporting.Wake(r.forSecretName)).
+		Watches(&clusterv1.Machine{}, reporting.Wake(reporting.Typed(r.forMachine)), machineChanged()).
+		Watches(&clusterv1.MachinePool{}, reporting.Wake(reporting.Typed(r.forMachinePool)), machineChanged()).
 		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
 		Watches(&clusterv1.Machine{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
 		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
 		Watches(&corev1.Secret{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forClusterConfig), contentChanged()).
-		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(r.forPatch), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
-		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(r.forStorage), contentChanged()).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), contentChanged()).
+		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(reporting.Typed(r.forPatch)), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
+		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(reporting.Typed(r.forStorage)), contentChanged()).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecretMetadata), mgr)).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindConfigMap, reporting.Wake(r.forConfigMapMetadata), mgr)).
 		WatchesRawSource(retried.Source()).
@@ -83,39 +87,22 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// configs returns this manager's TalosConfigs in a namespace, optionally for one cluster. They are not deep-copied, which
-// would be too expensive per event, and must not be modified.
-func (r *Reconciler) configs(ctx context.Context, namespace, cluster string) ([]bootstrapv1.TalosConfig, error) {
+// configs returns the keys of this manager's TalosConfigs in a namespace that the filter accepts, optionally for one cluster.
+func (r *Reconciler) configs(ctx context.Context, namespace, cluster string, filter func(*bootstrapv1.TalosConfig) bool) ([]client.ObjectKey, error) {
 	labels := watchfilter.Labels(r.WatchFilter)
 	if cluster != "" {
 		labels[clusterv1.ClusterNameLabel] = cluster
 	}
 
-	list := &bootstrapv1.TalosConfigList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(namespace), labels, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list TalosConfigs: %w", err)
-	}
-
-	return list.Items, nil
+	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosConfigList{}, namespace, filter, labels)
 }
 
-// waiting returns the TalosConfigs of the cluster that have no data Secret yet, or one that follows its inputs.
-func (r *Reconciler) waiting(ctx context.Context, namespace, cluster string) ([]*bootstrapv1.TalosConfig, error) {
-	configs, err := r.configs(ctx, namespace, cluster)
-	if err != nil {
-		return nil, err
-	}
+// isWaiting reports whether a TalosConfig has no data Secret, or one that follows its inputs.
+func isWaiting(config *bootstrapv1.TalosConfig) bool {
+	created := ptr.Deref(config.Status.Initialization.DataSecretCreated, false)
+	lost := config.Status.DataSecretName == config.Name && conditions.IsFalse(config, bootstrapv1.TalosConfigDataSecretAvailableCondition)
 
-	var found []*bootstrapv1.TalosConfig
-
-	for i := range configs {
-		if !ptr.Deref(configs[i].Status.Initialization.DataSecretCreated, false) || ownedByPool(&configs[i]) ||
-			configs[i].Status.DataSecretName == configs[i].Name && isUnavailable(&configs[i]) {
-			found = append(found, &configs[i])
-		}
-	}
-
-	return found, nil
+	return !created || lost || ownedByPool(config)
 }
 
 // ownedByPool reports whether a MachinePool owns the TalosConfig.
@@ -123,30 +110,11 @@ func ownedByPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
-func keysOf(configs []*bootstrapv1.TalosConfig) []client.ObjectKey {
-	keys := make([]client.ObjectKey, len(configs))
-	for i, config := range configs {
-		keys[i] = client.ObjectKeyFromObject(config)
-	}
-
-	return keys
-}
-
-func (r *Reconciler) forMachine(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
-	machine, ok := object.(*clusterv1.Machine)
-	if !ok {
-		return nil, fmt.Errorf("%T is not a Machine", object)
-	}
-
+func (r *Reconciler) forMachine(_ context.Context, machine *clusterv1.Machine) ([]client.ObjectKey, error) {
 	return referredConfig(machine.Namespace, machine.Spec.Bootstrap), nil
 }
 
-func (r *Reconciler) forMachinePool(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
-	pool, ok := object.(*clusterv1.MachinePool)
-	if !ok {
-		return nil, fmt.Errorf("%T is not a MachinePool", object)
-	}
-
+func (r *Reconciler) forMachinePool(_ context.Context, pool *clusterv1.MachinePool) ([]client.ObjectKey, error) {
 	return referredConfig(pool.Namespace, pool.Spec.Template.Spec.Bootstrap), nil
 }
 
@@ -161,25 +129,15 @@ func referredConfig(namespace string, bootstrap clusterv1.Bootstrap) []client.Ob
 
 // forCluster returns all TalosConfigs of the cluster, because a pause also affects those with a Secret.
 func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	configs, err := r.configs(ctx, object.GetNamespace(), object.GetName())
-
-	keys := make([]client.ObjectKey, len(configs))
-	for i := range configs {
-		keys[i] = client.ObjectKeyFromObject(&configs[i])
-	}
-
-	return keys, err
-}
-
-// forLabelledSecret handles the Secrets that the manager's cache has.
-func (r *Reconciler) forLabelledSecret(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	return r.forSecretName(ctx, client.ObjectKeyFromObject(object))
+	return r.configs(ctx, object.GetNamespace(), object.GetName(), func(*bootstrapv1.TalosConfig) bool { return true })
 }
 
 // forSecretName maps a Secret by name: data Secrets are named after their TalosConfig, and cluster Secrets start with the
 // cluster's name.
-func (r *Reconciler) forSecretName(ctx context.Context, secret client.ObjectKey) ([]client.ObjectKey, error) {
+func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	var keys []client.ObjectKey
+
+	secret := client.ObjectKeyFromObject(object)
 
 	err := r.Client.Get(ctx, secret, &bootstrapv1.TalosConfig{})
 	if err == nil {
@@ -191,9 +149,9 @@ func (r *Reconciler) forSecretName(ctx context.Context, secret client.ObjectKey)
 		return keys, client.IgnoreNotFound(err)
 	}
 
-	configs, waitingErr := r.waiting(ctx, secret.Namespace, cluster)
+	configs, waitingErr := r.configs(ctx, secret.Namespace, cluster, isWaiting)
 
-	return append(keys, keysOf(configs)...), errors.Join(client.IgnoreNotFound(err), waitingErr)
+	return append(keys, configs...), errors.Join(client.IgnoreNotFound(err), waitingErr)
 }
 
 // forCarrier handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
@@ -208,9 +166,7 @@ func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]cl
 		return nil, err
 	}
 
-	configs, err := r.waiting(ctx, object.GetNamespace(), cluster)
-
-	return keysOf(configs), err
+	return r.configs(ctx, object.GetNamespace(), cluster, isWaiting)
 }
 
 // forSecretMetadata handles Secrets that the manager's cache may not have, and those that TalosClusterConfigs and patches refer to.
@@ -223,7 +179,7 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 
 	// The manager's cache reports labeled Secrets once it has the change.
 	if object.GetLabels()[clusterv1.ClusterNameLabel] == "" {
-		concerned, err := r.forSecretName(ctx, client.ObjectKeyFromObject(object))
+		concerned, err := r.forSecretName(ctx, object)
 		keys, faults = concerned, append(faults, err)
 	}
 

@@ -125,10 +125,10 @@ func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 		object    client.Object
 		want      []string
 	}{
-		"Machine": {r.forMachine, &clusterv1.Machine{ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{Bootstrap: clusterv1.Bootstrap{
+		"Machine": {reporting.Typed(r.forMachine), &clusterv1.Machine{ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{Bootstrap: clusterv1.Bootstrap{
 			ConfigRef: clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: "TalosConfig", Name: "x"},
 		}}}, []string{"x"}},
-		"Machine of another provider": {r.forMachine, &clusterv1.Machine{ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{Bootstrap: clusterv1.Bootstrap{
+		"Machine of another provider": {reporting.Typed(r.forMachine), &clusterv1.Machine{ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{Bootstrap: clusterv1.Bootstrap{
 			ConfigRef: clusterv1.ContractVersionedObjectReference{APIGroup: "bootstrap.cluster.x-k8s.io", Kind: "TalosConfig", Name: "x"},
 		}}}, nil},
 		"Cluster": {r.forCluster, &clusterv1.Cluster{ObjectMeta: named("a")}, []string{"a-cp", "a-done", "a-gpu", "a-pool", "a-worker"}},
@@ -138,26 +138,26 @@ func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 		}, []string{"b-worker"}},
 		"bundle user without a cluster": {r.forCarrier, &corev1.Secret{ObjectMeta: named("m", "b")}, nil},
 
-		"TalosClusterConfig by name":     {r.forClusterConfig, clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterName: "b"}), []string{"b-worker"}},
-		"TalosClusterConfig by selector": {r.forClusterConfig, clusterConfigFor(lab), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"TalosClusterConfig by name":     {reporting.Typed(r.forClusterConfig), clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterName: "b"}), []string{"b-worker"}},
+		"TalosClusterConfig by selector": {reporting.Typed(r.forClusterConfig), clusterConfigFor(lab), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
 		"TalosClusterConfig with an invalid selector": {
-			r.forClusterConfig, clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterSelector: invalid}), []string{"a-cp", "a-gpu", "a-pool", "a-worker", "b-worker"},
+			reporting.Typed(r.forClusterConfig), clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterSelector: invalid}), []string{"a-cp", "a-gpu", "a-pool", "a-worker", "b-worker"},
 		},
 
-		"TalosStorage": {r.forStorage, &bootstrapv1.TalosStorage{
+		"TalosStorage": {reporting.Typed(r.forStorage), &bootstrapv1.TalosStorage{
 			ObjectMeta: named("s"), Spec: bootstrapv1.TalosStorageSpec{ClusterTargeting: lab, MachineTargeting: gpu},
 		}, []string{"a-gpu", "a-pool"}},
 
-		"patch of a cluster":                 {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, ""), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"patch of a role":                    {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, bootstrapv1.MachineRoleControlPlane), []string{"a-cp"}},
-		"patch of a pool":                    {r.forPatch, patchFor("p", lab, gpu, ""), []string{"a-gpu", "a-pool"}},
-		"patch by reference":                 {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool"}},
-		"patch by selector and by reference": {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{ClusterName: "b"}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool", "b-worker"}},
-		"patch without targets":              {r.forPatch, patchFor("p", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), nil},
+		"patch of a cluster":                 {reporting.Typed(r.forPatch), patchFor("p", lab, bootstrapv1.MachineTargeting{}, ""), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"patch of a role":                    {reporting.Typed(r.forPatch), patchFor("p", lab, bootstrapv1.MachineTargeting{}, bootstrapv1.MachineRoleControlPlane), []string{"a-cp"}},
+		"patch of a pool":                    {reporting.Typed(r.forPatch), patchFor("p", lab, gpu, ""), []string{"a-gpu", "a-pool"}},
+		"patch by reference":                 {reporting.Typed(r.forPatch), patchFor("by-reference", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool"}},
+		"patch by selector and by reference": {reporting.Typed(r.forPatch), patchFor("by-reference", bootstrapv1.ClusterTargeting{ClusterName: "b"}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool", "b-worker"}},
+		"patch without targets":              {reporting.Typed(r.forPatch), patchFor("p", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), nil},
 
-		"data Secret":                             {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-done", "a")}, []string{"a-done"}},
-		"bundle":                                  {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-talos", "a")}, []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"kubeconfig":                              {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-kubeconfig", "a")}, nil},
+		"data Secret":                             {r.forSecretName, &corev1.Secret{ObjectMeta: named("a-done", "a")}, []string{"a-done"}},
+		"bundle":                                  {r.forSecretName, &corev1.Secret{ObjectMeta: named("a-talos", "a")}, []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"kubeconfig":                              {r.forSecretName, &corev1.Secret{ObjectMeta: named("a-kubeconfig", "a")}, nil},
 		"bundle without label":                    {r.forSecretMetadata, metadataOf(named("b-talos")), []string{"b-worker"}},
 		"bundle with label, as metadata":          {r.forSecretMetadata, metadataOf(named("b-talos", "b")), nil},
 		"registry credentials":                    {r.forSecretMetadata, metadataOf(named("registry")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},

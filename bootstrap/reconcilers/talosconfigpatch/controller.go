@@ -6,11 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -22,10 +20,12 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/moving"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/targeting"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches;talosconfigs;talosclusterconfigs;talosstorages,verbs=list;watch
@@ -58,11 +58,12 @@ type Reconciler struct {
 
 	failing *reporting.Failing
 	writer  reporting.Writer
-	judged  *lru.Cache
-	windows windows
+	judged  *lru.Cache[inputs.Fingerprint, verdict]
+	// windows holds the last survey of each namespace.
+	windows *lru.Cache[string, *window]
 
-	standIns sync.Mutex
-	bundles  map[string]*secrets.Bundle
+	// bundles holds a placeholder secrets bundle for each config contract.
+	bundles *lru.Cache[version.Contract, *secrets.Bundle]
 }
 
 // judged are the conditions set to Unknown when inputs cannot be read.
@@ -72,6 +73,9 @@ var judged = []string{
 
 // maxJudged limits the cached results for machine groups.
 const maxJudged = 4096
+
+// maxPlaceholders exceeds the number of config contracts.
+const maxPlaceholders = 64
 
 // Reconcile brings the status of one TalosConfigPatch up to date.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -92,7 +96,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return r.writer.Write(ctx, before, patch)
 	}
 
-	surveyed, wait, err := r.look(ctx, patch)
+	surveyed, wait, err := r.survey(ctx, patch)
 	if err != nil {
 		return r.failing.NotRead(ctx, r.writer, before, patch, err, judged...)
 	}
@@ -128,14 +132,6 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	result, err := r.writer.Write(ctx, before, patch)
 
 	return result, errors.Join(err, labelErr, found.unread)
-}
-
-// look calls survey, leaving time to report a timeout.
-func (r *Reconciler) look(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
-	ctx, cancel := reporting.WithTimeToTell(ctx)
-	defer cancel()
-
-	return r.survey(ctx, patch)
 }
 
 // pausedClusters are the Clusters that are paused and to which the patch applies, by its targeting or by reference.

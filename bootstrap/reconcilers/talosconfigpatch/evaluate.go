@@ -14,7 +14,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // verdict is the result of rendering a machine group. It holds no config values.
@@ -40,20 +39,7 @@ func (p *pass) judge(ctx context.Context, group inputs.Group) (verdict, error) {
 		return verdict{}, err
 	}
 
-	if cached, ok := p.judged.Get(current); ok {
-		if known, ok := cached.(verdict); ok {
-			return known, nil
-		}
-	}
-
-	found, err := p.render(group.Observed, pin)
-	if err != nil {
-		return verdict{}, err
-	}
-
-	p.judged.Add(current, found)
-
-	return found, nil
+	return p.judged.GetOrCompute(current, func() (verdict, error) { return p.render(group.Observed, pin) })
 }
 
 // pin is the config contract of the Cluster's first render.
@@ -143,28 +129,12 @@ func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, e
 	}
 
 	in.Contract, in.Provenance, in.PlaceholderBundle = contract, true, true
-	if in.Bundle, err = p.standIn(contract); err != nil {
-		return machineconfig.Config{}, err
+	in.Bundle, err = p.bundles.GetOrCompute(contract, func() (*secrets.Bundle, error) {
+		return secrets.New(p.Clock, contract, secrets.WithECDSAServiceAccountKey())
+	})
+	if err != nil {
+		return machineconfig.Config{}, fmt.Errorf("generate a placeholder secrets bundle: %w", err)
 	}
 
 	return machineconfig.Render(in)
-}
-
-// standIn returns the placeholder bundle for a contract.
-func (r *Reconciler) standIn(contract version.Contract) (*secrets.Bundle, error) {
-	r.standIns.Lock()
-	defer r.standIns.Unlock()
-
-	if bundle, ok := r.bundles[contract.String()]; ok {
-		return bundle, nil
-	}
-
-	bundle, err := secrets.New(r.Clock, contract, secrets.WithECDSAServiceAccountKey())
-	if err != nil {
-		return nil, fmt.Errorf("generate a placeholder secrets bundle: %w", err)
-	}
-
-	r.bundles[contract.String()] = bundle
-
-	return bundle, nil
 }

@@ -127,13 +127,12 @@ func unselected(patch *bootstrapv1.TalosConfigPatch, clusters []clusterv1.Cluste
 
 	selection := ""
 
-	switch {
-	case spec.Role != "" && spec.MachineSelector != nil:
-		selection = fmt.Sprintf(" with role %s that machineSelector selects", spec.Role)
-	case spec.Role != "":
+	if spec.Role != "" {
 		selection = fmt.Sprintf(" with role %s", spec.Role)
-	case spec.MachineSelector != nil:
-		selection = " that machineSelector selects"
+	}
+
+	if spec.MachineSelector != nil {
+		selection += " that machineSelector selects"
 	}
 
 	return bootstrapv1.TalosConfigPatchNoMachinesReason, fmt.Sprintf("Cluster %s has no machine%s", prose.Names(targeted), selection)

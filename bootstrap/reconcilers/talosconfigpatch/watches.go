@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -26,9 +25,12 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // SetupWithManager registers the reconciler. A patch is reconciled when it changes, and after a delay when any render
@@ -38,7 +40,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosconfigpatch: Client, Inputs, Metadata, Labels and Clock must be set")
 	}
 
-	r.judged, r.windows, r.bundles = lru.New(maxJudged), newWindows(), map[string]*secrets.Bundle{}
+	r.judged, r.windows = lru.New[inputs.Fingerprint, verdict](maxJudged), lru.New[string, *window](maxWindows)
+	r.bundles = lru.New[version.Contract, *secrets.Bundle](maxPlaceholders)
 	r.failing = reporting.NewFailing(r.Clock)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfigpatch")
 	// Wait slightly longer than the minimum survey interval.
@@ -122,22 +125,9 @@ func pinChanged() predicate.Predicate {
 
 // all records a change in the object's namespace and returns all patches in it.
 func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	r.windows.of(object.GetNamespace()).changes.Add(1)
+	r.windows.GetOrAdd(object.GetNamespace(), &window{}).changes.Add(1)
 
-	patches := &bootstrapv1.TalosConfigPatchList{}
-	if err := r.Client.List(ctx, patches, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list TalosConfigPatches: %w", err)
-	}
-
-	var keys []client.ObjectKey
-
-	for i := range patches.Items {
-		if watchfilter.Selects(r.WatchFilter, &patches.Items[i]) {
-			keys = append(keys, client.ObjectKeyFromObject(&patches.Items[i]))
-		}
-	}
-
-	return keys, nil
+	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosConfigPatchList{}, object.GetNamespace(), objects.All, watchfilter.Labels(r.WatchFilter))
 }
 
 // forReferenced names the patches of the namespace if anything there refers to the Secret or ConfigMap.
@@ -158,17 +148,14 @@ func (r *Reconciler) forReferenced(kind string) reporting.MapFunc {
 			return nil, nil
 		}
 
-		configs := &bootstrapv1.TalosClusterConfigList{}
-		if err := r.Client.List(ctx, configs, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-			return nil, fmt.Errorf("list TalosClusterConfigs: %w", err)
+		referring, err := objects.Keys(ctx, r.Client, &bootstrapv1.TalosClusterConfigList{}, object.GetNamespace(),
+			func(config *bootstrapv1.TalosClusterConfig) bool {
+				return slices.Contains(inputs.ReferencedSecrets(config), key.Name)
+			})
+		if len(referring) == 0 {
+			return nil, err
 		}
 
-		for i := range configs.Items {
-			if slices.Contains(inputs.ReferencedSecrets(&configs.Items[i]), key.Name) {
-				return r.all(ctx, object)
-			}
-		}
-
-		return nil, nil
+		return r.all(ctx, object)
 	}
 }

@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"k8s.io/utils/lru"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/reporting"
 )
 
 const (
@@ -24,12 +23,6 @@ const (
 	ownShare = 5
 )
 
-// windows has the last survey of each namespace.
-type windows struct {
-	mu    sync.Mutex
-	byKey *lru.Cache
-}
-
 // window is the last survey of a namespace.
 type window struct {
 	// changes counts the watch events in the namespace.
@@ -40,28 +33,10 @@ type window struct {
 	last   *survey
 }
 
-func newWindows() windows { return windows{byKey: lru.New(maxWindows)} }
-
-func (w *windows) of(namespace string) *window {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if cached, ok := w.byKey.Get(namespace); ok {
-		if found, ok := cached.(*window); ok {
-			return found
-		}
-	}
-
-	created := &window{}
-	w.byKey.Add(namespace, created)
-
-	return created
-}
-
 // survey returns a survey that covers the patch, or the delay until one is allowed. Surveys run at most once per Settle,
 // or sooner for an edited patch.
 func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
-	window := r.windows.of(patch.Namespace)
+	window := r.windows.GetOrAdd(patch.Namespace, &window{})
 
 	window.making.Lock()
 	defer window.making.Unlock()
@@ -83,6 +58,10 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 			return nil, pause - age, nil
 		}
 	}
+
+	// Leave time to report a timeout.
+	ctx, cancel := reporting.WithTimeToTell(ctx)
+	defer cancel()
 
 	made, err := r.make(ctx, patch.Namespace)
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	clocktesting "k8s.io/utils/clock/testing"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,7 +22,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 const settle = 5 * time.Second
@@ -69,7 +70,8 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 	w.client = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()
 	w.r = &Reconciler{
 		Client: w.client, Inputs: inputs.NewReader(w.client, w.client, w.client), Clock: w.clock, Settle: settle,
-		judged: lru.New(maxJudged), windows: newWindows(), bundles: map[string]*secrets.Bundle{},
+		judged: lru.New[inputs.Fingerprint, verdict](maxJudged), windows: lru.New[string, *window](maxWindows),
+		bundles: lru.New[version.Contract, *secrets.Bundle](maxPlaceholders),
 	}
 
 	return w

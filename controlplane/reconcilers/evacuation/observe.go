@@ -155,10 +155,8 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 // usesLonghorn decides whether Machines without a TalosStorage need hooks. A cluster that never had Longhorn gets none, so its deletions
 // do not depend on its API server. Existing hooks record that Longhorn was found, which keeps them in place during an outage.
 func (r *Reconciler) usesLonghorn(ctx context.Context, seen *observation, machines []clusterv1.Machine) bool {
-	for i := range machines {
-		if hasAnyHook(&machines[i]) {
-			return true
-		}
+	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) }) {
+		return true
 	}
 
 	if r.Clock.Now().Before(seen.memo.nextProbe) {

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -84,7 +85,7 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, ste
 		return nil
 	}
 
-	if err := r.Client.Status().Patch(ctx, updated, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
+	if err := r.Client.Status().Patch(ctx, updated, objects.IfUnchanged(current)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("update status of Machine %s: %w", machine.Name, err)
 	}
 

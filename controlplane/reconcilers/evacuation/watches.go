@@ -23,6 +23,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -102,15 +103,5 @@ func (r *Reconciler) watchLonghorn(_ context.Context, queue workqueue.TypedRateL
 }
 
 func (r *Reconciler) clustersInNamespace(ctx context.Context, object client.Object) []reconcile.Request {
-	clusters := &clusterv1.ClusterList{}
-	if err := r.Client.List(ctx, clusters, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the Clusters of a TalosStorage")
-	}
-
-	requests := make([]reconcile.Request, len(clusters.Items))
-	for i := range clusters.Items {
-		requests[i].NamespacedName = client.ObjectKeyFromObject(&clusters.Items[i])
-	}
-
-	return requests
+	return objects.Requests(ctx, r.Client, &clusterv1.ClusterList{}, object.GetNamespace(), objects.All)
 }

@@ -3,11 +3,14 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
@@ -30,7 +33,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		}
 
 		if members.Agreement == etcd.NoMembers || members.Agreement == etcd.NoQuorum {
-			return unknown(condition, controlplanev1.EtcdClusterUnknownReason, sentence(orElse(members.Problem, "no node reports etcd members")))
+			return unknown(condition, controlplanev1.EtcdClusterUnknownReason, sentence(cmp.Or(members.Problem, "no node reports etcd members")))
 		}
 
 		return no(condition, controlplanev1.EtcdClusterNotHealthyReason, sentence(members.Problem))
@@ -74,14 +77,6 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	}
 }
 
-func orElse(text, other string) string {
-	if text == "" {
-		return other
-	}
-
-	return text
-}
-
 // etcdOf returns the status of a Machine's EtcdMemberHealthy condition, or "" if it has none.
 func (o *observation) etcdOf(name string) metav1.ConditionStatus {
 	m, err := o.machine(name)
@@ -89,11 +84,7 @@ func (o *observation) etcdOf(name string) metav1.ConditionStatus {
 		return ""
 	}
 
-	if c := conditions.Get(m.object, controlplanev1.MachineEtcdMemberHealthyCondition); c != nil {
-		return c.Status
-	}
-
-	return ""
+	return ptr.Deref(conditions.Get(m.object, controlplanev1.MachineEtcdMemberHealthyCondition), metav1.Condition{}).Status
 }
 
 func alarmed(members etcd.Cluster, id etcd.MemberID) bool {
@@ -142,8 +133,6 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 
 // availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane, unless the endpoint
 // is down.
-//
-//nolint:gocyclo // One counter for each condition status.
 func availableCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.AvailableCondition
 
@@ -156,26 +145,8 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return no(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
 
-	serving, maybe := 0, 0
-	healthy, doubtful := 0, 0
-
-	for _, machine := range seen.own() {
-		switch worst(machine, readinessGates[:3]) {
-		case metav1.ConditionTrue:
-			serving++
-		case metav1.ConditionUnknown:
-			maybe++
-		case metav1.ConditionFalse:
-		}
-
-		switch worst(machine, readinessGates[3:4]) {
-		case metav1.ConditionTrue:
-			healthy++
-		case metav1.ConditionUnknown:
-			doubtful++
-		case metav1.ConditionFalse:
-		}
-	}
+	serving, maybe := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
+	healthy, doubtful := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
 
 	voters := members.Voters()
 	if members.Agreement < etcd.Unsettled {
@@ -206,20 +177,18 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	}
 }
 
-// worst is the worst of some conditions of a Machine.
-func worst(machine *clusterv1.Machine, gates []clusterv1.MachineReadinessGate) metav1.ConditionStatus {
-	out := metav1.ConditionTrue
+// countByStatus counts the Machines on which all of the conditions are true, and the others on which none is false.
+func countByStatus(machines []*clusterv1.Machine, conditionTypes ...string) (healthy, undecided int) {
+	for _, machine := range machines {
+		isFalse := func(conditionType string) bool { return conditions.IsFalse(machine, conditionType) }
+		isNotTrue := func(conditionType string) bool { return !conditions.IsTrue(machine, conditionType) }
 
-	for _, gate := range gates {
-		switch c := conditions.Get(machine, gate.ConditionType); {
-		case c == nil || c.Status == metav1.ConditionUnknown:
-			if out == metav1.ConditionTrue {
-				out = metav1.ConditionUnknown
-			}
-		case c.Status == metav1.ConditionFalse:
-			out = metav1.ConditionFalse
+		if !slices.ContainsFunc(conditionTypes, isNotTrue) {
+			healthy++
+		} else if !slices.ContainsFunc(conditionTypes, isFalse) {
+			undecided++
 		}
 	}
 
-	return out
+	return healthy, undecided
 }

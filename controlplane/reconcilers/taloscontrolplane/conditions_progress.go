@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
@@ -39,17 +40,11 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	}
 
 	// Cluster API wants the version first.
-	slices.SortFunc(lines, func(a, b string) int {
-		if av, bv := strings.HasPrefix(a, "* Version"), strings.HasPrefix(b, "* Version"); av != bv {
-			if av {
-				return -1
-			}
+	slices.Sort(lines)
 
-			return 1
-		}
-
-		return strings.Compare(a, b)
-	})
+	isVersion := func(line string) bool { return strings.HasPrefix(line, "* Version") }
+	versions := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !isVersion(line) })
+	lines = append(versions, slices.DeleteFunc(lines, isVersion)...)
 
 	message := strings.Join(append([]string{fmt.Sprintf("Rolling out %d not up-to-date replicas", count)}, slices.Compact(lines)...), "\n")
 
@@ -62,11 +57,7 @@ func (o *observation) wanted() int {
 		return 0
 	}
 
-	if n := o.controlPlane.Spec.Replicas; n != nil {
-		return int(*n)
-	}
-
-	return 1
+	return int(ptr.Deref(o.controlPlane.Spec.Replicas, 1))
 }
 
 func scalingUpCondition(seen *observation, decision rollout.Decision) metav1.Condition {

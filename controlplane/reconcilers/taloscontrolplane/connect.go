@@ -66,9 +66,7 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 	machines := make([]talos.Machine, len(seen.all))
 	for i := range seen.all {
 		machines[i] = talos.MachineOf(&seen.all[i])
-	}
 
-	for i := range machines {
 		for j := range seen.snapshot.Machines {
 			if seen.snapshot.Machines[j].Name == machines[i].Name {
 				machines[i].Recorded = seen.snapshot.Machines[j].RecordedMembers

@@ -3,10 +3,10 @@
 package taloscontrolplane
 
 import (
-	"maps"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/labels/format"
 
@@ -27,26 +27,17 @@ var carried = []string{controlplanev1.PreTerminateHookAnnotation, controlplanev1
 
 // labelsFor are the labels of a control plane's Machines, TalosConfigs and infrastructure machines.
 func labelsFor(tcp *controlplanev1.TalosControlPlane, cluster string) map[string]string {
-	out := maps.Clone(tcp.Spec.MachineTemplate.ObjectMeta.Labels)
-	if out == nil {
-		out = map[string]string{}
-	}
-
-	out[clusterv1.ClusterNameLabel] = cluster
-	out[clusterv1.MachineControlPlaneLabel] = ""
-	// A name longer than 63 characters is hashed to fit a label value.
-	out[clusterv1.MachineControlPlaneNameLabel] = format.MustFormatValue(tcp.Name)
-
-	return out
+	return labels.Merge(tcp.Spec.MachineTemplate.ObjectMeta.Labels, labels.Set{
+		clusterv1.ClusterNameLabel:         cluster,
+		clusterv1.MachineControlPlaneLabel: "",
+		// A name longer than 63 characters is hashed to fit a label value.
+		clusterv1.MachineControlPlaneNameLabel: format.MustFormatValue(tcp.Name),
+	})
 }
 
+// annotationsFor returns a copy of the template's annotations that is never nil.
 func annotationsFor(tcp *controlplanev1.TalosControlPlane) map[string]string {
-	out := maps.Clone(tcp.Spec.MachineTemplate.ObjectMeta.Annotations)
-	if out == nil {
-		out = map[string]string{}
-	}
-
-	return out
+	return labels.Merge(tcp.Spec.MachineTemplate.ObjectMeta.Annotations, nil)
 }
 
 // newMachine builds a Machine without its references.

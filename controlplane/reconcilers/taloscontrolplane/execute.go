@@ -71,7 +71,7 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 	case rollout.AddHook:
 		return r.setHook(ctx, seen, action.Machine, true)
 	case rollout.RecordAddress:
-		return r.recordAddress(ctx, seen, action.Machine)
+		return r.annotateMachine(ctx, seen, action.Machine, controlplanev1.HadAddressAnnotation, new(""))
 	case rollout.RecordMember:
 		return r.recordMember(ctx, seen, action)
 	case rollout.RecordBootstrap:
@@ -87,9 +87,9 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 	case rollout.DeleteMachine:
 		return r.deleteMachine(ctx, seen, action.Machine)
 	case rollout.RecordRemediation:
-		return r.recordRemediation(ctx, seen, &action.Record)
+		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, action.Record.Marshal())
 	case rollout.ClearRemediation:
-		return r.recordRemediation(ctx, seen, nil)
+		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, "")
 	case rollout.ForwardLeadership:
 		return r.forwardLeadership(ctx, seen, action)
 	case rollout.LeaveEtcd:

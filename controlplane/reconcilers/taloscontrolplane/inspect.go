@@ -138,12 +138,7 @@ func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 		return
 	}
 
-	running := false
-	for i := range s.Machines {
-		running = running || s.Machines[i].Etcd.Self != 0
-	}
-
-	if !running {
+	if !slices.ContainsFunc(s.Machines, func(m rollout.Machine) bool { return m.Etcd.Self != 0 }) {
 		return
 	}
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"time"
 
@@ -26,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -75,18 +75,8 @@ func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.
 		return nil, nil //nolint:nilerr // The CertificatesAvailable condition reports the error.
 	}
 
-	found := &corev1.Secret{}
-
-	err := r.Client.Get(ctx, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)}, found)
-
-	switch {
-	case err == nil:
-		return found, nil
-	case apierrors.IsNotFound(err): // it will be derived from the bundle, and a watch reports that
-		return nil, nil
-	default:
-		return nil, fmt.Errorf("secret %s: %w", secret.Name(seen.cluster.Name, secret.ClusterCA), err)
-	}
+	// A missing one will be derived from the bundle, and a watch reports that.
+	return objects.FindSecret(ctx, r.Client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)})
 }
 
 // noteUserManaged reports a rotation request on a user-managed Secret.
@@ -171,7 +161,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 		return nil
 	}
 
-	err := r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(existing, client.MergeFromWithOptimisticLock{}))
+	err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(existing))
 
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
@@ -270,11 +260,7 @@ func first(content []byte) (*x509.Certificate, error) {
 		return nil, err
 	}
 
-	if len(all) == 0 {
-		return nil, errors.New("no certificate")
-	}
-
-	return all[0], nil
+	return all[0], nil // ParseCertsPEM fails if there is none.
 }
 
 func sameCertificate(a, b []byte) bool {

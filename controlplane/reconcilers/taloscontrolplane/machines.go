@@ -21,6 +21,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
@@ -99,7 +100,7 @@ const finalReadTimeout = 5 * time.Second
 
 // handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so cleanup is left
 // to sweep.
-func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, objects ...client.Object) error {
+func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
 
@@ -111,7 +112,7 @@ func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation,
 
 		return nil
 	case apierrors.IsNotFound(err) && answered(first):
-		return r.cleanUp(ctx, first, objects...)
+		return r.cleanUp(ctx, first, created...)
 	default:
 		return first
 	}
@@ -180,10 +181,10 @@ func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) 
 }
 
 // cleanUp deletes the objects created before a failure. It returns first, joined with any cleanup errors.
-func (r *Reconciler) cleanUp(ctx context.Context, first error, objects ...client.Object) error {
+func (r *Reconciler) cleanUp(ctx context.Context, first error, created ...client.Object) error {
 	faults := []error{first}
 
-	for _, object := range objects {
+	for _, object := range created {
 		if object.GetUID() == "" {
 			continue // never created
 		}
@@ -267,10 +268,6 @@ func (r *Reconciler) setHook(ctx context.Context, seen *observation, name string
 	return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, nil)
 }
 
-func (r *Reconciler) recordAddress(ctx context.Context, seen *observation, name string) error {
-	return r.annotateMachine(ctx, seen, name, controlplanev1.HadAddressAnnotation, new(""))
-}
-
 func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action rollout.RecordMember) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
@@ -296,7 +293,7 @@ func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action
 
 // changeAsSeen patches a Machine's metadata with an optimistic lock.
 func (r *Reconciler) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
-	return r.changed(seen, m, wanted, r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(m.stored, client.MergeFromWithOptimisticLock{})))
+	return r.changed(seen, m, wanted, r.Client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
 // annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster

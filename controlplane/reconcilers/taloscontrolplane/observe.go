@@ -27,6 +27,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
@@ -250,18 +251,7 @@ func (r *Reconciler) config(ctx context.Context, machine *clusterv1.Machine) (*b
 		return nil, nil
 	}
 
-	config := &bootstrapv1.TalosConfig{}
-
-	err := r.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.Bootstrap.ConfigRef.Name}, config)
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-
-	if err != nil {
-		return nil, fmt.Errorf("TalosConfig of Machine %s: %w", machine.Name, err)
-	}
-
-	return config, nil
+	return objects.Find[bootstrapv1.TalosConfig](ctx, r.Client, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
 }
 
 func hasTalosConfig(machine *clusterv1.Machine) bool {

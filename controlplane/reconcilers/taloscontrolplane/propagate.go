@@ -113,15 +113,7 @@ func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, 
 
 // propagateMetadata applies the template's labels and annotations to an object.
 func (r *Reconciler) propagateMetadata(ctx context.Context, seen *observation, m *machine, object metav1.Object, apiVersion, kind string) error {
-	wanted := &unstructured.Unstructured{}
-	wanted.SetAPIVersion(apiVersion)
-	wanted.SetKind(kind)
-	wanted.SetNamespace(object.GetNamespace())
-	wanted.SetName(object.GetName())
-	// Do not recreate an object that was just deleted.
-	wanted.SetUID(object.GetUID())
-	wanted.SetLabels(labelsFor(seen.controlPlane, seen.clusterName))
-	wanted.SetAnnotations(annotationsFor(seen.controlPlane))
+	wanted := seen.templateMetadata(object, apiVersion, kind)
 
 	after, err := r.applyOnce(ctx, seen, m, metadataFieldManager, wanted, "", stateOf(object, nil))
 	if err != nil {
@@ -133,6 +125,21 @@ func (r *Reconciler) propagateMetadata(ctx context.Context, seen *observation, m
 	}
 
 	return nil
+}
+
+// templateMetadata returns the apply configuration that gives an object the template's labels and annotations.
+func (o *observation) templateMetadata(object metav1.Object, apiVersion, kind string) *unstructured.Unstructured {
+	metadata := &unstructured.Unstructured{}
+	metadata.SetAPIVersion(apiVersion)
+	metadata.SetKind(kind)
+	metadata.SetNamespace(object.GetNamespace())
+	metadata.SetName(object.GetName())
+	// Do not recreate an object that was just deleted.
+	metadata.SetUID(object.GetUID())
+	metadata.SetLabels(labelsFor(o.controlPlane, o.clusterName))
+	metadata.SetAnnotations(annotationsFor(o.controlPlane))
+
+	return metadata
 }
 
 // applyOnce skips applies that were already made, returning nil. A version acts as an optimistic lock.
@@ -185,13 +192,7 @@ var takeoverTries = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Fac
 
 // takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.
 func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
-	metadata := &unstructured.Unstructured{}
-	metadata.SetGroupVersionKind(object.GroupVersionKind())
-	metadata.SetNamespace(object.GetNamespace())
-	metadata.SetName(object.GetName())
-	metadata.SetUID(object.GetUID())
-	metadata.SetLabels(labelsFor(seen.controlPlane, seen.clusterName))
-	metadata.SetAnnotations(annotationsFor(seen.controlPlane))
+	metadata := seen.templateMetadata(object, object.GetAPIVersion(), object.GetKind())
 
 	if err := r.apply(ctx, metadataFieldManager, metadata); err != nil {
 		return err

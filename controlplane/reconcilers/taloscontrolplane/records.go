@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -33,7 +34,7 @@ func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, rec
 		wanted := seen.bundle.DeepCopy()
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, controlplanev1.BootstrapAnnotation, record.Marshal())
 
-		err := r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(seen.bundle, client.MergeFromWithOptimisticLock{}))
+		err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(seen.bundle))
 		if apierrors.IsConflict(err) {
 			return err
 		}
@@ -47,14 +48,6 @@ func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, rec
 	}
 
 	return r.annotate(ctx, seen, controlplanev1.BootstrapAnnotation, record.Marshal())
-}
-
-func (r *Reconciler) recordRemediation(ctx context.Context, seen *observation, record *rollout.RemediationRecord) error {
-	if record == nil {
-		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, "")
-	}
-
-	return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, record.Marshal())
 }
 
 // annotate sets an annotation on the control plane with an optimistic lock. An empty value removes it.
@@ -73,7 +66,7 @@ func (r *Reconciler) changeControlPlane(ctx context.Context, seen *observation, 
 	wanted := before.DeepCopy()
 	change(wanted)
 
-	if err := r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(before)); err != nil {
 		return err
 	}
 

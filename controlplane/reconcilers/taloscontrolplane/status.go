@@ -3,6 +3,7 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -41,24 +43,12 @@ func (r *Reconciler) report(ctx context.Context, seen *observation, decision rol
 	before := tcp.DeepCopy()
 	r.setStatus(ctx, seen, decision, fault)
 
-	conflict := false
-
-	if !equality.Semantic.DeepEqual(before.Status, tcp.Status) {
-		err := r.Client.Status().Patch(ctx, tcp, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-
-		switch {
-		case err == nil:
-			r.deferrer.DeferNextReconcileUntilCacheUpToDate(tcp, controlPlaneGVK, tcp.ResourceVersion)
-		case apierrors.IsConflict(err):
-			conflict = true
-		case !apierrors.IsNotFound(err):
-			faults = append(faults, fmt.Errorf("report: %w", err))
-		}
-	}
-
-	if conflict {
+	err := r.patchStatus(ctx, before, tcp)
+	if apierrors.IsConflict(err) {
 		return ctrl.Result{RequeueAfter: conflictDelay}, errors.Join(faults...)
 	}
+
+	faults = append(faults, err)
 
 	return ctrl.Result{RequeueAfter: r.next(seen, decision)}, errors.Join(faults...)
 }
@@ -84,20 +74,29 @@ func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlpl
 		Message: "Failed to read the control plane's objects from the API server; retrying. See the control-plane controller logs for the error",
 	}, "", r.Clock.Now())
 
-	err := r.Client.Status().Patch(ctx, tcp, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-
-	switch {
-	case err == nil:
-		r.deferrer.DeferNextReconcileUntilCacheUpToDate(tcp, controlPlaneGVK, tcp.ResourceVersion)
-
-		return nil
-	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+	err := r.patchStatus(ctx, before, tcp)
+	if err == nil || apierrors.IsConflict(err) {
 		return nil // the reconcile is retried
-	default:
-		counted(actionReport, err)
-
-		return fmt.Errorf("report: %w", err)
 	}
+
+	counted(actionReport, err)
+
+	return err
+}
+
+// patchStatus writes the status if it has changed, with an optimistic lock. It ignores NotFound.
+func (r *Reconciler) patchStatus(ctx context.Context, before, tcp *controlplanev1.TalosControlPlane) error {
+	if equality.Semantic.DeepEqual(before.Status, tcp.Status) {
+		return nil
+	}
+
+	if err := r.Client.Status().Patch(ctx, tcp, objects.IfUnchanged(before)); err != nil {
+		return client.IgnoreNotFound(fmt.Errorf("report: %w", err))
+	}
+
+	r.deferrer.DeferNextReconcileUntilCacheUpToDate(tcp, controlPlaneGVK, tcp.ResourceVersion)
+
+	return nil
 }
 
 // next returns the requeue delay.
@@ -161,7 +160,7 @@ func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision 
 
 	setLastRemediation(seen)
 
-	problem := orElse(orElse(seen.missing, seen.disconnected), seen.unreadable())
+	problem := cmp.Or(seen.missing, seen.disconnected, seen.unreadable())
 	if fault != nil && !apierrors.IsConflict(fault) {
 		problem = fault.Error()
 	}
@@ -249,11 +248,7 @@ func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 		}
 	}
 
-	if len(counts) == 0 {
-		return nil
-	}
-
-	out := make([]clusterv1.StatusVersion, 0, len(counts))
+	var out []clusterv1.StatusVersion
 	for version, n := range counts {
 		out = append(out, clusterv1.StatusVersion{Version: version, Replicas: n})
 	}

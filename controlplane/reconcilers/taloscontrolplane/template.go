@@ -17,11 +17,16 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// metadataReader serves reads of arbitrary kinds from the metadata cache.
-type metadataReader struct{ client.Reader }
+// metadataReader serves reads of arbitrary kinds from the metadata cache. It leaves an unstructured object empty, and keeps its metadata.
+type metadataReader struct {
+	client.Reader
+
+	metadata *metav1.PartialObjectMetadata
+}
 
 // Get reads only the object's metadata.
 func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
@@ -30,23 +35,11 @@ func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object cl
 		return r.Reader.Get(ctx, key, object, options...)
 	}
 
-	metadata := &metav1.PartialObjectMetadata{}
-	metadata.SetGroupVersionKind(whole.GroupVersionKind())
+	r.metadata.SetGroupVersionKind(whole.GroupVersionKind())
+	err := r.Reader.Get(ctx, key, r.metadata, options...)
+	r.metadata.SetGroupVersionKind(whole.GroupVersionKind()) // A client may clear it.
 
-	if err := r.Reader.Get(ctx, key, metadata, options...); err != nil {
-		return err
-	}
-
-	whole.SetName(metadata.Name)
-	whole.SetNamespace(metadata.Namespace)
-	whole.SetUID(metadata.UID)
-	whole.SetResourceVersion(metadata.ResourceVersion)
-	whole.SetLabels(metadata.Labels)
-	whole.SetAnnotations(metadata.Annotations)
-	whole.SetOwnerReferences(metadata.OwnerReferences)
-	whole.SetDeletionTimestamp(metadata.DeletionTimestamp)
-
-	return nil
+	return err
 }
 
 // kindReadTimeout limits a read of one kind. The first read waits for an informer, which never syncs without RBAC permissions.
@@ -101,29 +94,18 @@ func (o *observation) unreadable() string {
 func (r *Reconciler) metadata(
 	ctx context.Context, seen *observation, ref clusterv1.ContractVersionedObjectReference, namespace string,
 ) (*metav1.PartialObjectMetadata, error) {
-	var object *unstructured.Unstructured
+	metadata := &metav1.PartialObjectMetadata{}
 
-	err := seen.ofKind(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) (err error) {
-		object, err = external.GetObjectFromContractVersionedRef(ctx, metadataReader{r.Client}, ref, namespace)
+	err := seen.ofKind(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) error {
+		_, err := external.GetObjectFromContractVersionedRef(ctx, metadataReader{r.Client, metadata}, ref, namespace)
 
 		return err
 	})
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-
 	if err != nil {
-		return nil, err
+		return nil, client.IgnoreNotFound(err)
 	}
 
-	out := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{
-		Name: object.GetName(), Namespace: object.GetNamespace(), UID: object.GetUID(), ResourceVersion: object.GetResourceVersion(),
-		Labels: object.GetLabels(), Annotations: object.GetAnnotations(), OwnerReferences: object.GetOwnerReferences(),
-		DeletionTimestamp: object.GetDeletionTimestamp(),
-	}}
-	out.SetGroupVersionKind(object.GroupVersionKind())
-
-	return out, nil
+	return metadata, nil
 }
 
 // infrastructure is the metadata of a Machine's infrastructure machine, or nil.
@@ -190,7 +172,7 @@ func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
 	wanted := template.DeepCopy()
 	wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 
-	err := r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(template, client.MergeFromWithOptimisticLock{}))
+	err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(template))
 	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%s %s: make the Cluster an owner: %w", template.Kind, template.Name, err)
 	}

@@ -24,6 +24,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/targeting"
@@ -71,7 +72,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(r.forConfig), predicate.GenerationChangedPredicate{}).
 		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.forClusterConfig), predicate.GenerationChangedPredicate{}).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.forConfigMap)).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.forLabeled)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
 		WatchesRawSource(capped.Source()).
 		WithOptions(options).
@@ -100,9 +101,10 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forClusterNamed returns a Cluster's control plane. If the Cluster is gone, it returns its former control planes, which may
-// still be deleting.
-func (r *Reconciler) forClusterNamed(ctx context.Context, namespace, name string) []reconcile.Request {
+// forLabeled returns the control plane of the Cluster in an object's label. If the Cluster is gone, it returns its former control planes,
+// which may still be deleting. The watched ConfigMaps are the disruption lease and the node operations plan.
+func (r *Reconciler) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
+	namespace, name := object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel]
 	if name == "" {
 		return nil
 	}
@@ -114,22 +116,9 @@ func (r *Reconciler) forClusterNamed(ctx context.Context, namespace, name string
 		return forCluster(ctx, cluster)
 	}
 
-	list := &controlplanev1.TalosControlPlaneList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosControlPlanes", "Cluster", name)
-
-		return nil
-	}
-
-	var requests []reconcile.Request
-
-	for i := range list.Items {
-		if clusterName(&list.Items[i], nil) == name {
-			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&list.Items[i])})
-		}
-	}
-
-	return requests
+	return objects.Requests(ctx, r.Client, &controlplanev1.TalosControlPlaneList{}, namespace, func(tcp *controlplanev1.TalosControlPlane) bool {
+		return clusterName(tcp, nil) == name
+	})
 }
 
 // forMachine handles control-plane Machines, and deleted workers, which block the control plane's deletion.
@@ -138,12 +127,7 @@ func (r *Reconciler) forMachine(ctx context.Context, object client.Object) []rec
 		return nil
 	}
 
-	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
-}
-
-// forConfigMap handles the disruption lease and the node operations plan.
-func (r *Reconciler) forConfigMap(ctx context.Context, object client.Object) []reconcile.Request {
-	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
+	return r.forLabeled(ctx, object)
 }
 
 func (r *Reconciler) forConfig(ctx context.Context, object client.Object) []reconcile.Request {
@@ -151,17 +135,16 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) []reco
 		return nil
 	}
 
-	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
+	return r.forLabeled(ctx, object)
 }
 
 // forSecret handles cluster-level Secrets. It ignores bootstrap data, which has the same label.
 func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
-	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
-	if cluster == "" || !isOwnSecret(object.GetName(), cluster) {
+	if !slices.Contains(secrets.OwnNames(object.GetLabels()[clusterv1.ClusterNameLabel]), object.GetName()) {
 		return nil
 	}
 
-	return r.forClusterNamed(ctx, object.GetNamespace(), cluster)
+	return r.forLabeled(ctx, object)
 }
 
 func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) []reconcile.Request {
@@ -187,6 +170,3 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 
 	return requests
 }
-
-// isOwnSecret reports whether name is one of the cluster-level Secrets.
-func isOwnSecret(name, cluster string) bool { return slices.Contains(secrets.OwnNames(cluster), name) }

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -99,26 +100,15 @@ func convergence(object client.Object) [2]string {
 }
 
 func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q queue) {
-	for _, storage := range r.storages(ctx, machine.GetNamespace()) {
-		if name := storage.Spec.ClusterName; name == "" || name == machine.GetLabels()[clusterv1.ClusterNameLabel] {
-			q.AddAfter(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storage)}, coalesce)
-		}
+	mayGovern := func(storage *bootstrapv1.TalosStorage) bool {
+		return storage.Spec.ClusterName == "" || storage.Spec.ClusterName == machine.GetLabels()[clusterv1.ClusterNameLabel]
+	}
+
+	for _, request := range objects.Requests(ctx, r.Client, &bootstrapv1.TalosStorageList{}, machine.GetNamespace(), mayGovern) {
+		q.AddAfter(request, coalesce)
 	}
 }
 
-func (r *Reconciler) inNamespace(ctx context.Context, changed client.Object) (requests []reconcile.Request) {
-	for _, storage := range r.storages(ctx, changed.GetNamespace()) {
-		requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storage)})
-	}
-
-	return requests
-}
-
-func (r *Reconciler) storages(ctx context.Context, namespace string) []bootstrapv1.TalosStorage {
-	list := &bootstrapv1.TalosStorageList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the TalosStorages that a change affects")
-	}
-
-	return list.Items
+func (r *Reconciler) inNamespace(ctx context.Context, changed client.Object) []reconcile.Request {
+	return objects.Requests(ctx, r.Client, &bootstrapv1.TalosStorageList{}, changed.GetNamespace(), objects.All)
 }

@@ -10,14 +10,15 @@ import (
 
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -49,7 +50,7 @@ type Reconciler struct {
 	Timing hosts.Timing
 
 	// bundles caches the decoded secrets bundles by the version of their Secret.
-	bundles *lru.Cache
+	bundles *lru.Cache[string, *secrets.Bundle]
 
 	// renewed holds the keys of the hosts whose bootstrap data, once it exists, has just been rendered.
 	renewed sync.Map

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -69,7 +70,7 @@ func (s *scope) save(ctx context.Context, record hosts.Record) error {
 		return nil
 	}
 
-	if err := s.Client.Patch(ctx, changed, client.MergeFromWithOptions(s.host, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := s.Client.Patch(ctx, changed, objects.IfUnchanged(s.host)); err != nil {
 		return err
 	}
 

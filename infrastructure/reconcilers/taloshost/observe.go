@@ -203,17 +203,9 @@ func (s *scope) connect(ctx context.Context, machine talos.Machine) error {
 }
 
 func (s *scope) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {
-	version := string(secret.UID) + "/" + secret.ResourceVersion
+	return s.bundles.GetOrCompute(string(secret.UID)+"/"+secret.ResourceVersion, func() (*secrets.Bundle, error) {
+		bundle, _, err := secrets.FromSecret(secret, s.Clock)
 
-	cached, _ := s.bundles.Get(version)
-	if bundle, found := cached.(*secrets.Bundle); found {
-		return bundle, nil
-	}
-
-	bundle, _, err := secrets.FromSecret(secret, s.Clock)
-	if err == nil {
-		s.bundles.Add(version, bundle)
-	}
-
-	return bundle, err
+		return bundle, err
+	})
 }

@@ -7,8 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
@@ -39,5 +39,5 @@ func (s *scope) report(ctx context.Context, ready hosts.Status) error {
 		return nil
 	}
 
-	return s.Client.Status().Patch(ctx, updated, client.MergeFromWithOptions(s.host, client.MergeFromWithOptimisticLock{}))
+	return s.Client.Status().Patch(ctx, updated, objects.IfUnchanged(s.host))
 }

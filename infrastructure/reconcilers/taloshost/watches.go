@@ -7,7 +7,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
-	"k8s.io/utils/lru"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -21,13 +20,16 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 const maxBundles = 256
 
 // SetupWithManager adds the reconciler to the manager. Each reconcile probes the host, so status updates trigger as few as possible.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
-	r.bundles = lru.New(maxBundles)
+	r.bundles = lru.New[string, *secrets.Bundle](maxBundles)
 
 	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
 	objectChanged := builder.WithPredicates(predicate.Or[client.Object](
@@ -72,15 +74,6 @@ func (r *Reconciler) sharingAddress(ctx context.Context, changed client.Object) 
 	return requests
 }
 
-func (r *Reconciler) requests(ctx context.Context, namespace string, field index.Field, value string) (requests []reconcile.Request) {
-	found, err := index.Hosts(ctx, r.Client, namespace, field, value)
-	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to find the TalosHosts that a change affects")
-	}
-
-	for _, host := range found {
-		requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(host)})
-	}
-
-	return requests
+func (r *Reconciler) requests(ctx context.Context, namespace string, field index.Field, value string) []reconcile.Request {
+	return objects.Requests(ctx, r.Client, &infrastructurev1.TalosHostList{}, namespace, objects.All, client.MatchingFields{string(field): value})
 }

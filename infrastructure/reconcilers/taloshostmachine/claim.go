@@ -12,6 +12,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
@@ -46,7 +47,7 @@ func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 		return err
 	}
 
-	if err := s.Client.Patch(ctx, claimed, unlessChanged(host)); err != nil {
+	if err := s.Client.Patch(ctx, claimed, objects.IfUnchanged(host)); err != nil {
 		return err
 	}
 
@@ -60,7 +61,7 @@ func (s *scope) labelMachine(ctx context.Context, host string) error {
 	labeled := s.machine.DeepCopy()
 	metav1.SetMetaDataLabel(&labeled.ObjectMeta, infrastructurev1.HostLabel, host)
 
-	return s.Client.Patch(ctx, labeled, unlessChanged(s.machine))
+	return s.Client.Patch(ctx, labeled, objects.IfUnchanged(s.machine))
 }
 
 func (s *scope) hold(host *infrastructurev1.TalosHost) {

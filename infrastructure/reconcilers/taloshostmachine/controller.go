@@ -18,6 +18,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
@@ -178,17 +179,12 @@ func (s *scope) patch(ctx context.Context, change func(*infrastructurev1.TalosHo
 		return nil
 	}
 
-	err := s.Client.Patch(ctx, changed, unlessChanged(s.object))
+	err := s.Client.Patch(ctx, changed, objects.IfUnchanged(s.object))
 	if err == nil {
 		s.object = changed
 	}
 
 	return err
-}
-
-// unlessChanged makes a patch fail with a conflict if the object has changed since it was read.
-func unlessChanged(before client.Object) client.Patch {
-	return client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
 }
 
 func (s *scope) key(name string) client.ObjectKey {

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
@@ -41,7 +42,7 @@ func (s *scope) report(ctx context.Context) error {
 		return nil
 	}
 
-	return s.Client.Status().Patch(ctx, updated, unlessChanged(s.object))
+	return s.Client.Status().Patch(ctx, updated, objects.IfUnchanged(s.object))
 }
 
 func (s *scope) describeHost(status *infrastructurev1.TalosHostMachineStatus) {

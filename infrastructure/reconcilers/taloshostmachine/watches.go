@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
@@ -83,7 +84,7 @@ func (r *Reconciler) hostChanged(ctx context.Context, host client.Object, q queu
 		return
 	}
 
-	for _, request := range r.list(ctx, client.InNamespace(host.GetNamespace()), client.MatchingFields{waitingField: strconv.FormatBool(true)}) {
+	for _, request := range r.list(ctx, host.GetNamespace(), client.MatchingFields{waitingField: strconv.FormatBool(true)}) {
 		q.AddAfter(request, batchDelay)
 	}
 }
@@ -103,19 +104,9 @@ func enqueueHolder(object client.Object, q queue) bool {
 }
 
 func (r *Reconciler) ofCluster(ctx context.Context, cluster client.Object) []reconcile.Request {
-	return r.list(ctx, client.InNamespace(cluster.GetNamespace()), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.GetName()})
+	return r.list(ctx, cluster.GetNamespace(), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.GetName()})
 }
 
-func (r *Reconciler) list(ctx context.Context, options ...client.ListOption) []reconcile.Request {
-	list := &infrastructurev1.TalosHostMachineList{}
-	if err := r.Client.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to find the TalosHostMachines that a change affects")
-	}
-
-	requests := make([]reconcile.Request, len(list.Items))
-	for i := range list.Items {
-		requests[i].NamespacedName = client.ObjectKeyFromObject(&list.Items[i])
-	}
-
-	return requests
+func (r *Reconciler) list(ctx context.Context, namespace string, selector client.ListOption) []reconcile.Request {
+	return objects.Requests(ctx, r.Client, &infrastructurev1.TalosHostMachineList{}, namespace, objects.All, selector)
 }

@@ -81,9 +81,9 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 		return nil, err
 	}
 
-	bundle, err := k.bundles.get(secret, k.clock)
+	found, err := k.decodeCached(secret)
 	if err == nil {
-		err = k.proofs.once(proof{bundle: inputs.ContentVersion(secret), contract: contract}, func() error { return secrets.Check(bundle, contract) })
+		err = k.verifyOnce(proof{bundle: inputs.ContentVersion(secret), contract: contract}, func() error { return secrets.Check(found.bundle, contract) })
 	}
 
 	if err != nil {
@@ -94,7 +94,7 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 		return nil, invalid(err)
 	}
 
-	return bundle, nil
+	return found.bundle, nil
 }
 
 // Make creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process share one
@@ -107,12 +107,7 @@ func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *b
 		return nil, err
 	}
 
-	secret, ok := made.(*corev1.Secret)
-	if !ok {
-		return nil, fmt.Errorf("secret %s: unexpected type %T", secrets.BundleName(cluster.Name), made)
-	}
-
-	return secret, nil
+	return made.(*corev1.Secret), nil
 }
 
 func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
@@ -156,7 +151,7 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 
 	// Avoid rereading the source to compare it with its copy.
 	if copied != (inputs.Version{}) {
-		k.proofs.add(proof{bundle: inputs.ContentVersion(secret), object: copied})
+		k.proofs.Add(proof{bundle: inputs.ContentVersion(secret), object: copied}, true)
 	}
 
 	k.recordMade(cluster, secret, origin)
@@ -201,14 +196,27 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	contract version.Contract, supplied []*corev1.Secret,
 ) (*secrets.Bundle, inputs.Version, error) {
-	bundle, copied, err := k.completeUserBundle(ctx, read, others, cluster, config, contract)
+	ref := userBundle(config)
+
+	bundle, copied, err := k.readUserBundle(ctx, read, cluster, config)
 	if err != nil {
 		return nil, copied, err
 	}
 
+	if bundle == nil {
+		return nil, copied, invalid(secretsRefError(config, fmt.Errorf("secret %q does not exist in the namespace: create it", ref)))
+	}
+
+	if err := secrets.Check(bundle, contract); err != nil {
+		return nil, copied, invalid(secretsRefError(config, fmt.Errorf("secret %s: key %q: %w", ref, secrets.BundleKey, err)))
+	}
+
+	if err := k.refuseShared(ctx, others, cluster, config, bundle); err != nil {
+		return nil, copied, err
+	}
+
 	if err := secrets.CheckSupplied(bundle, cluster.Name, supplied...); err != nil {
-		return nil, copied, mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: secret %s conflicts with the cluster's existing Secrets: %w",
-			config.Name, userBundle(config), err))
+		return nil, copied, mismatch(secretsRefError(config, fmt.Errorf("secret %s conflicts with the cluster's existing Secrets: %w", ref, err)))
 	}
 
 	return bundle, copied, nil
@@ -252,27 +260,9 @@ func userBundle(config *bootstrapv1.TalosClusterConfig) string {
 	return config.Spec.SecretsRef.Name
 }
 
-// completeUserBundle reads the bundle to copy.
-func (k *Keeper) completeUserBundle(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
-) (*secrets.Bundle, inputs.Version, error) {
-	ref := userBundle(config)
-
-	bundle, copied, err := k.readUserBundle(ctx, read, cluster, config)
-	if err != nil {
-		return nil, copied, err
-	}
-
-	if bundle == nil {
-		err = fmt.Errorf("secret %q does not exist in the namespace: create it", ref)
-	} else if err = secrets.Check(bundle, contract); err != nil {
-		err = fmt.Errorf("secret %s: key %q: %w", ref, secrets.BundleKey, err)
-	}
-
-	if err != nil {
-		return nil, copied, invalid(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w", config.Name, err))
-	}
-
-	return bundle, copied, k.refuseShared(ctx, others, cluster, config, bundle)
+// secretsRefError attributes an error to spec.secretsRef.
+func secretsRefError(config *bootstrapv1.TalosClusterConfig, err error) error {
+	return fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w", config.Name, err)
 }
 
 // readUserBundle reads the bundle that the TalosClusterConfig refers to; nil means that the Secret does not exist.
@@ -285,7 +275,7 @@ func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clust
 
 	bundle, _, err := secrets.FromSecret(secret, k.clock)
 	if err != nil {
-		return nil, inputs.Version{}, invalid(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w", config.Name, err))
+		return nil, inputs.Version{}, invalid(secretsRefError(config, err))
 	}
 
 	return bundle, inputs.ContentVersion(secret), nil
@@ -306,7 +296,7 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 		return err
 	}
 
-	return k.proofs.once(proof{bundle: inputs.ContentVersion(made), object: current}, func() error {
+	return k.verifyOnce(proof{bundle: inputs.ContentVersion(made), object: current}, func() error {
 		theirs, _, err := k.readUserBundle(ctx, read, cluster, config)
 		if theirs == nil || err != nil {
 			return err

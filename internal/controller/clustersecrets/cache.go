@@ -7,7 +7,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/lru"
 
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -22,45 +21,29 @@ const (
 	maxProofs = 8 * maxOpenBundles
 )
 
-// bundleCache keeps bundles decoded, by version of their Secret.
-type bundleCache struct{ open *lru.Cache }
-
 // opened is a decoded bundle and the time from which all its CAs are valid.
 type opened struct {
 	bundle *secrets.Bundle
 	valid  time.Time
 }
 
-func newBundleCache() *bundleCache { return &bundleCache{lru.New(maxOpenBundles)} }
-
-func (c *bundleCache) get(secret *corev1.Secret, clock secrets.Clock) (*secrets.Bundle, error) {
-	found, err := c.look(secret, clock)
-
-	return found.bundle, err
-}
-
-func (c *bundleCache) look(secret *corev1.Secret, clock secrets.Clock) (opened, error) {
-	if cached, ok := c.open.Get(inputs.ContentVersion(secret)); ok {
-		if found, ok := cached.(opened); ok {
-			return found, nil
+// decodeCached decodes a bundle once for each version of its Secret.
+func (k *Keeper) decodeCached(secret *corev1.Secret) (opened, error) {
+	return k.bundles.GetOrCompute(inputs.ContentVersion(secret), func() (opened, error) {
+		data, ok := secret.Data[secrets.BundleKey]
+		if !ok {
+			return opened{}, fmt.Errorf("key %q is missing", secrets.BundleKey)
 		}
-	}
 
-	data, ok := secret.Data[secrets.BundleKey]
-	if !ok {
-		return opened{}, fmt.Errorf("key %q is missing", secrets.BundleKey)
-	}
+		bundle, err := secrets.Decode(data, k.clock)
+		if err != nil {
+			return opened{}, fmt.Errorf("key %q: %w", secrets.BundleKey, err)
+		}
 
-	bundle, err := secrets.Decode(data, clock)
-	if err != nil {
-		return opened{}, fmt.Errorf("key %q: %w", secrets.BundleKey, err)
-	}
+		_, valid := secrets.Pending(bundle, time.Time{})
 
-	_, valid := secrets.Pending(bundle, time.Time{})
-	found := opened{bundle, valid}
-	c.open.Add(inputs.ContentVersion(secret), found)
-
-	return found, nil
+		return opened{bundle, valid}, nil
+	})
 }
 
 // proof identifies a check of a bundle version: completeness for a contract, or consistency with a version of another
@@ -71,25 +54,9 @@ type proof struct {
 	object   inputs.Version
 }
 
-// proofCache caches passed checks, so that certificates and keys are not parsed for every machine.
-type proofCache struct{ proved *lru.Cache }
+// verifyOnce runs a check unless it has already passed, so that certificates and keys are not parsed for every machine.
+func (k *Keeper) verifyOnce(p proof, check func() error) error {
+	_, err := k.proofs.GetOrCompute(p, func() (bool, error) { return true, check() })
 
-func newProofCache() *proofCache { return &proofCache{lru.New(maxProofs)} }
-
-// once calls prove unless the check has already passed.
-func (c *proofCache) once(p proof, prove func() error) error {
-	if _, ok := c.proved.Get(p); ok {
-		return nil
-	}
-
-	if err := prove(); err != nil {
-		return err
-	}
-
-	c.add(p)
-
-	return nil
+	return err
 }
-
-// add records a check as passed.
-func (c *proofCache) add(p proof) { c.proved.Add(p, nil) }

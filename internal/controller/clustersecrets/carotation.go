@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -27,7 +27,7 @@ func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, r
 		return secrets.CARotation{}, err
 	}
 
-	err = k.client.Patch(ctx, next, client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{}))
+	err = k.client.Patch(ctx, next, objects.IfUnchanged(secret))
 
 	switch {
 	case apierrors.IsConflict(err):

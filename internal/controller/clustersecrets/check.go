@@ -58,8 +58,7 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 func (k *Keeper) checkMade(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret,
 ) []error {
-	// Bundle requirements are the same for every contract.
-	bundle, err := k.decode(secret, version.Newest())
+	bundle, err := k.Read(secret)
 	if err != nil {
 		return []error{err}
 	}

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -85,7 +87,7 @@ func (k *Keeper) agrees(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made
 		return err
 	}
 
-	err := k.proofs.once(proof{bundle: made, object: inputs.ContentVersion(secret)}, func() error {
+	err := k.verifyOnce(proof{bundle: made, object: inputs.ContentVersion(secret)}, func() error {
 		return secrets.CheckSupplied(bundle, cluster.Name, secret)
 	})
 	if _, differs := errors.AsType[*secrets.MismatchError](err); err != nil && !differs {
@@ -111,10 +113,7 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 		return err
 	}
 
-	all := []*corev1.Secret{bundleSecret}
-	for _, secret := range found {
-		all = append(all, secret)
-	}
+	all := slices.AppendSeq([]*corev1.Secret{bundleSecret}, maps.Values(found))
 
 	for _, secret := range made {
 		if _, err := k.giveEndpoints(ctx, cluster, secret); err != nil {
@@ -147,18 +146,13 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 
 // make builds the Secrets missing from found, in derivedNames order.
 func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found map[string]*corev1.Secret) ([]*corev1.Secret, error) {
-	var made []*corev1.Secret
 
 	authorities, err := secrets.AuthoritySecrets(cluster, bundle)
 	if err != nil {
 		return nil, invalid(err)
 	}
 
-	for _, secret := range authorities {
-		if found[secret.Name] == nil {
-			made = append(made, secret)
-		}
-	}
+	made := slices.DeleteFunc(authorities, func(secret *corev1.Secret) bool { return found[secret.Name] != nil })
 
 	if found[secrets.TalosconfigName(cluster.Name)] != nil {
 		return made, nil

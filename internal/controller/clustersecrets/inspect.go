@@ -38,8 +38,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 		return true, lost(cluster, carries(cluster, carrier))
 	}
 
-	// Bundle requirements are the same for every contract.
-	bundle, err := k.decode(secret, version.Newest())
+	bundle, err := k.Read(secret)
 	if err != nil {
 		return true, err
 	}
@@ -52,6 +51,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 // Read decodes a Secret returned by Find. Unlike Look, it does not verify the derived Secrets. A Talos client also needs
 // secrets.CARotationOf, whose error Read reports as a *FaultError.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
+	// Bundle requirements are the same for every contract.
 	return k.decode(secret, version.Newest())
 }
 
@@ -63,7 +63,7 @@ func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string
 		return "", err
 	}
 
-	found, err := k.bundles.look(secret, k.clock)
+	found, err := k.decodeCached(secret)
 	if now := k.clock.Now(); err != nil || !now.Before(found.valid) {
 		return "", nil //nolint:nilerr // Look reports an unreadable bundle
 	}

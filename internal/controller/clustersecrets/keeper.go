@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -17,6 +18,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -33,9 +36,9 @@ type Keeper struct {
 	clock    clock.PassiveClock
 	options  []secrets.Option
 
-	bundles *bundleCache
-	proofs  *proofCache
-	states  *stateCache
+	bundles *lru.Cache[inputs.Version, opened]
+	proofs  *lru.Cache[proof, bool]
+	states  *lru.Cache[types.UID, knownState]
 
 	// making deduplicates concurrent attempts to create the same Secrets.
 	making singleflight.Group
@@ -51,7 +54,7 @@ func New(cached client.Client, live, metadata client.Reader, recorder events.Eve
 ) *Keeper {
 	return &Keeper{
 		client: cached, live: live, versions: inputs.NewReader(cached, live, metadata), recorder: recorder, clock: clock, options: options,
-		bundles: newBundleCache(), proofs: newProofCache(), states: newStateCache(),
+		bundles: lru.New[inputs.Version, opened](maxOpenBundles), proofs: lru.New[proof, bool](maxProofs), states: lru.New[types.UID, knownState](maxStates),
 	}
 }
 
@@ -105,27 +108,12 @@ func (k *Keeper) version(ctx context.Context, key client.ObjectKey) (inputs.Vers
 
 // cached reads from the cache; nil means that the cache has none.
 func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
-	return get(ctx, k.client, key)
+	return objects.FindSecret(ctx, k.client, key)
 }
 
 // read bypasses the cache. It returns nil if the Secret does not exist.
 func (k *Keeper) read(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
-	return get(ctx, k.live, key)
-}
-
-func get(ctx context.Context, from client.Reader, key client.ObjectKey) (*corev1.Secret, error) {
-	secret := &corev1.Secret{}
-
-	err := from.Get(ctx, key, secret)
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-
-	if err != nil {
-		return nil, &secrets.ReadError{Object: "Secret " + key.Name, Err: err}
-	}
-
-	return secret, nil
+	return objects.FindSecret(ctx, k.live, key)
 }
 
 // create creates a Secret or returns the existing one. A rejection by a quota or admission policy is a *FaultError.

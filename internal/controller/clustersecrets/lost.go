@@ -155,10 +155,7 @@ func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) 
 		return nil, fmt.Errorf("list TalosClusterConfigs: %w", err)
 	}
 
-	config, err := machineconfig.SelectClusterConfig(cluster, configs.Items)
-	if err != nil {
-		return nil, nil //nolint:nilerr // reported on the TalosClusterConfigs and TalosConfigs
-	}
+	config, _ := machineconfig.SelectClusterConfig(cluster, configs.Items) // The TalosClusterConfigs and TalosConfigs report the error.
 
 	return config, nil
 }

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -44,7 +45,7 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 		}
 
 		// The optimistic lock ensures that a pin is set only once.
-		err := k.client.Patch(ctx, wanted, client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{}))
+		err := k.client.Patch(ctx, wanted, objects.IfUnchanged(secret))
 		if !apierrors.IsConflict(err) {
 			return err
 		}

@@ -68,5 +68,5 @@ func TestSharedBundleIsDetectedAmongManyClusters(t *testing.T) {
 		d.Expect(live.reads).NotTo(HaveKey(secrets.BundleName(fmt.Sprintf("b-%03d", i))))
 	}
 
-	d.Expect(d.keeper.bundles.open.Len()).To(BeNumerically("<=", 1))
+	d.Expect(d.keeper.bundles.Len()).To(BeNumerically("<=", 1))
 }

@@ -8,16 +8,13 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// maxStates limits the number of clusters in stateCache.
+// maxStates limits the number of clusters whose result is cached.
 const maxStates = 4096
 
 // State describes a cluster's secrets.
@@ -29,27 +26,11 @@ type State struct {
 	Fault *FaultError
 }
 
-// stateCache caches each cluster's result by Secret versions. Decoding hundreds of bundles a minute would be wasteful and
-// evict the bundles used for rendering.
-type stateCache struct{ known *lru.Cache }
-
-func newStateCache() *stateCache { return &stateCache{lru.New(maxStates)} }
-
+// knownState is a cluster's result for some versions of its Secrets. Decoding hundreds of bundles a minute would be wasteful and evict the
+// bundles used for rendering.
 type knownState struct {
 	versions []inputs.Version
 	err      error
-}
-
-func (c *stateCache) once(cluster types.UID, versions []inputs.Version, look func() error) error {
-	cached, _ := c.known.Get(cluster)
-	if last, ok := cached.(knownState); ok && slices.Equal(last.versions, versions) {
-		return last.err
-	}
-
-	err := look()
-	c.known.Add(cluster, knownState{versions, err})
-
-	return err
 }
 
 // State applies the checks of Look and RefuseLost to the cached Secrets. It does no live reads and no writes.
@@ -87,25 +68,33 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 
 	state.Bundle = found[0]
 
-	err := k.states.once(cluster.UID, versions, func() error {
-		bundle, err := k.decode(state.Bundle, version.Newest())
-		if err != nil {
-			return err
-		}
-
-		for _, secret := range found[1:] {
-			if err := k.agrees(cluster, bundle, versions[0], secret); err != nil {
-				return err
-			}
-		}
-
-		return nil
-	})
-	if err == nil {
-		err = k.refuseLeftovers(ctx, cluster, found)
+	known, _ := k.states.Get(cluster.UID)
+	if !slices.Equal(known.versions, versions) {
+		known = knownState{versions, k.verifyAll(cluster, found[0], found[1:])}
+		k.states.Add(cluster.UID, known)
 	}
 
-	return state.with(err)
+	if known.err != nil {
+		return state.with(known.err)
+	}
+
+	return state.with(k.refuseLeftovers(ctx, cluster, found))
+}
+
+// verifyAll checks a bundle Secret and the Secrets derived from it.
+func (k *Keeper) verifyAll(cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, derived []*corev1.Secret) error {
+	bundle, err := k.Read(bundleSecret)
+	if err != nil {
+		return err
+	}
+
+	for _, secret := range derived {
+		if err := k.agrees(cluster, bundle, inputs.ContentVersion(bundleSecret), secret); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }
 
 // with stores a *FaultError in the state and returns any other error.

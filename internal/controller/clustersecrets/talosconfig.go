@@ -14,9 +14,9 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime, on a CA
@@ -34,8 +34,7 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		}
 	}
 
-	// Bundle requirements are the same for every contract.
-	bundle, err := k.decode(secret, version.Newest())
+	bundle, err := k.Read(secret)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -89,8 +88,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 	}
 
 	// The optimistic lock preserves concurrent writes, so only one of two renewals succeeds.
-	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
-	if err := k.client.Patch(ctx, wanted, patch); err != nil {
+	if err := k.client.Patch(ctx, wanted, objects.IfUnchanged(secret)); err != nil {
 		return time.Time{}, refusal(wanted, "renew", err)
 	}
 

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -59,12 +60,9 @@ func (k *Keeper) dataCarrier(ctx context.Context, cluster *clusterv1.Cluster) (s
 	}
 
 	return firstThatIs(list, func(owner metav1.OwnerReference) (bool, error) {
-		config := &bootstrapv1.TalosConfig{}
-		if err := k.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: owner.Name}, config); err != nil {
-			return false, client.IgnoreNotFound(err)
-		}
+		config, err := objects.Find[bootstrapv1.TalosConfig](ctx, k.client, cluster.Namespace, owner.Name)
 
-		return config.UID == owner.UID, nil
+		return config != nil && config.UID == owner.UID, err
 	})
 }
 

@@ -3,9 +3,8 @@
 package inputs
 
 import (
-	"k8s.io/utils/lru"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
@@ -14,7 +13,9 @@ const maxPatchNamespaces = 4096
 
 // patchCache parses each TalosConfigPatch once per version, whatever the number of machines. It keeps only the last list of a
 // namespace, because a deleted or edited patch can take megabytes.
-type patchCache struct{ byNamespace *lru.Cache }
+type patchCache struct {
+	byNamespace *lru.Cache[string, parsedPatches]
+}
 
 // parsedPatches holds the patches of one list by name. It is not modified once it is cached.
 type parsedPatches map[string]*machineconfig.Patch
@@ -24,12 +25,13 @@ func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
 	return Version{UID: patch.UID, Generation: patch.Generation, Allow: patch.Annotations[bootstrapv1.AllowAnnotation]}
 }
 
-func newPatchCache() *patchCache { return &patchCache{lru.New(maxPatchNamespaces)} }
+func newPatchCache() *patchCache {
+	return &patchCache{lru.New[string, parsedPatches](maxPatchNamespaces)}
+}
 
 // all parses the patches of a namespace. Concurrent callers may parse the same patch; either result is valid.
 func (c *patchCache) all(namespace string, list *bootstrapv1.TalosConfigPatchList) []*machineconfig.Patch {
-	cached, _ := c.byNamespace.Get(namespace)
-	previous, _ := cached.(parsedPatches)
+	previous, _ := c.byNamespace.Get(namespace)
 
 	patches := make([]*machineconfig.Patch, len(list.Items))
 	changed := len(previous) != len(patches)

@@ -97,3 +97,15 @@ func (r *Reader) get(ctx context.Context, namespace string, object machineconfig
 
 	return machineconfig.ConfigMapObject(configMap), err
 }
+
+// ReferencedSecrets are the names of all Secrets that a TalosClusterConfig refers to: those that a config is rendered with, and
+// the one that the cluster's bundle is copied from.
+func ReferencedSecrets(config *bootstrapv1.TalosClusterConfig) []string {
+	names := machineconfig.SecretNames(config)
+
+	if config.Spec.SecretsRef != nil {
+		names = append(names, config.Spec.SecretsRef.Name)
+	}
+
+	return names
+}

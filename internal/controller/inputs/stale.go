@@ -14,10 +14,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
-	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -26,27 +26,29 @@ import (
 // "". Caches are independent, so a Machine can appear before a patch created just ahead of it. Call Behind before rendering
 // a config that is never rendered again. It costs one metadata list per kind, shared by concurrent callers.
 func (r *Reader) Behind(ctx context.Context, namespace string) (string, error) {
-	return r.looks.after(namespace, func() (string, error) {
-		for _, each := range []struct {
-			kind   string
-			cached client.ObjectList
-		}{
-			{machineconfig.KindTalosClusterConfig, &bootstrapv1.TalosClusterConfigList{}},
-			{machineconfig.KindTalosStorage, &bootstrapv1.TalosStorageList{}},
-			{machineconfig.KindTalosConfigPatch, &bootstrapv1.TalosConfigPatchList{}},
-		} {
-			name, err := r.behind(ctx, namespace, each.kind, each.cached)
-			if err != nil {
-				return "", err
-			}
+	return r.looks.after(namespace, func() (string, error) { return r.firstStale(ctx, namespace) })
+}
 
-			if name != "" {
-				return each.kind + " " + name, nil
-			}
+func (r *Reader) firstStale(ctx context.Context, namespace string) (string, error) {
+	for _, each := range []struct {
+		kind   string
+		cached client.ObjectList
+	}{
+		{machineconfig.KindTalosClusterConfig, &bootstrapv1.TalosClusterConfigList{}},
+		{machineconfig.KindTalosStorage, &bootstrapv1.TalosStorageList{}},
+		{machineconfig.KindTalosConfigPatch, &bootstrapv1.TalosConfigPatchList{}},
+	} {
+		name, err := r.behind(ctx, namespace, each.kind, each.cached)
+		if err != nil {
+			return "", err
 		}
 
-		return "", nil
-	})
+		if name != "" {
+			return each.kind + " " + name, nil
+		}
+	}
+
+	return "", nil
 }
 
 // behind names one stale object of a kind.
@@ -112,8 +114,7 @@ const maxLooks = 1024
 // looks shares a staleness check among concurrent callers in a namespace.
 type looks struct {
 	begun       atomic.Int64
-	mu          sync.Mutex
-	byNamespace *lru.Cache
+	byNamespace *lru.Cache[string, *look]
 }
 
 // look is the latest check of a namespace.
@@ -124,11 +125,11 @@ type look struct {
 	err    error
 }
 
-func newLooks() *looks { return &looks{byNamespace: lru.New(maxLooks)} }
+func newLooks() *looks { return &looks{byNamespace: lru.New[string, *look](maxLooks)} }
 
 // after returns the result of a check that started after this call, reusing another caller's if possible.
 func (l *looks) after(namespace string, find func() (string, error)) (string, error) {
-	called, last := l.begun.Load(), l.of(namespace)
+	called, last := l.begun.Load(), l.byNamespace.GetOrAdd(namespace, &look{})
 
 	last.mu.Lock()
 	defer last.mu.Unlock()
@@ -143,20 +144,4 @@ func (l *looks) after(namespace string, find func() (string, error)) (string, er
 	last.found, last.err = find()
 
 	return last.found, last.err
-}
-
-func (l *looks) of(namespace string) *look {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-
-	if cached, ok := l.byNamespace.Get(namespace); ok {
-		if found, ok := cached.(*look); ok {
-			return found
-		}
-	}
-
-	created := &look{}
-	l.byNamespace.Add(namespace, created)
-
-	return created
 }

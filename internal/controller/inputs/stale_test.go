@@ -166,7 +166,7 @@ func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 		looks := newLooks()
 
 		// Preset the result of another caller's read, as if that read had started and finished while this caller was waiting for its turn.
-		last := looks.of("ns")
+		last := looks.byNamespace.GetOrAdd("ns", &look{})
 		last.number, last.found, last.err = 7, "theirs", test.err
 
 		if got, _ := looks.after("ns", func() (string, error) { return "ours", nil }); got != test.want {

@@ -12,6 +12,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // Secrets returns cache options that select Secrets with the cluster-name label, which belong to Ichor and Cluster API.
@@ -68,4 +70,11 @@ func namespaces(namespace string) map[string]cache.Config {
 	}
 
 	return map[string]cache.Config{namespace: {}}
+}
+
+// IsClusterSecret reports whether name is that of a cluster's secrets bundle or of a Secret derived from it.
+func IsClusterSecret(name string) bool {
+	_, ok := secrets.ClusterOf(name)
+
+	return ok
 }

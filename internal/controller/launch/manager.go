@@ -4,15 +4,19 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/feature"
 	"sigs.k8s.io/cluster-api/util/apiwarnings"
 	"sigs.k8s.io/cluster-api/util/flags"
@@ -73,28 +77,29 @@ func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Opti
 		return nil, fmt.Errorf("create the manager: %w", err)
 	}
 
-	if err := mgr.AddHealthzCheck("ping", healthz.Ping); err != nil {
-		return nil, fmt.Errorf("health check: %w", err)
-	}
-
-	if err := mgr.AddReadyzCheck("ping", healthz.Ping); err != nil {
-		return nil, fmt.Errorf("readiness check: %w", err)
-	}
-
-	if options.WithoutWebhooks {
-		return mgr, nil
-	}
+	checks := map[string]healthz.Checker{"ping": healthz.Ping}
 
 	// Keep traffic away until the webhooks are served, or the API server would reject user writes.
-	if err := mgr.AddHealthzCheck("webhook", mgr.GetWebhookServer().StartedChecker()); err != nil {
-		return nil, fmt.Errorf("health check of the webhooks: %w", err)
+	if !options.WithoutWebhooks {
+		checks["webhook"] = mgr.GetWebhookServer().StartedChecker()
 	}
 
-	if err := mgr.AddReadyzCheck("webhook", mgr.GetWebhookServer().StartedChecker()); err != nil {
-		return nil, fmt.Errorf("readiness check of the webhooks: %w", err)
+	for name, check := range checks {
+		if err := errors.Join(mgr.AddHealthzCheck(name, check), mgr.AddReadyzCheck(name, check)); err != nil {
+			return nil, fmt.Errorf("add the health and readiness check %s: %w", name, err)
+		}
 	}
 
 	return mgr, nil
+}
+
+// NewScheme returns a scheme with the kinds of Kubernetes and Cluster API, and those that the functions add.
+func NewScheme(add ...func(*runtime.Scheme) error) *runtime.Scheme {
+	scheme, builder := runtime.NewScheme(), runtime.NewSchemeBuilder(clientgoscheme.AddToScheme, clusterv1.AddToScheme)
+	builder.Register(add...)
+	utilruntime.Must(builder.AddToScheme(scheme))
+
+	return scheme
 }
 
 func (m Manager) options(o *Options) (ctrl.Options, error) {

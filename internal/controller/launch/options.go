@@ -147,22 +147,14 @@ func (o *Options) addWebhookFlags(set *pflag.FlagSet) {
 
 // Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
-	faults := checkVerbosities(o.logs)
-
-	if o.Concurrency < 1 {
-		faults = append(faults, fmt.Errorf("--concurrency is %d: set at least 1", o.Concurrency))
-	}
-
-	if o.SyncPeriod < time.Second {
-		faults = append(faults, fmt.Errorf("--sync-period is %s: set at least 1s", o.SyncPeriod))
-	}
+	faults := append(checkVerbosities(o.logs), AtLeast("concurrency", o.Concurrency, 1), AtLeast("sync-period", o.SyncPeriod, time.Second))
 
 	if o.WebhookPort < 1 || o.WebhookPort > maxPort {
 		faults = append(faults, fmt.Errorf("--webhook-port is %d: set a port from 1 to %d", o.WebhookPort, maxPort))
 	}
 
-	if o.KubeAPIQPS > 0 && o.KubeAPIBurst < 1 {
-		faults = append(faults, fmt.Errorf("--kube-api-burst is %d: set at least 1", o.KubeAPIBurst))
+	if o.KubeAPIQPS > 0 {
+		faults = append(faults, AtLeast("kube-api-burst", o.KubeAPIBurst, 1))
 	}
 
 	if o.LeaderElect && (o.LeaseDuration <= o.RenewDeadline || o.RenewDeadline <= o.Retry) {
@@ -171,4 +163,13 @@ func (o *Options) Validate() error {
 	}
 
 	return errors.Join(faults...)
+}
+
+// AtLeast rejects a flag whose value is below the minimum.
+func AtLeast[T int | time.Duration](flag string, value, minimum T) error {
+	if value < minimum {
+		return fmt.Errorf("--%s is %v: set at least %v", flag, value, minimum)
+	}
+
+	return nil
 }

@@ -4,6 +4,7 @@ package webhook
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,16 +48,10 @@ func broughtBy(before, after client.Object, old, found []validation.Fault) ([]va
 	var brought []validation.Fault
 
 	for _, fault := range found {
-		tolerated := false
 		value := at(is, fault.Field)
+		unchanged := func(oldField string) bool { return equality.Semantic.DeepEqual(at(was, oldField), value) }
 
-		for _, place := range known[identify(fault)] {
-			if tolerated = equality.Semantic.DeepEqual(at(was, place), value); tolerated {
-				break
-			}
-		}
-
-		if !tolerated {
+		if !slices.ContainsFunc(known[identify(fault)], unchanged) {
 			brought = append(brought, fault)
 		}
 	}
@@ -79,24 +74,23 @@ func at(object map[string]any, path string) any {
 	var value any = object
 
 	for _, token := range yamlsyntax.PathTokens(path) {
+		var (
+			child any
+			found bool
+		)
+
 		switch typed := value.(type) {
 		case map[string]any:
-			next, ok := typed[token]
-			if !ok {
-				return value
-			}
-
-			value = next
+			child, found = typed[token]
 		case []any:
-			next, ok := item(typed, token)
-			if !ok {
-				return value
-			}
-
-			value = next
-		default:
-			return value
+			child, found = item(typed, token)
 		}
+
+		if !found {
+			break
+		}
+
+		value = child
 	}
 
 	return value

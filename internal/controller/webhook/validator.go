@@ -3,6 +3,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/klog/v2"
+	"sigs.k8s.io/cluster-api/util/topology"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
@@ -90,7 +92,7 @@ func (v *Validator[T]) ValidateCreate(ctx context.Context, object T) (admission.
 
 	var nothing T
 
-	return append(warningsOf(report), v.around(ctx, nothing, object)...), v.invalid(object, errorsOf(report.Faults))
+	return append(capWarnings(report.Sentences()), v.around(ctx, nothing, object)...), v.invalid(object, errorsOf(report.Faults))
 }
 
 func (v *Validator[T]) check(ctx context.Context, object T) validation.Report {
@@ -131,7 +133,7 @@ func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (adm
 	}
 
 	report := v.check(ctx, after)
-	warnings := warningsOf(report)
+	warnings := capWarnings(report.Sentences())
 	faults := report.Faults
 
 	if len(faults) > 0 {
@@ -161,12 +163,12 @@ func (v *Validator[T]) invalid(object T, errs field.ErrorList) error {
 		return nil
 	}
 
-	name := object.GetName()
-	if name == "" {
-		name = object.GetGenerateName()
+	for _, err := range errs {
+		err.Field = prose.ShortenTo(err.Field, maxWarning)
+		err.Detail = prose.ShortenTo(err.Detail, maxDetail)
 	}
 
-	return apierrors.NewInvalid(v.kind, name, capErrors(errs))
+	return apierrors.NewInvalid(v.kind, cmp.Or(object.GetName(), object.GetGenerateName()), errs)
 }
 
 // Size limits for one response.
@@ -177,30 +179,13 @@ const (
 )
 
 func errorsOf(faults []validation.Fault) field.ErrorList {
-	errs := make(field.ErrorList, 0, min(len(faults), maxErrors+1))
-
-	for _, fault := range faults {
-		if len(errs) > maxErrors {
-			break
-		}
-
+	var errs field.ErrorList
+	for _, fault := range faults[:min(len(faults), maxErrors)] {
 		errs = append(errs, fault.Error())
 	}
 
 	if more := len(faults) - maxErrors; more > 0 {
-		errs[maxErrors] = &field.Error{
-			Type: field.ErrorTypeInvalid, Field: "spec", BadValue: field.OmitValueType{},
-			Detail: fmt.Sprintf("%d more errors are not shown: fix these first", more),
-		}
-	}
-
-	return errs
-}
-
-func capErrors(errs field.ErrorList) field.ErrorList {
-	for _, err := range errs {
-		err.Field = prose.ShortenTo(err.Field, maxWarning)
-		err.Detail = prose.ShortenTo(err.Detail, maxDetail)
+		errs = append(errs, field.Invalid(field.NewPath("spec"), field.OmitValueType{}, fmt.Sprintf("%d more errors are not shown: fix these first", more)))
 	}
 
 	return errs
@@ -208,10 +193,6 @@ func capErrors(errs field.ErrorList) field.ErrorList {
 
 // maxWarnings keeps the warnings within the 4096 characters that the API server forwards without truncation.
 const maxWarnings = 8
-
-func warningsOf(report validation.Report) admission.Warnings {
-	return capWarnings(report.Sentences())
-}
 
 func capWarnings(warnings []string) admission.Warnings {
 	all := make(admission.Warnings, 0, min(len(warnings), maxWarnings+1))
@@ -225,4 +206,15 @@ func capWarnings(warnings []string) admission.Warnings {
 	}
 
 	return all
+}
+
+// ChangeOfTemplate is a Validator.Change that makes templates immutable. It allows the topology controller's dry runs, which
+// decide whether to create a new template.
+func ChangeOfTemplate[T client.Object](request admission.Request, _, after T) (field.ErrorList, []string) {
+	if topology.IsDryRunRequest(request, after) {
+		return nil, nil
+	}
+
+	return field.ErrorList{field.Forbidden(field.NewPath("spec"),
+		"templates are immutable: create a new template and reference it instead")}, nil
 }

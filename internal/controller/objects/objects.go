@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package objects holds the reads and patches of management-cluster objects that all reconcilers need.
+package objects
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// pointerTo is the pointer type of an API type T.
+type pointerTo[T any] interface {
+	*T
+	client.Object
+}
+
+// Find returns an object, or nil if it does not exist. Use FindSecret for Secrets.
+func Find[T any, P pointerTo[T]](ctx context.Context, reader client.Reader, namespace, name string) (*T, error) {
+	object := new(T)
+
+	switch err := reader.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, P(object)); {
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read %s %s: %w", reflect.TypeFor[T]().Name(), name, err)
+	}
+
+	return object, nil
+}
+
+// FindSecret returns a Secret, or nil if it does not exist. Its error never quotes the Secret.
+func FindSecret(ctx context.Context, reader client.Reader, key client.ObjectKey) (*corev1.Secret, error) {
+	secret := &corev1.Secret{}
+
+	switch err := reader.Get(ctx, key, secret); {
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	case err != nil:
+		return nil, &secrets.ReadError{Object: "Secret " + key.Name, Err: err}
+	}
+
+	return secret, nil
+}
+
+// All is the filter that accepts every object.
+func All(client.Object) bool { return true }
+
+// Keys returns the keys of the cached objects in a namespace that the filter accepts. The filter must not modify them.
+func Keys[T client.Object](ctx context.Context, cache client.Reader, list client.ObjectList, namespace string, filter func(T) bool,
+	options ...client.ListOption,
+) ([]client.ObjectKey, error) {
+	if err := cache.List(ctx, list, append(options, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)...); err != nil {
+		return nil, fmt.Errorf("list %T: %w", list, err)
+	}
+
+	var keys []client.ObjectKey
+
+	err := meta.EachListItem(list, func(item runtime.Object) error {
+		if object := item.(T); filter(object) {
+			keys = append(keys, client.ObjectKeyFromObject(object))
+		}
+
+		return nil
+	})
+
+	return keys, err
+}
+
+// Requests is Keys for an event handler, which can only log an error. The periodic resync covers the objects that it then misses.
+func Requests[T client.Object](ctx context.Context, cache client.Reader, list client.ObjectList, namespace string, filter func(T) bool,
+	options ...client.ListOption,
+) []reconcile.Request {
+	keys, err := Keys(ctx, cache, list, namespace, filter, options...)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the objects that a change affects")
+	}
+
+	requests := make([]reconcile.Request, len(keys))
+	for i, key := range keys {
+		requests[i].NamespacedName = key
+	}
+
+	return requests
+}
+
+// IfUnchanged returns a merge patch that fails with a conflict if the object has changed since it was read.
+func IfUnchanged(before client.Object) client.Patch {
+	return client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
+}
