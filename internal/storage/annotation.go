@@ -57,8 +57,8 @@ func CheckDisksConfig(value string) error {
 	for i, disk := range disks {
 		errs = append(errs, checkDisk(i, disk))
 		errs = append(errs,
-			once(names, i, "name", disk.Name),
-			cmp.Or(once(paths, i, "path", cleanPath(disk.Path)), onceVolume(volumes, i, disk)))
+			checkUnique(names, i, "name", disk.Name),
+			cmp.Or(checkUnique(paths, i, "path", cleanPath(disk.Path)), checkOneDiskPerVolume(volumes, i, disk)))
 	}
 
 	return errors.Join(errs...)
@@ -90,7 +90,7 @@ func UnknownDiskFields(value string) []string {
 			}
 
 			message := fmt.Sprintf("disk %d: Longhorn has no field %q and would ignore it", i, name)
-			if near := cmp.Or(suggest.Nearest(name, known), suggest.Longer(name, known), begins(name, known)); near != "" {
+			if near := cmp.Or(suggest.Nearest(name, known), suggest.Longer(name, known), fieldWithPrefix(name, known)); near != "" {
 				message += fmt.Sprintf("; did you mean %q?", near)
 			}
 
@@ -101,8 +101,8 @@ func UnknownDiskFields(value string) []string {
 	return unknown
 }
 
-// begins returns the field that starts with name minus its last character, such as allowScheduling for allowSchedule.
-func begins(name string, fields []string) string {
+// fieldWithPrefix returns the field that starts with name minus its last character, such as allowScheduling for allowSchedule.
+func fieldWithPrefix(name string, fields []string) string {
 	for _, field := range fields {
 		if len(name) > 4 && strings.HasPrefix(field, name[:len(name)-1]) {
 			return field
@@ -142,7 +142,7 @@ func checkDisk(i int, disk longhornDisk) error {
 		fault("evictionRequested", "must not be true together with allowScheduling: Longhorn rejects the node")
 	}
 
-	for at, err := range badTags(disk.Tags) {
+	for at, err := range invalidTags(disk.Tags) {
 		errs = append(errs, fmt.Errorf("disk %d: tags[%d]: %w", i, at, err))
 	}
 
@@ -158,15 +158,15 @@ func CheckNodeTags(value string) error {
 	}
 
 	var errs []error
-	for at, err := range badTags(tags) {
+	for at, err := range invalidTags(tags) {
 		errs = append(errs, fmt.Errorf("tags[%d]: %w", at, err))
 	}
 
 	return errors.Join(errs...)
 }
 
-// badTags yields the index and an error for each tag that is a duplicate or not a qualified name, which Longhorn requires.
-func badTags(tags []string) iter.Seq2[int, error] {
+// invalidTags yields the index and an error for each tag that is a duplicate or not a qualified name, which Longhorn requires.
+func invalidTags(tags []string) iter.Seq2[int, error] {
 	return func(yield func(int, error) bool) {
 		for i, tag := range tags {
 			for _, problem := range validation.IsQualifiedName(tag) {
@@ -182,8 +182,8 @@ func badTags(tags []string) iter.Seq2[int, error] {
 	}
 }
 
-// once rejects a value that an earlier disk already uses.
-func once(seen map[string]int, i int, field, value string) error {
+// checkUnique rejects a value that an earlier disk already uses.
+func checkUnique(seen map[string]int, i int, field, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -197,8 +197,8 @@ func once(seen map[string]int, i int, field, value string) error {
 	return nil
 }
 
-// onceVolume rejects a second disk in one user volume. Longhorn allows one disk per file system (longhorn#1285).
-func onceVolume(seen map[string]int, i int, disk longhornDisk) error {
+// checkOneDiskPerVolume rejects a second disk in one user volume. Longhorn allows one disk per file system (longhorn#1285).
+func checkOneDiskPerVolume(seen map[string]int, i int, disk longhornDisk) error {
 	below, found := strings.CutPrefix(cleanPath(disk.Path), constants.UserVolumeMountPoint+"/")
 	if !found || disk.DiskType == diskTypeBlock {
 		return nil

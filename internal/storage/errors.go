@@ -60,8 +60,8 @@ func Errors(err error) []*Error {
 	return []*Error{{Err: err}}
 }
 
-// fault returns an Error for a field. named adds the TalosStorage name later.
-func fault(field, format string, arguments ...any) error {
+// fieldError returns an Error for a field. named adds the TalosStorage name later.
+func fieldError(field, format string, arguments ...any) error {
 	return &Error{Field: field, Err: fmt.Errorf(format, arguments...)}
 }
 

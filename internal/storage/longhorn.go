@@ -59,12 +59,7 @@ func longhornV1(spec *bootstrapv1.TalosStorageSpec) (Preparation, error) {
 		return Preparation{}, err
 	}
 
-	warnings, err := checkReserved(spec.StorageReserved, document.ProvisioningSpec)
-	if err != nil {
-		return Preparation{}, err
-	}
-
-	return longhornNode(spec, disk, []config.Document{document}, warnings)
+	return longhornNode(spec, disk, document.ProvisioningSpec, []config.Document{document})
 }
 
 // longhornV2 prepares a raw block device, and the kernel for the V2 engine.
@@ -76,12 +71,7 @@ func longhornV2(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (
 		return Preparation{}, err
 	}
 
-	warnings, err := checkReserved(spec.StorageReserved, document.ProvisioningSpec)
-	if err != nil {
-		return Preparation{}, err
-	}
-
-	return longhornNode(spec, disk, append([]config.Document{document}, kernel(contract)...), warnings)
+	return longhornNode(spec, disk, document.ProvisioningSpec, append([]config.Document{document}, kernel(contract)...))
 }
 
 // kernel configures the V2 engine's modules and huge pages, using dedicated documents if the contract supports them.
@@ -128,24 +118,24 @@ func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (long
 
 	var errs []error
 
-	for at, err := range badTags(spec.NodeTags) {
-		errs = append(errs, fault(fmt.Sprintf("spec.nodeTags[%d]", at), "%w", err))
+	for at, err := range invalidTags(spec.NodeTags) {
+		errs = append(errs, fieldError(fmt.Sprintf("spec.nodeTags[%d]", at), "%w", err))
 	}
 
-	for at, err := range badTags(spec.DiskTags) {
-		errs = append(errs, fault(fmt.Sprintf("spec.diskTags[%d]", at), "%w", err))
+	for at, err := range invalidTags(spec.DiskTags) {
+		errs = append(errs, fieldError(fmt.Sprintf("spec.diskTags[%d]", at), "%w", err))
 	}
 
 	if spec.Namespace != "" {
 		for _, problem := range validation.IsDNS1123Label(spec.Namespace) {
-			errs = append(errs, fault("spec.namespace", "%q: %s", spec.Namespace, problem))
+			errs = append(errs, fieldError("spec.namespace", "%q: %s", spec.Namespace, problem))
 		}
 	}
 
 	if reserved := spec.StorageReserved; reserved != nil {
 		bytes, whole := reserved.AsInt64()
 		if !whole || bytes < 0 {
-			errs = append(errs, fault("spec.storageReserved", "%s must be a whole number of bytes, zero or more, for example 10Gi", reserved))
+			errs = append(errs, fieldError("spec.storageReserved", "%s must be a whole number of bytes, zero or more, for example 10Gi", reserved))
 		}
 
 		disk.StorageReserved = bytes
@@ -171,7 +161,7 @@ func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]
 	least, most := spec.ProvisioningMinSize.Value(), spec.ProvisioningMaxSize.Value()
 
 	if most > 0 && bytes >= most {
-		return nil, fault("spec.storageReserved", "%s is not less than spec.volume.maxSize: nothing would be left for volumes", reserved)
+		return nil, fieldError("spec.storageReserved", "%s is not less than spec.volume.maxSize: nothing would be left for volumes", reserved)
 	}
 
 	if least > 0 && bytes >= least {
@@ -183,7 +173,12 @@ func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]
 }
 
 // longhornNode adds the label and annotations by which Longhorn finds its disk.
-func longhornNode(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk, documents []config.Document, warnings []string) (Preparation, error) {
+func longhornNode(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk, limits block.ProvisioningSpec, documents []config.Document) (Preparation, error) {
+	warnings, err := checkReserved(spec.StorageReserved, limits)
+	if err != nil {
+		return Preparation{}, err
+	}
+
 	disks, err := json.Marshal([]longhornDisk{disk})
 	if err != nil {
 		return Preparation{}, fmt.Errorf("encode Longhorn's disks: %w", err)

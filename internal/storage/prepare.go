@@ -54,7 +54,7 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 	case bootstrapv1.StoragePresetLonghornV2:
 		return longhornV2(spec, contract)
 	default:
-		return Preparation{}, fault("spec.preset", "%q is not a valid preset: must be %s or %s",
+		return Preparation{}, fieldError("spec.preset", "%q is not a valid preset: must be %s or %s",
 			spec.Preset, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StoragePresetLonghornV2)
 	}
 }
@@ -62,7 +62,7 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 // checkUnprepared rejects the settings that only a preparation could apply.
 func checkUnprepared(spec *bootstrapv1.TalosStorageSpec) error {
 	if len(spec.NodeTags)+len(spec.DiskTags) > 0 || spec.StorageReserved != nil {
-		return fault("spec.volume.type", "Existing prepares nothing: remove nodeTags, diskTags and storageReserved, and set them in Longhorn")
+		return fieldError("spec.volume.type", "Existing prepares nothing: remove nodeTags, diskTags and storageReserved, and set them in Longhorn")
 	}
 
 	return nil

@@ -53,7 +53,7 @@ func governs(storage *bootstrapv1.TalosStorage, cluster *clusterv1.Cluster, mach
 
 	targeted, err := targeting.Cluster(storage.Spec.ClusterTargeting, storage.Namespace, cluster)
 	if err != nil {
-		return false, selectorFault("spec.clusterSelector", err)
+		return false, selectorError("spec.clusterSelector", err)
 	}
 
 	if !targeted {
@@ -62,15 +62,15 @@ func governs(storage *bootstrapv1.TalosStorage, cluster *clusterv1.Cluster, mach
 
 	matches, err := targeting.Machine(storage.Spec.MachineTargeting, machineLabels)
 	if err != nil {
-		return false, selectorFault("spec.machineSelector", err)
+		return false, selectorError("spec.machineSelector", err)
 	}
 
 	return matches, nil
 }
 
-// selectorFault converts a targeting error to an Error, removing the selector name from the message. An error that wraps
+// selectorError converts a targeting error to an Error, removing the selector name from the message. An error that wraps
 // nothing concerns conflicting fields and already names them.
-func selectorFault(field string, err error) error {
+func selectorError(field string, err error) error {
 	if inner := errors.Unwrap(err); inner != nil {
 		return &Error{Field: field, Err: inner}
 	}

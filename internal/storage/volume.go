@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -23,8 +24,8 @@ const (
 	defaultFilesystem  = string(bootstrapv1.StorageFilesystemXFS)
 	encryptionProvider = "luks2"
 
-	sizes         = `must be a size above zero, for example "500GiB"`
-	sizesOrShares = sizes + `, or a share of the disk from 1% to 100%`
+	sizes           = `must be a size above zero, for example "500GiB"`
+	sizeOrShareRule = sizes + `, or a share of the disk from 1% to 100%`
 
 	// maxKeySlot is the last key slot of LUKS2.
 	maxKeySlot = 31
@@ -39,29 +40,29 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 
 	switch volume.Type {
 	case "", bootstrapv1.StorageVolumeDirectory:
-		err := onlyDirectory(volume)
+		err := checkDirectoryFields(volume)
 
 		hasOtherFields := err != nil
 		if hasOtherFields && volume.Type == "" {
-			err = volumeFault("type", "must be set to Partition or Disk with any other field of the volume")
+			err = volumeError("type", "must be set to Partition or Disk with any other field of the volume")
 		}
 
 		return document, errors.Join(err, set(document.VolumeType, "directory"))
 	case bootstrapv1.StorageVolumeDisk, bootstrapv1.StorageVolumePartition:
 	default:
-		return nil, volumeFault("type", "%q is not a valid type: must be Directory, Partition or Disk", volume.Type)
+		return nil, volumeError("type", "%q is not a valid type: must be Directory, Partition or Disk", volume.Type)
 	}
 
 	errs := []error{
-		setField("filesystem", "must be xfs or ext4", &document.FilesystemSpec.FilesystemType, or(string(volume.Filesystem), defaultFilesystem)),
+		setField("filesystem", "must be xfs or ext4", &document.FilesystemSpec.FilesystemType, cmp.Or(string(volume.Filesystem), defaultFilesystem)),
 	}
 
 	if volume.Type == bootstrapv1.StorageVolumeDisk {
-		errs = append(errs, set(document.VolumeType, "disk"), onlyWholeDisk(volume))
+		errs = append(errs, set(document.VolumeType, "disk"), checkWholeDiskFields(volume))
 		volume.MinSize, volume.MaxSize = "", ""
 	} else {
 		errs = append(errs, set(document.VolumeType, "partition"))
-		volume.MaxSize = or(volume.MaxSize, wholeDisk)
+		volume.MaxSize = cmp.Or(volume.MaxSize, wholeDisk)
 	}
 
 	var err error
@@ -80,23 +81,23 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 	document.MetaName = name
 
 	if volume.Type != bootstrapv1.StorageVolumePartition {
-		return nil, volumeFault("type", "must be Partition with preset %s, which needs a raw block device; without sizes it takes the whole disk",
+		return nil, volumeError("type", "must be Partition with preset %s, which needs a raw block device; without sizes it takes the whole disk",
 			bootstrapv1.StoragePresetLonghornV2)
 	}
 
 	var errs []error
 
 	if volume.Filesystem != "" {
-		errs = append(errs, volumeFault("filesystem", "must not be set with preset %s, which uses the block device itself", bootstrapv1.StoragePresetLonghornV2))
+		errs = append(errs, volumeError("filesystem", "must not be set with preset %s, which uses the block device itself", bootstrapv1.StoragePresetLonghornV2))
 	}
 
 	// The partition label refers to the raw LUKS device, so the storage system would overwrite the LUKS header.
 	if len(volume.Encryption.Keys) > 0 {
-		errs = append(errs, volumeFault("encryption", "must not be set with preset %s, which would overwrite the encrypted partition's header",
+		errs = append(errs, volumeError("encryption", "must not be set with preset %s, which would overwrite the encrypted partition's header",
 			bootstrapv1.StoragePresetLonghornV2))
 	}
 
-	volume.MaxSize = or(volume.MaxSize, wholeDisk)
+	volume.MaxSize = cmp.Or(volume.MaxSize, wholeDisk)
 
 	var err error
 
@@ -112,16 +113,16 @@ func provisioning(volume bootstrapv1.StorageVolume) (block.ProvisioningSpec, err
 	var errs []error
 
 	if volume.DiskSelector == "" {
-		errs = append(errs, volumeFault("diskSelector", `must be set with type %s, for example disk.transport == "nvme" && !system_disk`, volume.Type))
+		errs = append(errs, volumeError("diskSelector", `must be set with type %s, for example disk.transport == "nvme" && !system_disk`, volume.Type))
 	} else if match, err := expression.ParseSelector(volume.DiskSelector, celenv.DiskLocator()); err != nil {
-		errs = append(errs, volumeFault("diskSelector", "%w", err))
+		errs = append(errs, volumeError("diskSelector", "%w", err))
 	} else {
 		spec.DiskSelectorSpec.Match = match
 	}
 
 	errs = append(errs,
 		setField("minSize", sizes, &spec.ProvisioningMinSize, volume.MinSize),
-		setField("maxSize", sizesOrShares, &spec.ProvisioningMaxSize, volume.MaxSize))
+		setField("maxSize", sizeOrShareRule, &spec.ProvisioningMaxSize, volume.MaxSize))
 
 	if err := errors.Join(errs...); err != nil {
 		return spec, err
@@ -142,11 +143,11 @@ func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) e
 
 	switch {
 	case volume.MinSize != "" && (least.IsNegative() || least.Value() == 0):
-		return volumeFault("minSize", "%q: %s", volume.MinSize, sizes)
+		return volumeError("minSize", "%q: %s", volume.MinSize, sizes)
 	case volume.MaxSize != "" && (most.IsNegative() || greatest == 0):
-		return volumeFault("maxSize", "%q: %s", volume.MaxSize, sizesOrShares)
+		return volumeError("maxSize", "%q: %s", volume.MaxSize, sizeOrShareRule)
 	case !relative && volume.MaxSize != "" && least.Value() > greatest:
-		return volumeFault("minSize", "%s is more than maxSize %s", volume.MinSize, volume.MaxSize)
+		return volumeError("minSize", "%s is more than maxSize %s", volume.MinSize, volume.MaxSize)
 	}
 
 	return nil
@@ -173,7 +174,7 @@ func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error
 		}
 
 		if slots[*key.Slot] {
-			errs = append(errs, volumeFault(field+"slot", "%d is used twice", *key.Slot))
+			errs = append(errs, volumeError(field+"slot", "%d is used twice", *key.Slot))
 
 			continue
 		}
@@ -187,7 +188,7 @@ func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error
 
 func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.EncryptionKey, error) {
 	if from.Slot == nil || *from.Slot < 0 || *from.Slot > maxKeySlot {
-		return block.EncryptionKey{}, volumeFault(field+"slot", "must be set, from 0 to %d", maxKeySlot)
+		return block.EncryptionKey{}, volumeError(field+"slot", "must be set, from 0 to %d", maxKeySlot)
 	}
 
 	key := block.EncryptionKey{KeySlot: int(*from.Slot)}
@@ -200,16 +201,16 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 	case bootstrapv1.StorageEncryptionKeyKMS:
 		if !validKMSEndpoint(from.KMSEndpoint) {
 			// Omit the value, which may contain a credential.
-			return key, volumeFault(field+"kmsEndpoint", "must be the address of the service, https:// or grpc://, without credentials, ? and #")
+			return key, volumeError(field+"kmsEndpoint", "must be the address of the service, https:// or grpc://, without credentials, ? and #")
 		}
 
 		key.KeyKMS = &block.EncryptionKeyKMS{KMSEndpoint: from.KMSEndpoint}
 	default:
-		return key, volumeFault(field+"source", "%q is not a valid source: must be NodeID, TPM or KMS", from.Source)
+		return key, volumeError(field+"source", "%q is not a valid source: must be NodeID, TPM or KMS", from.Source)
 	}
 
 	if from.KMSEndpoint != "" && key.KeyKMS == nil {
-		return key, volumeFault(field+"kmsEndpoint", "must not be set with source %s", from.Source)
+		return key, volumeError(field+"kmsEndpoint", "must not be set with source %s", from.Source)
 	}
 
 	return key, nil
@@ -227,9 +228,9 @@ func validKMSEndpoint(address string) bool {
 	return knownScheme && endpoint.Host != "" && !mayHoldCredentials
 }
 
-// onlyDirectory rejects fields that do not apply to a directory. Talos also rejects them, but its error refers to a
+// checkDirectoryFields rejects fields that do not apply to a directory. Talos also rejects them, but its error refers to a
 // generated document.
-func onlyDirectory(volume bootstrapv1.StorageVolume) error {
+func checkDirectoryFields(volume bootstrapv1.StorageVolume) error {
 	var errs []error
 
 	for _, field := range []struct {
@@ -243,22 +244,22 @@ func onlyDirectory(volume bootstrapv1.StorageVolume) error {
 		{"encryption", len(volume.Encryption.Keys) > 0},
 	} {
 		if field.isSet {
-			errs = append(errs, volumeFault(field.name, "must not be set with type Directory: it has the disk, size and file system of EPHEMERAL"))
+			errs = append(errs, volumeError(field.name, "must not be set with type Directory: it has the disk, size and file system of EPHEMERAL"))
 		}
 	}
 
 	return errors.Join(errs...)
 }
 
-func onlyWholeDisk(volume bootstrapv1.StorageVolume) error {
+func checkWholeDiskFields(volume bootstrapv1.StorageVolume) error {
 	var errs []error
 
 	if volume.MinSize != "" {
-		errs = append(errs, volumeFault("minSize", "must not be set with type Disk, which uses the whole disk"))
+		errs = append(errs, volumeError("minSize", "must not be set with type Disk, which uses the whole disk"))
 	}
 
 	if volume.MaxSize != "" {
-		errs = append(errs, volumeFault("maxSize", "must not be set with type Disk, which uses the whole disk"))
+		errs = append(errs, volumeError("maxSize", "must not be set with type Disk, which uses the whole disk"))
 	}
 
 	return errors.Join(errs...)
@@ -276,20 +277,12 @@ func set(target encoding.TextUnmarshaler, text string) error {
 // setField is like set for user input. rule describes the valid values in the error.
 func setField(field, rule string, target encoding.TextUnmarshaler, text string) error {
 	if set(target, text) != nil {
-		return volumeFault(field, "%q: %s", text, rule)
+		return volumeError(field, "%q: %s", text, rule)
 	}
 
 	return nil
 }
 
-func volumeFault(field, format string, arguments ...any) error {
-	return fault("spec.volume."+field, format, arguments...)
-}
-
-func or(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-
-	return text
+func volumeError(field, format string, arguments ...any) error {
+	return fieldError("spec.volume."+field, format, arguments...)
 }
