@@ -93,12 +93,12 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 
 	configs, clusterConfigs, patches := &bootstrapv1.TalosConfigList{}, &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigPatchList{}
 
-	var faults []error
+	var errs []error
 
 	// The objects are not copied, and must not be changed.
 	for _, list := range []client.ObjectList{configs, clusterConfigs, patches} {
 		if err := i.reader.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-			faults = append(faults, fmt.Errorf("list %T: %w", list, err))
+			errs = append(errs, fmt.Errorf("list %T: %w", list, err))
 		}
 	}
 
@@ -124,35 +124,35 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	}
 
 	for cluster := range clusters {
-		faults = append(faults, i.collectCluster(ctx, cluster, to))
+		errs = append(errs, i.collectCluster(ctx, cluster, to))
 	}
 
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		ctrl.Log.WithName("metrics").Error(err, "Failed to collect some inventory metrics")
 	}
 }
 
-// said is the label set of the conditions metric.
-type said struct {
+// conditionLabels is the label set of the conditions metric.
+type conditionLabels struct {
 	kind, condition string
 	status          metav1.ConditionStatus
 	reason          string
 }
 
 // tally counts objects by condition.
-type tally map[said]int
+type tally map[conditionLabels]int
 
 func (t tally) add(kind string, reported []metav1.Condition) {
 	ready := false
 
 	for _, condition := range reported {
-		t[said{kind, condition.Type, condition.Status, condition.Reason}]++
+		t[conditionLabels{kind, condition.Type, condition.Status, condition.Reason}]++
 
 		ready = ready || condition.Type == clusterv1.ReadyCondition
 	}
 
 	if !ready {
-		t[said{kind, clusterv1.ReadyCondition, metav1.ConditionUnknown, notYetReported}]++
+		t[conditionLabels{kind, clusterv1.ReadyCondition, metav1.ConditionUnknown, notYetReported}]++
 	}
 }
 

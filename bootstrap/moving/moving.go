@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	// maxTried limits the recorded attempts. An evicted object may be patched again.
-	maxTried = 16384
+	// maxAttempts limits the recorded attempts. An evicted object may be patched again.
+	maxAttempts = 16384
 
-	// refusalPause is the delay before retrying a rejected write. No watch reports RBAC or policy changes.
-	refusalPause = 10 * time.Minute
+	// rejectionRetryDelay is the delay before retrying a rejected write. No watch reports RBAC or policy changes.
+	rejectionRetryDelay = 10 * time.Minute
 )
 
 // Labeller sets the clusterctl move label on Secrets and ConfigMaps. All reconcilers of a manager share one.
@@ -38,10 +38,10 @@ const (
 // Each object is patched once, to avoid fighting a controller that removes the label. The condition then asks the user to
 // add it at the object's source.
 type Labeller struct {
-	writer client.Writer
-	reader *inputs.Reader
-	clock  clock.PassiveClock
-	tried  *lru.Cache[types.UID, attempt]
+	writer   client.Writer
+	reader   *inputs.Reader
+	clock    clock.PassiveClock
+	attempts *lru.Cache[types.UID, attempt]
 
 	// failing tracks write errors other than rejections, by object.
 	failing *reporting.Failing
@@ -49,7 +49,7 @@ type Labeller struct {
 
 // NewLabeller returns a Labeller. reader provides the labels of all Secrets and ConfigMaps.
 func NewLabeller(writer client.Writer, reader *inputs.Reader, clock clock.PassiveClock) *Labeller {
-	return &Labeller{writer: writer, reader: reader, clock: clock, tried: lru.New[types.UID, attempt](maxTried), failing: reporting.NewFailing(clock)}
+	return &Labeller{writer: writer, reader: reader, clock: clock, attempts: lru.New[types.UID, attempt](maxAttempts), failing: reporting.NewFailing(clock)}
 }
 
 // attempt records the patch of an object.
@@ -68,11 +68,11 @@ type attempt struct {
 // the caller must retry, and the condition is nil unless the failure is persistent.
 func (l *Labeller) Label(ctx context.Context, namespace string, paused []string, keys ...machineconfig.ObjectKey) (*metav1.Condition, error) {
 	var (
-		faults prose.Findings
-		reason string
-		exist  bool
-		failed []error
-		untold bool
+		faults      prose.Findings
+		reason      string
+		exist       bool
+		failed      []error
+		unexplained bool
 	)
 
 	for _, key := range keys {
@@ -89,10 +89,10 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 
 		fault, err := l.label(ctx, key, object, len(paused) > 0)
 		if err != nil {
-			failed, untold = append(failed, err), untold || fault == (lack{})
+			failed, unexplained = append(failed, err), unexplained || fault == (missingLabel{})
 		}
 
-		if fault != (lack{}) {
+		if fault != (missingLabel{}) {
 			faults.Add(key.Kind+" "+key.Name, fault.message)
 			reason = max(reason, fault.reason)
 		}
@@ -101,7 +101,7 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 	err := errors.Join(failed...)
 
 	switch {
-	case !exist || untold:
+	case !exist || unexplained:
 		return nil, err
 	case faults.Empty():
 		return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionTrue, bootstrapv1.MovableReason, "")), nil
@@ -110,26 +110,26 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, reason, faults.String())), err
 }
 
-// lack explains a missing label.
-type lack struct{ reason, message string }
+// missingLabel explains why an object lacks the label.
+type missingLabel struct{ reason, message string }
 
 const label = clusterctlv1.ClusterctlMoveLabel
 
-// label labels one object. A stale cache after the patch is not a lack. A failed patch returns an error, and also a lack
-// once the failure persists.
-func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata, paused bool) (lack, error) {
+// label labels one object. It ignores a stale cache after the patch. A failed patch returns an error, and also a
+// missingLabel once the failure persists.
+func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata, paused bool) (missingLabel, error) {
 	if _, labelled := object.Labels[label]; labelled {
-		return lack{}, nil
+		return missingLabel{}, nil
 	}
 
-	if last, ok := l.tried.Get(object.UID); ok {
+	if last, ok := l.attempts.Get(object.UID); ok {
 		switch same := last.version == object.ResourceVersion; {
-		case last.refused != "" && l.clock.Since(last.at) < refusalPause:
+		case last.refused != "" && l.clock.Since(last.at) < rejectionRetryDelay:
 			return refused(last.refused), nil
 		case last.refused == "" && same:
-			return lack{}, nil
+			return missingLabel{}, nil
 		case last.refused == "":
-			return lack{
+			return missingLabel{
 				bootstrapv1.MoveLabelRemovedReason,
 				"the label " + label + " was removed after Ichor set it: add it to the object's source manifest, or clusterctl move will skip the object",
 			}, nil
@@ -137,48 +137,48 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 	}
 
 	if paused {
-		return lack{bootstrapv1.MovePausedReason, "has no label " + label + ": it will be set once no Cluster is paused"}, nil
+		return missingLabel{bootstrapv1.MovePausedReason, "has no label " + label + ": it will be set once no Cluster is paused"}, nil
 	}
 
 	return l.write(ctx, key, object)
 }
 
-func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata) (lack, error) {
+func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata) (missingLabel, error) {
 	next := attempt{version: object.ResourceVersion, at: l.clock.Now()}
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
 		`{"metadata":{"uid":%q,"resourceVersion":%q,"labels":{%q:""}}}`, object.UID, object.ResourceVersion, label))
 
 	err := l.writer.Patch(ctx, object.DeepCopy(), patch)
-	said := l.failing.Say(object.UID, err)
+	cause := l.failing.Say(object.UID, err)
 
 	switch {
 	case err == nil:
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 		// The cache is stale. The pending event requeues the referring objects.
-		return lack{}, nil
+		return missingLabel{}, nil
 	case secrets.IsRefusal(err):
 		// The API server's message may quote the object's data.
 		next.refused = secrets.AnswerOf(err)
 	default:
 		err = fmt.Errorf("%s %s: set the label %s: %w", key.Kind, key.Name, label, secrets.WithoutWords(err))
-		if said == "" {
-			return lack{}, err
+		if cause == "" {
+			return missingLabel{}, err
 		}
 
-		return lack{bootstrapv1.MoveLabelNotSetReason, fmt.Sprintf("has no label %s, and setting it failed: %s; retrying", label, said)}, err
+		return missingLabel{bootstrapv1.MoveLabelNotSetReason, fmt.Sprintf("has no label %s, and setting it failed: %s; retrying", label, cause)}, err
 	}
 
 	l.failing.Passed(object.UID)
-	l.tried.Add(object.UID, next)
+	l.attempts.Add(object.UID, next)
 
 	if next.refused != "" {
 		return refused(next.refused), nil
 	}
 
-	return lack{}, nil
+	return missingLabel{}, nil
 }
 
-func refused(answer string) lack {
-	return lack{bootstrapv1.MoveLabelRefusedReason, fmt.Sprintf(
+func refused(answer string) missingLabel {
+	return missingLabel{bootstrapv1.MoveLabelRefusedReason, fmt.Sprintf(
 		"has no label %s, and the API server rejected the update (%s): set it yourself, or clusterctl move will skip the object", label, answer)}
 }

@@ -147,7 +147,7 @@ func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 			w.Expect(got.Message).To(And(ContainSubstring(answer), Not(ContainSubstring("hunter2"))))
 
 			w.refusal = nil
-			w.clock.SetTime(w.clock.Now().Add(refusalPause))
+			w.clock.SetTime(w.clock.Now().Add(rejectionRetryDelay))
 			w.expectMovable(2, metav1.ConditionTrue, bootstrapv1.MovableReason)
 		})
 	}

@@ -18,34 +18,34 @@ import (
 // It updates observedGeneration during a pause, so that tools such as kstatus do not wait for the pause to end.
 func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object paused.ConditionSetter, observed *int64,
 ) (stop bool, version string, err error) {
-	noting := &notingClient{Client: c}
+	capturing := &versionCapturingClient{Client: c}
 
-	isPaused, changed, err := paused.EnsurePausedCondition(ctx, noting, cluster, object)
-	if err != nil && noting.fault != nil {
+	isPaused, changed, err := paused.EnsurePausedCondition(ctx, capturing, cluster, object)
+	if err != nil && capturing.fault != nil {
 		// Cluster API's aggregate error hides the API status.
-		err = fmt.Errorf("set the condition %s: %w", clusterv1.PausedCondition, noting.fault)
+		err = fmt.Errorf("set the condition %s: %w", clusterv1.PausedCondition, capturing.fault)
 	}
 
 	if err != nil || !isPaused || *observed == object.GetGeneration() {
-		return isPaused || changed, noting.version, err
+		return isPaused || changed, capturing.version, err
 	}
 
 	before, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
-		return true, noting.version, fmt.Errorf("%T is not an object", object)
+		return true, capturing.version, fmt.Errorf("%T is not an object", object)
 	}
 
 	*observed = object.GetGeneration()
 
-	if err := noting.Status().Patch(ctx, object, client.MergeFrom(before)); err != nil {
-		return true, noting.version, fmt.Errorf("observe the generation of a paused object: %w", err)
+	if err := capturing.Status().Patch(ctx, object, client.MergeFrom(before)); err != nil {
+		return true, capturing.version, fmt.Errorf("observe the generation of a paused object: %w", err)
 	}
 
-	return true, noting.version, nil
+	return true, capturing.version, nil
 }
 
-// notingClient captures the resource version after a status patch, which Cluster API's helper does not return.
-type notingClient struct {
+// versionCapturingClient captures the resource version after a status patch, which Cluster API's helper does not return.
+type versionCapturingClient struct {
 	client.Client
 
 	version string
@@ -55,18 +55,18 @@ type notingClient struct {
 }
 
 // Status returns the capturing writer.
-func (c *notingClient) Status() client.SubResourceWriter {
-	return notingWriter{c.Client.Status(), c}
+func (c *versionCapturingClient) Status() client.SubResourceWriter {
+	return versionCapturingWriter{c.Client.Status(), c}
 }
 
-type notingWriter struct {
+type versionCapturingWriter struct {
 	client.SubResourceWriter
 
-	client *notingClient
+	client *versionCapturingClient
 }
 
 // Patch patches and captures the result.
-func (w notingWriter) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.SubResourcePatchOption) error {
+func (w versionCapturingWriter) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.SubResourcePatchOption) error {
 	err := w.SubResourceWriter.Patch(ctx, object, patch, options...)
 	if w.client.fault = err; err == nil {
 		w.client.version = object.GetResourceVersion()

@@ -35,8 +35,8 @@ const (
 // Unanswered is the fixed message for transient errors, whose text may vary.
 const Unanswered = "API server requests keep failing (see the controller logs)"
 
-// timeToTell is the part of the reconcile deadline reserved for writing status.
-const timeToTell = 10 * time.Second
+// statusWriteReserve is the part of the reconcile deadline reserved for writing status.
+const statusWriteReserve = 10 * time.Second
 
 // WithTimeToTell returns a context that expires before the reconcile deadline, leaving time to report a timeout in status.
 func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -45,7 +45,7 @@ func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
 		return context.WithCancel(ctx)
 	}
 
-	return context.WithDeadline(ctx, deadline.Add(-timeToTell))
+	return context.WithDeadline(ctx, deadline.Add(-statusWriteReserve))
 }
 
 // Failing tracks how long each object has had errors unrelated to its inputs.
@@ -58,8 +58,8 @@ type Failing struct {
 
 // failure is one object's state. said is empty until it is reported.
 type failure struct {
-	since, told time.Time
-	said        string
+	since, reportedAt time.Time
+	reported          string
 }
 
 // NewFailing returns an empty tracker.
@@ -82,30 +82,30 @@ func (f *Failing) Say(object types.UID, err error) string {
 
 	known := f.objects.GetOrAdd(object, failure{since: now})
 
-	said := secrets.Denied(err)
-	if said == "" && now.Sub(known.since) >= Patience {
-		said = Unanswered
+	reported := secrets.Denied(err)
+	if reported == "" && now.Sub(known.since) >= Patience {
+		reported = Unanswered
 	}
 
 	// Keep the message stable when errors vary.
-	if said != known.said && (known.said == "" || said != "" && now.Sub(known.told) >= Patience) {
-		known.said, known.told = said, now
+	if reported != known.reported && (known.reported == "" || reported != "" && now.Sub(known.reportedAt) >= Patience) {
+		known.reported, known.reportedAt = reported, now
 	}
 
 	f.objects.Add(object, known)
 
-	return known.said
+	return known.reported
 }
 
 // NotRead reports a read failure in the object's conditions when due, and returns the error so that it is retried.
 func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
-	said := f.Say(now.GetUID(), fault)
-	if said == "" {
+	reported := f.Say(now.GetUID(), fault)
+	if reported == "" {
 		return ctrl.Result{}, fault
 	}
 
 	for _, conditionType := range conditionTypes {
-		conditions.Set(now, Condition(conditionType, metav1.ConditionUnknown, bootstrapv1.NotReadReason, said))
+		conditions.Set(now, Condition(conditionType, metav1.ConditionUnknown, bootstrapv1.NotReadReason, reported))
 	}
 
 	_, err := writer.Write(ctx, before, now)

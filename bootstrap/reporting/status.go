@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 )
 
-// conflictPause is the requeue delay after a write conflict.
-const conflictPause = time.Second
+// conflictDelay is the requeue delay after a write conflict.
+const conflictDelay = time.Second
 
 // Condition returns a condition for conditions.Set, which fills in generation and time.
 func Condition(conditionType string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
@@ -71,7 +71,7 @@ func (w Writer) Write(ctx context.Context, before, now client.Object) (ctrl.Resu
 	case apierrors.IsNotFound(err):
 		return ctrl.Result{}, nil
 	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictPause}, nil
+		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	}
 
 	return ctrl.Result{}, fmt.Errorf("patch the status: %w", err)

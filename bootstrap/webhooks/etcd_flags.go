@@ -14,13 +14,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// around implements the checks that read other objects from the manager's cache.
-type around struct{ reader client.Reader }
+// crossObjectChecks implements the checks that read other objects from the manager's cache.
+type crossObjectChecks struct{ reader client.Reader }
 
 // clusterConfig warns about patches that break when their clusters move to a Talos version with etcd 3.7.
-func (a around) clusterConfig(ctx context.Context, before, after *bootstrapv1.TalosClusterConfig) []string {
-	field := laterEtcdIn(after)
-	if field == "" || before != nil && laterEtcdIn(before) == field {
+func (a crossObjectChecks) clusterConfig(ctx context.Context, before, after *bootstrapv1.TalosClusterConfig) []string {
+	field := fieldSelectingEtcd37(after)
+	if field == "" || before != nil && fieldSelectingEtcd37(before) == field {
 		return nil
 	}
 
@@ -42,8 +42,8 @@ func targets(target bootstrapv1.ClusterTargeting, cluster *clusterv1.Cluster) bo
 	return ok && err == nil
 }
 
-// laterEtcdIn returns the field that selects a Talos version or contract with etcd 3.7, or "" if none does.
-func laterEtcdIn(config *bootstrapv1.TalosClusterConfig) string {
+// fieldSelectingEtcd37 returns the field that selects a Talos version or contract with etcd 3.7, or "" if none does.
+func fieldSelectingEtcd37(config *bootstrapv1.TalosClusterConfig) string {
 	talos := &config.Spec.Talos
 
 	switch {

@@ -23,26 +23,26 @@ import (
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	room, beside := webhook.NewRoom(), around{mgr.GetClient()}
+	limiter, crossChecks := webhook.NewRequestLimiter(), crossObjectChecks{mgr.GetClient()}
 
 	return errors.Join(
 		webhook.Register(mgr, &bootstrapv1.TalosConfig{}, webhook.Validator[*bootstrapv1.TalosConfig]{
-			Room: room, Look: validation.TalosConfig, Spec: func(o *bootstrapv1.TalosConfig) any { return o.Spec }, Change: changeOfTalosConfig,
+			RequestLimiter: limiter, Validate: validation.TalosConfig, Spec: func(o *bootstrapv1.TalosConfig) any { return o.Spec }, Change: changeOfTalosConfig,
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosConfigTemplate{}, webhook.Validator[*bootstrapv1.TalosConfigTemplate]{
-			Room: room, Look: validation.TalosConfigTemplate, Spec: func(o *bootstrapv1.TalosConfigTemplate) any { return o.Spec },
+			RequestLimiter: limiter, Validate: validation.TalosConfigTemplate, Spec: func(o *bootstrapv1.TalosConfigTemplate) any { return o.Spec },
 			Change: webhook.ChangeOfTemplate[*bootstrapv1.TalosConfigTemplate],
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosClusterConfig{}, webhook.Validator[*bootstrapv1.TalosClusterConfig]{
-			Room: room, Look: validation.TalosClusterConfig, Spec: func(o *bootstrapv1.TalosClusterConfig) any { return o.Spec },
-			Change: changeOfClusterConfig, Around: beside.clusterConfig,
+			RequestLimiter: limiter, Validate: validation.TalosClusterConfig, Spec: func(o *bootstrapv1.TalosClusterConfig) any { return o.Spec },
+			Change: changeOfClusterConfig, Warnings: crossChecks.clusterConfig,
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosConfigPatch{}, webhook.Validator[*bootstrapv1.TalosConfigPatch]{
-			Room: room, Look: validation.TalosConfigPatch, Spec: func(o *bootstrapv1.TalosConfigPatch) any { return o.Spec },
-			Dependent: beside.workerTaints,
+			RequestLimiter: limiter, Validate: validation.TalosConfigPatch, Spec: func(o *bootstrapv1.TalosConfigPatch) any { return o.Spec },
+			Dependent: crossChecks.workerTaints,
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosStorage{}, webhook.Validator[*bootstrapv1.TalosStorage]{
-			Room: room, Look: validation.TalosStorage, Spec: func(o *bootstrapv1.TalosStorage) any { return o.Spec }, Change: changeOfStorage,
+			RequestLimiter: limiter, Validate: validation.TalosStorage, Spec: func(o *bootstrapv1.TalosStorage) any { return o.Spec }, Change: changeOfStorage,
 		}),
 	)
 }

@@ -19,7 +19,7 @@ import (
 
 // workerTaints rejects node taints that the workers of a targeted cluster cannot set. It skips paused clusters, because clusterctl move
 // recreates their stored patches.
-func (a around) workerTaints(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) []validation.Fault {
+func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) []validation.Fault {
 	if !slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
 		return document.Config != nil && document.Config.Machine != nil && len(document.Config.Machine.NodeTaints) > 0
 	}) {
@@ -39,7 +39,7 @@ func (a around) workerTaints(ctx context.Context, patch *bootstrapv1.TalosConfig
 
 		// Talos 1.14 brought both the newer etcd and worker taints.
 		config, _ := machineconfig.SelectClusterConfig(cluster, configs.Items)
-		if config == nil || laterEtcdIn(config) != "" {
+		if config == nil || fieldSelectingEtcd37(config) != "" {
 			continue
 		}
 

@@ -190,6 +190,7 @@ func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache,
 		Recorder: mgr.GetEventRecorder(managerName), Clock: clock.RealClock{},
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 	}
+
 	status := &talosstorage.Reconciler{Client: mgr.GetClient(), Clusters: clusters, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval}
 	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
 

@@ -19,11 +19,11 @@ import (
 //
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches,verbs=list
 
-// around implements the checks that read other objects.
-type around struct{ cached, live client.Reader }
+// crossObjectChecks implements the checks that read other objects.
+type crossObjectChecks struct{ cached, live client.Reader }
 
 // controlPlane warns about patches that break when the control plane moves to a contract with etcd 3.7.
-func (a around) controlPlane(ctx context.Context, before, after *controlplanev1.TalosControlPlane) []string {
+func (a crossObjectChecks) controlPlane(ctx context.Context, before, after *controlplanev1.TalosControlPlane) []string {
 	now := &after.Spec.TalosConfigSpec
 	if !webhook.NeedsLaterEtcd(now.ConfigContract) {
 		return nil

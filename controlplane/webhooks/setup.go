@@ -20,15 +20,15 @@ import (
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	room, beside := webhook.NewRoom(), around{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
+	limiter, crossChecks := webhook.NewRequestLimiter(), crossObjectChecks{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
 
 	return errors.Join(
 		webhook.Register(mgr, &controlplanev1.TalosControlPlane{}, webhook.Validator[*controlplanev1.TalosControlPlane]{
-			Room: room, Look: validation.TalosControlPlane, Spec: func(o *controlplanev1.TalosControlPlane) any { return o.Spec }, Change: changeOfControlPlane,
-			Around: beside.controlPlane,
+			RequestLimiter: limiter, Validate: validation.TalosControlPlane, Spec: func(o *controlplanev1.TalosControlPlane) any { return o.Spec }, Change: changeOfControlPlane,
+			Warnings: crossChecks.controlPlane,
 		}),
 		webhook.Register(mgr, &controlplanev1.TalosControlPlaneTemplate{}, webhook.Validator[*controlplanev1.TalosControlPlaneTemplate]{
-			Room: room, Look: validation.TalosControlPlaneTemplate, Spec: func(o *controlplanev1.TalosControlPlaneTemplate) any { return o.Spec },
+			RequestLimiter: limiter, Validate: validation.TalosControlPlaneTemplate, Spec: func(o *controlplanev1.TalosControlPlaneTemplate) any { return o.Spec },
 			Change: webhook.ChangeOfTemplate[*controlplanev1.TalosControlPlaneTemplate],
 		}),
 	)

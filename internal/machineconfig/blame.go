@@ -14,8 +14,8 @@ import (
 // maxNarrowing limits the search for the offending field. A step that sets more values is reported as a whole.
 const maxNarrowing = 64
 
-// maxBlamed limits how many errors are attributed and reported at once.
-const maxBlamed = 16
+// maxAttributed limits how many errors are attributed and reported at once.
+const maxAttributed = 16
 
 // Culprits that are not steps.
 const (
@@ -23,14 +23,14 @@ const (
 	absent = -2
 )
 
-// blame turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
-func (r *render) blame(findings []rules.Finding) []error {
-	errs := make([]error, 0, maxBlamed+1)
-	for i, culprit := range r.culprits(findings[:min(len(findings), maxBlamed)], r.settledFindings) {
+// attributeAll turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
+func (r *render) attributeAll(findings []rules.Finding) []error {
+	errs := make([]error, 0, maxAttributed+1)
+	for i, culprit := range r.culprits(findings[:min(len(findings), maxAttributed)], r.settledFindings) {
 		errs = append(errs, r.attribute(findings[i], culprit))
 	}
 
-	if rest := len(findings) - maxBlamed; rest > 0 {
+	if rest := len(findings) - maxAttributed; rest > 0 {
 		errs = append(errs, &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("and %d more errors: fix these first", rest)})
 	}
 

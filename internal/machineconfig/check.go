@@ -54,7 +54,7 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
 		Proposed: r.in.Proposed, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
 		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
-		Namesake: r.namesake, Addressing: r.addressing(), Documents: r.documents,
+		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents,
 	}
 
 	if config := r.in.ClusterConfig; config != nil {
@@ -68,7 +68,7 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 	findings, talosWarnings := r.machine.Check(merged)
 
 	if blocking := r.blocking(findings); len(blocking) > 0 {
-		return nil, errors.Join(r.blame(blocking)...)
+		return nil, errors.Join(r.attributeAll(blocking)...)
 	}
 
 	warnings := r.describe(findings)
@@ -105,7 +105,7 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 		}
 	}
 
-	return r.withoutInUse(blocking)
+	return r.dropFindingsInUse(blocking)
 }
 
 // allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The culprit is
@@ -126,9 +126,9 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 	return false
 }
 
-// withoutInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
+// dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
 // machines.
-func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
+func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	if len(r.in.InUse) == 0 {
 		return findings
 	}
@@ -141,7 +141,7 @@ func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
 			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
 		}
 
-		inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i])
+		inUse := findings[i].Enforced && r.in.InUse[cause] && r.sharedWithJoinedNode(findings[i])
 		if !inUse && !r.mayHaveRun(findings[i], cause) {
 			kept = append(kept, findings[i])
 		}

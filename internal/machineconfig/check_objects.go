@@ -32,17 +32,17 @@ func CheckInstall(source Source, install bootstrapv1.InstallSpec, contract versi
 
 	if install.DiskSelector != "" {
 		if _, err := expression.ParseSelector(install.DiskSelector, celenv.DiskLocator()); err != nil {
-			errs = append(errs, renderError(source, "diskSelector", notExpression(err)))
+			errs = append(errs, renderError(source, "diskSelector", invalidSelectorError(err)))
 		}
 	}
 
 	if !contract.IsZero() {
 		if install.DiskSelector != "" && !contract.AtLeast(firstUnattended) {
-			errs = append(errs, renderError(source, "diskSelector", noExpressions(contract)))
+			errs = append(errs, renderError(source, "diskSelector", selectorUnsupportedError(contract)))
 		}
 
 		if len(install.ExtraKernelArgs) > 0 && contract.AtLeast(firstUnattended) {
-			errs = append(errs, renderError(source, "extraKernelArgs", noKernelArgs(contract)))
+			errs = append(errs, renderError(source, "extraKernelArgs", kernelArgsUnsupportedError(contract)))
 		}
 	}
 

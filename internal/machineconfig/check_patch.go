@@ -23,17 +23,11 @@ func (p *Patch) Check() error {
 	return err
 }
 
-// Warnings returns what is allowed in the patch but probably unintended. They name the object, document and field, and contain no secrets.
-func (p *Patch) Warnings() []string {
-	warnings, _ := p.Review()
-
-	return warnings
-}
-
-// Review returns the results of Warnings and Check in one pass.
+// Review is Check with warnings about what is allowed but probably unintended. They name the object, document and field, and contain no
+// secrets.
 func (p *Patch) Review() (warnings []string, err error) {
 	read, filled := p.withPlaceholders()
-	warnings = slices.Concat(read.warnings, read.goneFlags(), read.UnfilledVariables())
+	warnings = slices.Concat(read.warnings, read.removedEtcdFlags(), read.UnfilledVariables())
 	budget := rules.ExpressionBudget
 
 	var errs []error
@@ -107,10 +101,10 @@ func (p *Patch) UnfilledVariables() []string {
 func (p *Patch) GoneFlags() []string {
 	read, _ := p.withPlaceholders()
 
-	return read.goneFlags()
+	return read.removedEtcdFlags()
 }
 
-func (p *Patch) goneFlags() []string {
+func (p *Patch) removedEtcdFlags() []string {
 	if p.object.Spec.Role == bootstrapv1.MachineRoleWorker {
 		return nil
 	}

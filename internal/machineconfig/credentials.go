@@ -100,15 +100,15 @@ func SecretNames(config *bootstrapv1.TalosClusterConfig) []string {
 func reservedUses(config *bootstrapv1.TalosClusterConfig) error {
 	reserved := reservedNames(config.Spec.ClusterName, config)
 
-	var faults []error
+	var errs []error
 
 	for _, use := range secretUses(config) {
 		if slices.Contains(reserved, use.name) {
-			faults = append(faults, use.fault(reservedSecretError(use.name)))
+			errs = append(errs, use.fault(reservedSecretError(use.name)))
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // ResolveCredentials extracts the values that a TalosClusterConfig references from secrets, which is keyed by name and omits

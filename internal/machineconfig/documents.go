@@ -105,9 +105,9 @@ func bodyOf(document machineconfigv1alpha1.Document) (*yaml.Node, error) {
 	return modern.Get(root.Content[0], "/"+document.Kind.FieldName()), nil
 }
 
-// idleByDesign returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and
+// intentionallyIneffective returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and
 // on a worker, the deletion of a control-plane setting.
-func (r *render) idleByDesign() (sources []Source) {
+func (r *render) intentionallyIneffective() (sources []Source) {
 	if r.documents.IsZero() {
 		return nil
 	}

@@ -161,7 +161,9 @@ func TestRemovedEtcdFlagsAreReported(t *testing.T) {
 
 			p := patch(t, "metadata: {name: p}\nspec: {clusterName: c1, "+tc.spec+"}")
 
-			for what, got := range map[string][]string{"of what is gone": p.GoneFlags(), "warnings": p.Warnings()} {
+			warnings, _ := p.Review()
+
+			for what, got := range map[string][]string{"of what is gone": p.GoneFlags(), "warnings": warnings} {
 				matches := len(got) == len(tc.want)
 				for i := range tc.want {
 					matches = matches && strings.Contains(got[i], tc.want[i])
@@ -193,7 +195,7 @@ func TestVirtualIPOnAWorkerIsReported(t *testing.T) {
 		}
 	}
 
-	if warnings := patch.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "has no effect on a worker") {
+	if warnings, _ := patch.Review(); len(warnings) != 1 || !strings.Contains(warnings[0], "has no effect on a worker") {
 		t.Errorf("got warnings %q", warnings)
 	}
 }

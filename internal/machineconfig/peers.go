@@ -62,9 +62,9 @@ func (r *render) otherControlPlanes() [][]config.Document {
 	return configs
 }
 
-// worksElsewhere reports whether a finding in an object that nodes run is also theirs. That of an install rule need not be, because their own
+// sharedWithJoinedNode reports whether a finding in an object that nodes run is also theirs. That of an install rule need not be, because their own
 // patches may supply the address or the room that this machine lacks. Nor need one that depends on the Kubernetes version.
-func (r *render) worksElsewhere(finding rules.Finding) bool {
+func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	rule := finding.Rule
 
 	if rule == rules.RemovedSetting || rule == rules.PinnedDigest {
@@ -137,8 +137,8 @@ func (r *render) inputOf(peer Peer) Input {
 	return in
 }
 
-// namesake returns another machine to which a patch gives the same Node name, or "". It merges only the configs that can have the name.
-func (r *render) namesake(nodeName string) string {
+// machineWithNodeName returns another machine to which a patch gives the same Node name, or "". It merges only the configs that can have the name.
+func (r *render) machineWithNodeName(nodeName string) string {
 	if len(r.in.Machines) == 0 {
 		return ""
 	}

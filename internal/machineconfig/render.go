@@ -190,7 +190,7 @@ func prepare(in *Input) (*render, error) {
 		return nil, err
 	}
 
-	r.warnings = append(r.warnings, strayReferences(in)...)
+	r.warnings = append(r.warnings, crossClusterReferenceWarnings(in)...)
 
 	if err = r.addDocumentsStep(); err != nil {
 		return nil, err
@@ -299,7 +299,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 	}
 
 	if provenance != nil {
-		for _, source := range r.idleByDesign() {
+		for _, source := range r.intentionallyIneffective() {
 			provenance.effective[source] = true
 		}
 

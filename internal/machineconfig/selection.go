@@ -277,8 +277,8 @@ func referencedPatch(in *Input, byName map[string]*Patch, index int, name string
 	return patch.inLayer(LayerPool), nil
 }
 
-// strayReferences warns about referenced patches that target other clusters.
-func strayReferences(in *Input) []string {
+// crossClusterReferenceWarnings warns about referenced patches that target other clusters.
+func crossClusterReferenceWarnings(in *Input) []string {
 	var warnings []string
 
 	for i, ref := range in.TalosConfig.Spec.PatchRefs {

@@ -18,8 +18,8 @@ const (
 	// maxNamedInputs limits how many inputs the error for an oversized config lists.
 	maxNamedInputs = 3
 
-	// small is the size ratio to the largest input beyond which an input is not listed.
-	small = 20
+	// negligibleSizeRatio is the size ratio to the largest input beyond which an input is not listed.
+	negligibleSizeRatio = 20
 )
 
 type sizedInput struct {
@@ -39,7 +39,7 @@ func (r *render) checkSize(encoded []byte) error {
 	var named []string
 
 	for _, input := range inputs[:min(len(inputs), maxNamedInputs)] {
-		if input.bytes >= inputs[0].bytes/small {
+		if input.bytes >= inputs[0].bytes/negligibleSizeRatio {
 			named = append(named, fmt.Sprintf("%s (%d bytes)", input.what, input.bytes))
 		}
 	}

@@ -164,7 +164,7 @@ func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (st
 
 func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpec, image string) error {
 	if len(install.ExtraKernelArgs) > 0 {
-		return renderError(source, "extraKernelArgs", noKernelArgs(s.in.Contract))
+		return renderError(source, "extraKernelArgs", kernelArgsUnsupportedError(s.in.Contract))
 	}
 
 	selector, field := install.DiskSelector, "diskSelector"
@@ -174,7 +174,7 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 
 	match, err := expression.ParseSelector(selector, celenv.DiskLocator())
 	if err != nil {
-		return renderError(source, field, notExpression(err))
+		return renderError(source, field, invalidSelectorError(err))
 	}
 
 	document := unattendedInstall(image, ptr.Deref(install.Wipe, false))
@@ -186,7 +186,7 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 
 func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, image string) error {
 	if install.Disk == "" {
-		return renderError(source, "diskSelector", noExpressions(s.in.Contract))
+		return renderError(source, "diskSelector", selectorUnsupportedError(s.in.Contract))
 	}
 
 	s.put(source, legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) {
@@ -208,12 +208,12 @@ func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, i
 	return nil
 }
 
-func notExpression(err error) error { return fmt.Errorf("invalid disk selector: %w", err) }
+func invalidSelectorError(err error) error { return fmt.Errorf("invalid disk selector: %w", err) }
 
-func noExpressions(contract version.Contract) error {
+func selectorUnsupportedError(contract version.Contract) error {
 	return fmt.Errorf("config contract %s does not support disk selectors: set disk instead", contract)
 }
 
-func noKernelArgs(contract version.Contract) error {
+func kernelArgsUnsupportedError(contract version.Contract) error {
 	return fmt.Errorf("config contract %s does not support kernel arguments: put them into spec.talos.schematic.extraKernelArgs of the TalosClusterConfig", contract)
 }

@@ -62,13 +62,13 @@ func (p *planner) adoptionGap() string {
 func (p *planner) machineGap(m *Machine) string {
 	switch {
 	case !m.Etcd.Answered:
-		return "has not responded: " + m.notUp()
+		return "has not responded: " + m.notStartedReason()
 	case len(p.etcd.MembersOf(m.Name)) == 0:
 		return "has no etcd member"
 	case m.NodeName == "":
 		return "has no Node yet"
 	case len(m.Differences) > 0:
-		return "does not match the TalosControlPlane: " + m.differs()
+		return "does not match the TalosControlPlane: " + m.describeDifferences()
 	default:
 		return ""
 	}

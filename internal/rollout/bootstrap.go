@@ -26,7 +26,7 @@ const BootstrapWait = 5 * time.Minute
 //
 // Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
 func (p *planner) bootstrap() *Decision {
-	bad := p.badRecord()
+	bad := p.invalidRecord()
 
 	switch {
 	case bad != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
@@ -41,7 +41,7 @@ func (p *planner) bootstrap() *Decision {
 		return nil // scale creates the first Machine
 	}
 
-	d := secretsThere(p, nil)
+	d := secretsUsable(p, nil)
 	if d == nil {
 		d = p.bootstrapOnce()
 	}
@@ -58,7 +58,7 @@ func (p *planner) bootstrap() *Decision {
 func (p *planner) bootstrapOnce() *Decision {
 	record, complete := p.record()
 
-	if holder := p.holder(); holder != nil {
+	if holder := p.machineWithEtcdData(); holder != nil {
 		if record == nil || !complete {
 			return do(RecordBootstrap{BootstrapRecord{Machine: p.recordedOr(record, holder.Name)}}, controlplanev1.PlanRecordingReason,
 				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
@@ -75,12 +75,12 @@ func (p *planner) bootstrapOnce() *Decision {
 		return p.callBootstrap(*record, complete)
 	}
 
-	candidate := p.candidate()
+	candidate := p.bootstrapCandidate()
 	if candidate == nil {
-		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notUp())
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notStartedReason())
 	}
 
-	if d := cmp.Or(p.unproven(), p.releasedMachines(), p.served()); d != nil {
+	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines(), p.served()); d != nil {
 		return d
 	}
 
@@ -105,12 +105,12 @@ func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision
 			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
 	}
 
-	if d := cmp.Or(p.unproven(), p.releasedMachines()); d != nil {
+	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines()); d != nil {
 		return d
 	}
 
-	if !m.empty() {
-		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start before bootstrapping etcd on it: %s", m.Name, m.notUp())
+	if !m.hasNoEtcdData() {
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start before bootstrapping etcd on it: %s", m.Name, m.notStartedReason())
 	}
 
 	if d := p.served(); d != nil {
@@ -148,7 +148,7 @@ func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 	}
 
 	if c := meta.FindStatusCondition(m.Conditions, controlplanev1.MachineAPIServerPodHealthyCondition); c != nil && c.Status != metav1.ConditionTrue {
-		message = joined(message, strings.Join(strings.Fields(c.Message), " "))
+		message = withCause(message, strings.Join(strings.Fields(c.Message), " "))
 	}
 
 	return wait(controlplanev1.PlanWaitingForAPIServerReason,
@@ -166,8 +166,8 @@ func (p *planner) etcdLostAdvice() string {
 		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
 }
 
-// badRecord stops everything when the records cannot be trusted.
-func (p *planner) badRecord() *Decision {
+// invalidRecord stops everything when the records cannot be trusted.
+func (p *planner) invalidRecord() *Decision {
 	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
 
 	switch {
@@ -211,7 +211,7 @@ func (p *planner) recordDone() *Decision {
 
 	var machine string
 
-	switch holder := p.holder(); {
+	switch holder := p.machineWithEtcdData(); {
 	case record != nil:
 		machine = record.Machine
 	case holder != nil:
@@ -234,10 +234,10 @@ func (p *planner) recordedOr(record *BootstrapRecord, machine string) string {
 	return machine
 }
 
-// holder returns a Machine known to have etcd data, regardless of owner.
-func (p *planner) holder() *Machine {
+// machineWithEtcdData returns a Machine known to have etcd data, regardless of owner.
+func (p *planner) machineWithEtcdData() *Machine {
 	for i := range p.Machines {
-		if m := &p.Machines[i]; m.hasData() {
+		if m := &p.Machines[i]; m.hasEtcdData() {
 			return m
 		}
 	}
@@ -245,10 +245,10 @@ func (p *planner) holder() *Machine {
 	return nil
 }
 
-// candidate is the oldest machine that can be bootstrapped.
-func (p *planner) candidate() *Machine {
+// bootstrapCandidate is the oldest machine that can be bootstrapped.
+func (p *planner) bootstrapCandidate() *Machine {
 	for _, m := range p.live {
-		if m.empty() {
+		if m.hasNoEtcdData() {
 			return m
 		}
 	}
@@ -256,13 +256,13 @@ func (p *planner) candidate() *Machine {
 	return nil
 }
 
-// unproven names the machines that may have etcd data.
-func (p *planner) unproven() *Decision {
+// awaitEtcdDataReports names the machines that may have etcd data.
+func (p *planner) awaitEtcdDataReports() *Decision {
 	var doubtful []string
 
 	for i := range p.Machines {
-		if m := &p.Machines[i]; (m.HadAddress || len(m.RecordedMembers) > 0) && !m.empty() {
-			doubtful = append(doubtful, fmt.Sprintf("%s (%s)", m.Name, m.notUp()))
+		if m := &p.Machines[i]; (m.HadAddress || len(m.RecordedMembers) > 0) && !m.hasNoEtcdData() {
+			doubtful = append(doubtful, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
 		}
 	}
 
@@ -322,7 +322,7 @@ func Begins(s Snapshot) bool {
 
 	action := p.plan().Action
 	if record, is := action.(RecordBootstrap); is {
-		return !record.Record.Done && p.holder() == nil
+		return !record.Record.Done && p.machineWithEtcdData() == nil
 	}
 
 	if release, is := action.(ReleaseHook); is {
@@ -335,19 +335,19 @@ func Begins(s Snapshot) bool {
 	return creates || bootstraps
 }
 
-// empty is true if the node itself reports no etcd data.
-func (m *Machine) empty() bool {
+// hasNoEtcdData is true if the node itself reports no etcd data.
+func (m *Machine) hasNoEtcdData() bool {
 	return m.Etcd.Answered && m.Etcd.Data == etcd.DataAbsent && m.Etcd.Self == 0
 }
 
-// hasData is true if the node itself reports etcd data.
-func (m *Machine) hasData() bool {
+// hasEtcdData is true if the node itself reports etcd data.
+func (m *Machine) hasEtcdData() bool {
 	return m.Etcd.Answered && (m.Etcd.Data == etcd.DataPresent || m.Etcd.Self != 0)
 }
 
-// notUp explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first, because they
+// notStartedReason explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first, because they
 // cause a missing address.
-func (m *Machine) notUp() string {
+func (m *Machine) notStartedReason() string {
 	notProvisioned := m.notProvisioned()
 
 	switch {
@@ -373,7 +373,7 @@ func (m *Machine) notProvisioned() string {
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
 	} {
 		if c := meta.FindStatusCondition(m.Conditions, each.condition); c != nil && c.Status == metav1.ConditionFalse {
-			return joined(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
+			return withCause(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
 		}
 	}
 

@@ -87,7 +87,7 @@ func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, s
 
 // configDifferences compares field by field, since some can be changed on a running node and others not.
 func configDifferences(spec *bootstrapv1.TalosConfigSpec, stored Stored) []Difference {
-	have, want := settled(stored.Config.Spec), settled(*spec)
+	have, want := withDefaults(stored.Config.Spec), withDefaults(*spec)
 
 	have.ConfigContract = cmp.Or(have.ConfigContract, stored.Config.Status.ConfigContract, stored.Contract)
 
@@ -128,8 +128,8 @@ var configFields = []configField{
 	{"patchRefs", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.PatchRefs }},
 }
 
-// settled fills in the defaults.
-func settled(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
+// withDefaults fills in the defaults.
+func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
 	installs := spec.Install.Disk != "" || spec.Install.DiskSelector != ""
 
 	if spec.Platform == "" {

@@ -45,7 +45,7 @@ func noOperationInterferes(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	return deferral(p.operates(nil))
+	return deferral(p.otherOperation(nil))
 }
 
 func storageAllows(_ *planner, m *Machine) *Decision {

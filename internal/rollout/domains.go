@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// emptiest is the failure domain for a new machine: the one with the fewest machines that are up to date, so that a rollout ends in
+// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest machines that are up to date, so that a rollout ends in
 // balance, then the one with the fewest machines, then by name. Empty when the Cluster has none for control planes.
-func (p *planner) emptiest() string {
+func (p *planner) emptiestFailureDomain() string {
 	if len(p.Cluster.FailureDomains) == 0 {
 		return ""
 	}
@@ -31,9 +31,9 @@ func (p *planner) emptiest() string {
 	})
 }
 
-// fullest picks the oldest candidate in the most populated failure domain. Machines outside the control-plane domains come
+// oldestInFullestDomain picks the oldest candidate in the most populated failure domain. Machines outside the control-plane domains come
 // first.
-func (p *planner) fullest(among []*Machine) *Machine {
+func (p *planner) oldestInFullestDomain(among []*Machine) *Machine {
 	all := map[string]int{}
 	for _, m := range p.live {
 		all[m.FailureDomain]++

@@ -23,15 +23,15 @@ type gate struct {
 
 // creation gates the creation of a Machine.
 var creation = []gate{
-	{"A cluster that is being deleted gets no new machine.", clusterStays},
-	{"A machine needs the cluster's network and load balancer.", infrastructureThere},
-	{"The machine config contains the endpoint.", endpointThere},
-	{"The machine config contains the cluster's secrets.", secretsThere},
-	{"The infrastructure machine is cloned from the template.", templateThere},
+	{"A cluster that is being deleted gets no new machine.", clusterNotDeleting},
+	{"A machine needs the cluster's network and load balancer.", infrastructureProvisioned},
+	{"The machine config contains the endpoint.", endpointSet},
+	{"The machine config contains the cluster's secrets.", secretsUsable},
+	{"The infrastructure machine is cloned from the template.", templateUsable},
 	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
-	{"No Machine is created during a deletion, except to replace the last one.", nobodyLeaves},
+	{"No Machine is created during a deletion, except to replace the last one.", noMachineDeleting},
 	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersHealthy},
-	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", somebodyThere},
+	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", anyMachineExists},
 	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
 }
 
@@ -40,10 +40,10 @@ var first = creation[:5]
 
 // removal gates deletions for scale-down and rollouts.
 var removal = []gate{
-	{"Cluster deletion takes precedence.", clusterStays},
+	{"Cluster deletion takes precedence.", clusterNotDeleting},
 	{"A pending topology version change would cause a needless replacement.", topologySettled},
-	{"One machine at a time.", nobodyLeaves},
-	{"An in-place operation already disrupts one node.", (*planner).operates},
+	{"One machine at a time.", noMachineDeleting},
+	{"An in-place operation already disrupts one node.", (*planner).otherOperation},
 	{"A Machine is deleted only if its replacement can be created.", replaceable},
 	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersHealthy},
 	{"The remaining members must form a quorum.", memberMayLeave},
@@ -87,7 +87,7 @@ func (p *planner) pass(gates []gate, m *Machine) *Decision {
 	return nil
 }
 
-func clusterStays(p *planner, _ *Machine) *Decision {
+func clusterNotDeleting(p *planner, _ *Machine) *Decision {
 	if p.Cluster.Deleting {
 		return wait(controlplanev1.PlanClusterDeletingReason, "Cluster %s is being deleted", p.Cluster.Name)
 	}
@@ -95,7 +95,7 @@ func clusterStays(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-func infrastructureThere(p *planner, _ *Machine) *Decision {
+func infrastructureProvisioned(p *planner, _ *Machine) *Decision {
 	if !p.Cluster.InfrastructureProvisioned {
 		return wait(controlplanev1.PlanWaitingForInfrastructureReason, "The infrastructure of Cluster %s is not provisioned yet", p.Cluster.Name)
 	}
@@ -103,7 +103,7 @@ func infrastructureThere(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-func endpointThere(p *planner, _ *Machine) *Decision {
+func endpointSet(p *planner, _ *Machine) *Decision {
 	if !p.Cluster.Endpoint {
 		return wait(controlplanev1.PlanWaitingForEndpointReason, "Cluster %s has no control-plane endpoint yet (spec.controlPlaneEndpoint)", p.Cluster.Name)
 	}
@@ -111,7 +111,7 @@ func endpointThere(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-func secretsThere(p *planner, _ *Machine) *Decision {
+func secretsUsable(p *planner, _ *Machine) *Decision {
 	if problem := p.ControlPlane.SecretsProblem; problem != "" {
 		return wait(controlplanev1.PlanWaitingForSecretsReason, "The cluster's secrets cannot be used: %s", problem)
 	}
@@ -119,7 +119,7 @@ func secretsThere(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-func templateThere(p *planner, _ *Machine) *Decision {
+func templateUsable(p *planner, _ *Machine) *Decision {
 	if problem := cmp.Or(p.ControlPlane.TemplateProblem, p.ControlPlane.JoinProblem); problem != "" {
 		return wait(controlplanev1.PlanWaitingForTemplateReason, "Cannot create a Machine: %s", problem)
 	}
@@ -149,16 +149,16 @@ func topologySettled(p *planner, _ *Machine) *Decision {
 	return wait(controlplanev1.PlanWaitingForTopologyReason, "The topology of Cluster %s is about to set version %s", p.Cluster.Name, topology)
 }
 
-func nobodyLeaves(p *planner, m *Machine) *Decision {
-	if len(p.leaving) == 0 || (m == nil && (p.lastLeaves() || p.needsSurge())) {
+func noMachineDeleting(p *planner, m *Machine) *Decision {
+	if len(p.leaving) == 0 || (m == nil && (p.lastMachineDeleting() || p.needsSurge())) {
 		return nil
 	}
 
 	return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", p.leaving[0].Name, p.leaving[0].stage())
 }
 
-// lastLeaves is true when the only Machine is being deleted. Its etcd data and pods need a new Machine first.
-func (p *planner) lastLeaves() bool {
+// lastMachineDeleting is true when the only Machine is being deleted. Its etcd data and pods need a new Machine first.
+func (p *planner) lastMachineDeleting() bool {
 	if len(p.ours) != 1 || len(p.leaving) != 1 || !p.leaving[0].Deletion.beforeInfrastructure() {
 		return false
 	}
@@ -168,8 +168,8 @@ func (p *planner) lastLeaves() bool {
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
 }
 
-// operates checks for an in-place operation or a storage evacuation on another Machine.
-func (p *planner) operates(beside *Machine) *Decision {
+// otherOperation checks for an in-place operation or a storage evacuation on another Machine.
+func (p *planner) otherOperation(beside *Machine) *Decision {
 	for _, m := range p.ours {
 		if m != beside && m.Operation != "" {
 			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
@@ -197,7 +197,7 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 
 		serve = serve || other.componentsHealthy()
 
-		needs := other.needs()
+		needs := other.requiredConditions()
 		if last {
 			needs = required
 		}
@@ -221,7 +221,7 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	}
 }
 
-func somebodyThere(p *planner, _ *Machine) *Decision {
+func anyMachineExists(p *planner, _ *Machine) *Decision {
 	if len(p.Machines) > 0 {
 		return nil
 	}
@@ -269,17 +269,17 @@ func memberMayLeave(p *planner, m *Machine) *Decision {
 	return nil
 }
 
-// well reports whether the Machine has a Node and meets all required conditions.
-func (m *Machine) well() bool {
-	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.conditionStatus(name) })
+// isHealthy reports whether the Machine has a Node and meets all required conditions.
+func (m *Machine) isHealthy() bool {
+	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.isConditionTrue(name) })
 }
 
-// needs returns the conditions that a Machine must meet while another is created or deleted. Deleted and outdated Machines
+// requiredConditions returns the conditions that a Machine must meet while another is created or deleted. Deleted and outdated Machines
 // need only those that let others join; otherwise a fix to a broken spec could never roll out. A node that is shutting
 // down gets no exception, because its etcd member is about to stop.
-func (m *Machine) needs() []string {
+func (m *Machine) requiredConditions() []string {
 	if m.Steady && (m.Deletion != nil || len(m.Differences) > 0) {
-		return forOthers
+		return joinConditions
 	}
 
 	return required
@@ -289,14 +289,14 @@ func (m *Machine) needs() []string {
 // healthy Machine.
 func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
-		return joined(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
+		return withCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
 	}
 
-	failing := slices.DeleteFunc(slices.Clone(needs), m.conditionStatus)
+	failing := slices.DeleteFunc(slices.Clone(needs), m.isConditionTrue)
 
 	switch {
 	case p.isStarting(m) && !m.ComponentsStarting:
-		return joined(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
+		return withCause(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
 	case len(failing) == 0:
 		return ""
 	case p.isStarting(m):
@@ -310,7 +310,7 @@ func (p *planner) healthProblem(m *Machine, needs []string) string {
 		return fmt.Sprintf("Machine %s does not report %s", m.Name, name)
 	}
 
-	return joined(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
+	return withCause(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
 }
 
 // causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and Talos is not ready
@@ -335,8 +335,8 @@ func (m *Machine) causeRank(condition string) int {
 // StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
 const StartWait = 10 * time.Minute
 
-// young is true within StartWait of creation, or of deletion if clock skew makes that earlier.
-func (p *planner) young(m *Machine) bool {
+// isNew is true within StartWait of creation, or of deletion if clock skew makes that earlier.
+func (p *planner) isNew(m *Machine) bool {
 	made := m.Created
 	if m.Deletion != nil && m.Deletion.Since.Before(made) {
 		made = m.Deletion.Since
@@ -348,13 +348,13 @@ func (p *planner) young(m *Machine) bool {
 // isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run yet. That is
 // not a failure.
 func (p *planner) isStarting(m *Machine) bool {
-	anyComponent := slices.ContainsFunc(ofKubernetes, func(name string) bool {
+	anyComponent := slices.ContainsFunc(componentConditions, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)
 
 		return c == nil || c.Reason != controlplanev1.MachineComponentMissingReason
 	})
 
-	return p.young(m) && m.ServiceError == "" && (m.ComponentsStarting || !anyComponent)
+	return p.isNew(m) && m.ServiceError == "" && (m.ComponentsStarting || !anyComponent)
 }
 
 // failingService reports the error of a service, with the remedy, or returns "".
@@ -386,13 +386,13 @@ func (p *planner) notJoined(m *Machine) string {
 	}
 
 	if !m.Etcd.Answered || m.Etcd.Problem != "" {
-		return m.notUp()
+		return m.notStartedReason()
 	}
 
 	return ""
 }
 
-func joined(what, why string) string {
+func withCause(what, why string) string {
 	if why == "" {
 		return what
 	}
@@ -400,12 +400,12 @@ func joined(what, why string) string {
 	return what + ": " + why
 }
 
-// conditionStatus reports whether the condition is true.
-func (m *Machine) conditionStatus(condition string) bool {
+// isConditionTrue reports whether the condition is true.
+func (m *Machine) isConditionTrue(condition string) bool {
 	return meta.IsStatusConditionTrue(m.Conditions, condition)
 }
 
 // componentsHealthy reports whether the Machine has a Node and a healthy API server, controller manager and scheduler.
 func (m *Machine) componentsHealthy() bool {
-	return m.NodeName != "" && !slices.ContainsFunc(ofKubernetes, func(name string) bool { return !m.conditionStatus(name) })
+	return m.NodeName != "" && !slices.ContainsFunc(componentConditions, func(name string) bool { return !m.isConditionTrue(name) })
 }

@@ -19,7 +19,7 @@ func (p *planner) leave() *Decision {
 		return nil
 	}
 
-	if d := p.strip(); d != nil {
+	if d := p.awaitUnhookedDeletions(); d != nil {
 		return d
 	}
 
@@ -48,7 +48,7 @@ func (p *planner) leave() *Decision {
 	switch blocked.Reason {
 	case controlplanev1.PlanEtcdLastMemberReason, controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason:
 	default:
-		if !p.lastLeaves() && !p.needsSurge() && !p.remediatesDuringStorageWait() {
+		if !p.lastMachineDeleting() && !p.needsSurge() && !p.remediatesDuringStorageWait() {
 			return blocked
 		}
 	}
@@ -58,9 +58,9 @@ func (p *planner) leave() *Decision {
 	return nil
 }
 
-// strip waits for deleted Machines without the hook. If one joined etcd after its release, the member must be removed
+// awaitUnhookedDeletions waits for deleted Machines without the hook. If one joined etcd after its release, the member must be removed
 // while the node runs: a two-member cluster cannot remove a dead member.
-func (p *planner) strip() *Decision {
+func (p *planner) awaitUnhookedDeletions() *Decision {
 	var waits *Decision
 
 	for _, m := range p.leaving {
@@ -68,7 +68,7 @@ func (p *planner) strip() *Decision {
 			continue
 		}
 
-		if d := p.lateMember(m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || p.operates(m) == nil) {
+		if d := p.lateMember(m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || p.otherOperation(m) == nil) {
 			return d
 		}
 
@@ -102,7 +102,7 @@ func (p *planner) leaveInTurn(m *Machine) *Decision {
 	d := p.leaveOne(m)
 
 	if _, done := d.Action.(ReleaseHook); acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
-		if busy := p.operates(m); busy != nil {
+		if busy := p.otherOperation(m); busy != nil {
 			return busy
 		}
 	}
@@ -118,7 +118,7 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s will leave etcd after its other pre-terminate hooks are removed: %s", m.Name, prose.Names(m.OtherHooks))
 	case p.nothingToLeave(m):
 		if d := p.served(); d != nil && p.mayServe(m) {
-			return p.stays(m, d)
+			return p.holdPossibleAPIServer(m, d)
 		}
 
 		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: the control plane is not initialized and no other Machine has joined its etcd", m.Name)
@@ -138,8 +138,8 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 // nothingToLeave is true before initialization if every other Machine reports no etcd data or never had an address.
 // Unreachable deleted Machines are ignored, or they would block each other.
 func (p *planner) nothingToLeave(m *Machine) bool {
-	return !p.initialized && !p.bootstrapsBeside(m) && len(p.etcd.Members) <= 1 && !slices.ContainsFunc(p.Machines, func(other Machine) bool {
-		return other.Name != m.Name && other.HadAddress && !other.empty() && (other.Deletion == nil || other.Etcd.Answered)
+	return !p.initialized && !p.anotherBootstraps(m) && len(p.etcd.Members) <= 1 && !slices.ContainsFunc(p.Machines, func(other Machine) bool {
+		return other.Name != m.Name && other.HadAddress && !other.hasNoEtcdData() && (other.Deletion == nil || other.Etcd.Answered)
 	})
 }
 
@@ -147,12 +147,12 @@ func (p *planner) nothingToLeave(m *Machine) bool {
 func (p *planner) mayServe(m *Machine) bool {
 	record, _ := p.record()
 
-	return record == nil && m.HadAddress && !m.empty()
+	return record == nil && m.HadAddress && !m.hasNoEtcdData()
 }
 
-// stays blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
+// holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
 // next probe would restore the control plane's annotation.
-func (p *planner) stays(m *Machine, served *Decision) *Decision {
+func (p *planner) holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
 	if acts(served.Action) {
 		return served
 	}
@@ -163,9 +163,9 @@ func (p *planner) stays(m *Machine, served *Decision) *Decision {
 		m.Name, controlplanev1.PreTerminateHookAnnotation, m.Name)
 }
 
-// bootstrapsBeside reports whether another Machine is bootstrapping etcd or about to. A released node could join and then
+// anotherBootstraps reports whether another Machine is bootstrapping etcd or about to. A released node could join and then
 // break quorum, so it is kept until it can leave properly, unless it blocks the bootstrap.
-func (p *planner) bootstrapsBeside(m *Machine) bool {
+func (p *planner) anotherBootstraps(m *Machine) bool {
 	record, _ := p.record()
 	if record == nil || record.Machine == m.Name {
 		return false
@@ -178,7 +178,7 @@ func (p *planner) bootstrapsBeside(m *Machine) bool {
 
 	asked := !first.BootstrapCalled.IsZero() && p.Now.Before(first.BootstrapCalled.Add(BootstrapWait))
 
-	return asked || p.unproven() == nil && first.empty()
+	return asked || p.awaitEtcdDataReports() == nil && first.hasNoEtcdData()
 }
 
 // removeMember makes a member leave, or removes it by ID if its node cannot do that.
@@ -212,7 +212,7 @@ func (p *planner) leaderCandidate(of etcd.MemberID) etcd.MemberState {
 func (p *planner) leaderCandidates() []*Machine {
 	out := slices.Clone(p.live)
 	slices.SortStableFunc(out, func(a, b *Machine) int {
-		return cmp.Or(truth(len(a.Differences) > 0)-truth(len(b.Differences) > 0), oldest(b, a))
+		return cmp.Or(boolToInt(len(a.Differences) > 0)-boolToInt(len(b.Differences) > 0), oldest(b, a))
 	})
 
 	return out
@@ -229,7 +229,7 @@ func (p *planner) releaseMachine(m *Machine) *Decision {
 	}
 
 	if p.accounted(m) {
-		if m.empty() && len(m.RecordedMembers) == 0 && slices.ContainsFunc(p.etcd.Unowned(), p.justAdded) {
+		if m.hasNoEtcdData() && len(m.RecordedMembers) == 0 && slices.ContainsFunc(p.etcd.Unowned(), p.justAdded) {
 			return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: a newly added etcd member may belong to it", m.Name)
 		}
 
@@ -251,13 +251,13 @@ func (p *planner) accounted(m *Machine) bool {
 // removeUnmatchedMember removes an unmatched member when the deleted Machine never reported its ID. If all remaining Machines
 // know their members, it belongs to this Machine or to one that is gone.
 func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
-	unmatchedMember, doubt := p.unmatchedMember(func(name string) bool {
+	unmatchedMember, uncertainty := p.unmatchedMember(func(name string) bool {
 		going := p.machine(name).Deletion
 
 		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // until then it is draining and needs its member
 	})
 	if unmatchedMember == nil {
-		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, doubt)
+		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, uncertainty)
 	}
 
 	// It may also belong to a Machine that has not been moved yet; see orphans.
@@ -269,7 +269,7 @@ func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
 			m.Name, unmatchedMember, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
 	}
 
-	if p.justAdded(*unmatchedMember) && slices.ContainsFunc(p.live, (*Machine).empty) {
+	if p.justAdded(*unmatchedMember) && slices.ContainsFunc(p.live, (*Machine).hasNoEtcdData) {
 		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: etcd member %s may belong to it or to a Machine that is starting", m.Name, unmatchedMember)
 	}
 
@@ -305,7 +305,7 @@ const ShutdownWait = time.Minute
 // members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not its
 // own.
 func (p *planner) shutDown(m *Machine) *Decision {
-	if !p.initialized || !m.empty() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
+	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil
 	}
 
@@ -325,8 +325,8 @@ func (p *planner) shutDown(m *Machine) *Decision {
 // mayJoin holds a starting Machine that cannot be shut down because it has not confirmed that it has no etcd data. It
 // could become the second voter and then break quorum unnoticed, for example during a pause.
 func (p *planner) mayJoin(m *Machine) *Decision {
-	isStarting := p.young(m) && m.HadAddress && len(m.RecordedMembers) == 0
-	if !isStarting || p.etcd.Voters() > 1 || m.empty() || !m.ShutdownCalled.IsZero() {
+	isStarting := p.isNew(m) && m.HadAddress && len(m.RecordedMembers) == 0
+	if !isStarting || p.etcd.Voters() > 1 || m.hasNoEtcdData() || !m.ShutdownCalled.IsZero() {
 		return nil
 	}
 

@@ -97,7 +97,7 @@ func parseNaming(text string) (*template.Template, error) {
 		return nil, errors.New("define and block are not allowed")
 	}
 
-	return parsed, plain(parsed.Root)
+	return parsed, checkTemplateNode(parsed.Root)
 }
 
 // namingFunctions are the allowed template functions. The others emit invalid characters, and js can double its input.
@@ -106,19 +106,19 @@ var namingFunctions = []string{"and", "or", "not", "eq", "ne", "lt", "le", "gt",
 // namingFormat matches the allowed printf formats: no argument indexes, and widths of at most two digits.
 var namingFormat = regexp.MustCompile(`^([^%]|%[-+ 0]*[0-9]{0,2}(\.[0-9]{0,2})?[sdv]|%%)*$`)
 
-// plain rejects loops, variables and wide formats, with which a short template could exhaust the manager's time or memory.
-func plain(node parse.Node) error {
+// checkTemplateNode rejects loops, variables and wide formats, with which a short template could exhaust the manager's time or memory.
+func checkTemplateNode(node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.ListNode:
 		if n == nil {
 			return nil // no else branch
 		}
 
-		return plainAll(n.Nodes)
+		return checkTemplateNodes(n.Nodes)
 	case *parse.IfNode:
-		return errors.Join(plainPipe(n.Pipe), plain(n.List), plain(n.ElseList))
+		return errors.Join(checkPipe(n.Pipe), checkTemplateNode(n.List), checkTemplateNode(n.ElseList))
 	case *parse.ActionNode:
-		return plainPipe(n.Pipe)
+		return checkPipe(n.Pipe)
 	case *parse.TextNode, *parse.CommentNode:
 		return nil
 	default:
@@ -126,9 +126,9 @@ func plain(node parse.Node) error {
 	}
 }
 
-func plainAll(nodes []parse.Node) error {
+func checkTemplateNodes(nodes []parse.Node) error {
 	for _, each := range nodes {
-		if err := plain(each); err != nil {
+		if err := checkTemplateNode(each); err != nil {
 			return err
 		}
 	}
@@ -136,19 +136,19 @@ func plainAll(nodes []parse.Node) error {
 	return nil
 }
 
-func plainPipe(pipe *parse.PipeNode) error {
+func checkPipe(pipe *parse.PipeNode) error {
 	if len(pipe.Decl) > 0 {
 		return fmt.Errorf("%s is not allowed: custom variables are not supported", pipe)
 	}
 
 	for _, command := range pipe.Cmds {
 		for _, argument := range command.Args {
-			if err := plainArgument(argument); err != nil {
+			if err := checkArgument(argument); err != nil {
 				return err
 			}
 		}
 
-		if err := plainFormat(command); err != nil {
+		if err := checkPrintfFormat(command); err != nil {
 			return err
 		}
 	}
@@ -156,12 +156,12 @@ func plainPipe(pipe *parse.PipeNode) error {
 	return nil
 }
 
-func plainArgument(argument parse.Node) error {
+func checkArgument(argument parse.Node) error {
 	switch n := argument.(type) {
 	case *parse.PipeNode:
-		return plainPipe(n)
+		return checkPipe(n)
 	case *parse.ChainNode:
-		return plainArgument(n.Node)
+		return checkArgument(n.Node)
 	case *parse.IdentifierNode:
 		if !slices.Contains(namingFunctions, n.Ident) {
 			return fmt.Errorf("the function %s is not allowed: use one of %s", n.Ident, strings.Join(namingFunctions, ", "))
@@ -171,8 +171,8 @@ func plainArgument(argument parse.Node) error {
 	return nil
 }
 
-// plainFormat checks a printf format, which must be a literal.
-func plainFormat(command *parse.CommandNode) error {
+// checkPrintfFormat checks a printf format, which must be a literal.
+func checkPrintfFormat(command *parse.CommandNode) error {
 	if called, ok := command.Args[0].(*parse.IdentifierNode); !ok || called.Ident != "printf" {
 		return nil
 	}

@@ -21,7 +21,7 @@ func (p *planner) orphans() *Decision {
 
 	what := "matches no Machine"
 
-	orphan, doubt := p.unmatchedMember(func(string) bool { return false })
+	orphan, uncertainty := p.unmatchedMember(func(string) bool { return false })
 
 	switch {
 	case orphan == nil:
@@ -31,8 +31,8 @@ func (p *planner) orphans() *Decision {
 	}
 
 	if orphan == nil {
-		if doubt != "" && len(p.leaving) == 0 {
-			p.hold(wait(controlplanev1.PlanEtcdUnaccountedReason, "%s", doubt))
+		if uncertainty != "" && len(p.leaving) == 0 {
+			p.hold(wait(controlplanev1.PlanEtcdUnaccountedReason, "%s", uncertainty))
 		}
 
 		return nil
@@ -48,7 +48,7 @@ func (p *planner) orphans() *Decision {
 		return nil
 	}
 
-	if d := p.spare(orphan, what); d != nil {
+	if d := p.orphanRemovalBlocker(orphan, what); d != nil {
 		if !orphan.Pending || p.graceOf(orphan.ID) <= OrphanGrace-time.Minute { // every new member is briefly pending
 			p.hold(d)
 		}
@@ -62,8 +62,8 @@ func (p *planner) orphans() *Decision {
 		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
 }
 
-// spare returns what blocks an orphan's removal, or nil.
-func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
+// orphanRemovalBlocker returns what blocks an orphan's removal, or nil.
+func (p *planner) orphanRemovalBlocker(orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
 		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
 	}
@@ -79,7 +79,7 @@ func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
 		return nil // See removesDeadMember.
 	}
 
-	return p.operates(nil)
+	return p.otherOperation(nil)
 }
 
 // graceOf returns the remaining grace period of an unmatched or unstarted member. It only elapses for members listed by
@@ -124,20 +124,20 @@ func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
 
 // unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is uncertain, doubt
 // explains why.
-func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, doubt string) {
+func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, uncertainty string) {
 	unowned := p.etcd.Unowned()
 	if len(unowned) == 0 {
 		return nil, ""
 	}
 
 	// Learners go first, because no other member can be removed while one is joining.
-	slices.SortStableFunc(unowned, func(a, b etcd.MemberState) int { return truth(b.Learner) - truth(a.Learner) })
+	slices.SortStableFunc(unowned, func(a, b etcd.MemberState) int { return boolToInt(b.Learner) - boolToInt(a.Learner) })
 
 	var silent []string
 
 	for i := range p.Machines {
 		if m := &p.Machines[i]; !excused(m.Name) && !p.etcd.Accounted(m.Name) {
-			silent = append(silent, fmt.Sprintf("%s (%s)", m.Name, m.notUp()))
+			silent = append(silent, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
 		}
 	}
 
@@ -156,15 +156,15 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 
 		switch node := p.liveNode(m); {
 		case at >= 0:
-			doubt = fmt.Sprintf("etcd member %s has the name or address of Machine %s and may belong to it", m, m.Candidates[at])
+			uncertainty = fmt.Sprintf("etcd member %s has the name or address of Machine %s and may belong to it", m, m.Candidates[at])
 		case node != "":
-			doubt = fmt.Sprintf("etcd member %s is on Node %s, which is ready and has no Machine: create a Machine for it or remove the node", m, node)
+			uncertainty = fmt.Sprintf("etcd member %s is on Node %s, which is ready and has no Machine: create a Machine for it or remove the node", m, node)
 		default:
 			return m, ""
 		}
 	}
 
-	return nil, doubt
+	return nil, uncertainty
 }
 
 // liveNode returns a ready Node without a Machine that may run the member, or "".

@@ -97,7 +97,7 @@ func newPlanner(s *Snapshot) *planner {
 		initialized: s.ControlPlane.Initialized || s.ControlPlane.Bootstrap.Record.Done || s.ControlPlane.BundleBootstrap.Record.Done,
 	}
 
-	if len(s.Machines) >= many {
+	if len(s.Machines) >= minMachinesForIndex {
 		p.byName = make(map[string]*Machine, len(s.Machines))
 	}
 
@@ -108,7 +108,7 @@ func newPlanner(s *Snapshot) *planner {
 		}
 
 		// The API server seen earlier uses the etcd of the Machines that have since been moved here.
-		p.initialized = p.initialized || m.ShowsAPIServer() || (s.ControlPlane.ServedElsewhere && (m.hasData() || len(m.RecordedMembers) > 0))
+		p.initialized = p.initialized || m.ShowsAPIServer() || (s.ControlPlane.ServedElsewhere && (m.hasEtcdData() || len(m.RecordedMembers) > 0))
 
 		if m.Ours {
 			p.ours = append(p.ours, m)
@@ -130,8 +130,8 @@ func newPlanner(s *Snapshot) *planner {
 	return p
 }
 
-// many is the number of Machines from which lookups use a map.
-const many = 16
+// minMachinesForIndex is the number of Machines from which lookups use a map.
+const minMachinesForIndex = 16
 
 // machine finds a Machine by its name, or nil.
 func (p *planner) machine(name string) *Machine {
@@ -269,7 +269,7 @@ func (p *planner) protect() *Decision {
 func (p *planner) recordMember() *Decision {
 	for _, m := range p.ours {
 		if m.Deletion != nil && !m.Hook {
-			continue // removing its member is more urgent (see strip)
+			continue // removing its member is more urgent (see awaitUnhookedDeletions)
 		}
 
 		self := m.Etcd.Self
@@ -287,7 +287,7 @@ func (p *planner) recordMember() *Decision {
 
 func (p *planner) recordAddress() *Decision {
 	for _, m := range p.ours {
-		// Removing the member of a released Machine is more urgent (see strip).
+		// Removing the member of a released Machine is more urgent (see awaitUnhookedDeletions).
 		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
 		if !noted && (len(m.Addresses) > 0 || m.NodeName != "") {
 			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Recording that Machine %s has an address", m.Name)

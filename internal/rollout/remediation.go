@@ -29,11 +29,11 @@ type rejection struct {
 	after time.Duration
 }
 
-func later(format string, args ...any) *rejection {
+func deferRemediation(format string, args ...any) *rejection {
 	return &rejection{deferred: true, message: fmt.Sprintf(format, args...)}
 }
 
-func never(format string, args ...any) *rejection {
+func rejectRemediation(format string, args ...any) *rejection {
 	return &rejection{message: fmt.Sprintf(format, args...)}
 }
 
@@ -42,18 +42,18 @@ var remediation = []struct {
 	why   string
 	check func(p *planner, m *Machine) *rejection
 }{
-	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterStays(p, nil)) }},
+	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterNotDeleting(p, nil)) }},
 	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *rejection { return deferral(topologySettled(p, nil)) }},
 	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
 	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
 	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
 	{"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
 	{"The previous replacement is created first, unless this Machine or a pending deletion blocks it.", replacementFirst},
-	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notTheFirst},
-	{"The only machine has all the data.", notTheOnly},
-	{"A starting Machine may restore health, unless this one prevents it from joining etcd.", nobodyComesUp},
-	{"Another machine must have a whole Kubernetes control plane, or no replacement can join.", anotherServes},
-	{"The remaining members must form a quorum.", quorumStays},
+	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notBootstrapMachine},
+	{"The only machine has all the data.", notOnlyMachine},
+	{"A starting Machine may restore health, unless this one prevents it from joining etcd.", noMachineStarting},
+	{"Another machine must have a whole Kubernetes control plane, or no replacement can join.", anotherControlPlaneHealthy},
+	{"The remaining members must form a quorum.", quorumIsKept},
 }
 
 // remediate replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
@@ -72,7 +72,7 @@ func (p *planner) remediate() *Decision {
 		}
 	}
 
-	p.refuse(all[0], p.mayReplace(all[0]))
+	p.recordRejection(all[0], p.mayReplace(all[0]))
 
 	return nil
 }
@@ -103,7 +103,7 @@ func (p *planner) replace(m *Machine) *Decision {
 	return do(DeleteMachine{m.Name}, controlplanev1.PlanRemediatingReason, "%s", message)
 }
 
-func (p *planner) refuse(m *Machine, n *rejection) {
+func (p *planner) recordRejection(m *Machine, n *rejection) {
 	reason := controlplanev1.MachineCannotBeRemediatedReason
 	if n.deferred {
 		reason = controlplanev1.MachineRemediationDeferredReason
@@ -175,11 +175,11 @@ func (p *planner) unhealthy() []*Machine {
 
 	rank := func(m *Machine) []int {
 		record := p.ControlPlane.Remediation
-		out := []int{truth(record == nil || record.Machine != m.Name), truth(!m.RemediateRequested), truth(m.NodeName != "")}
-		out = append(out, truth(m.conditionStatus(controlplanev1.MachineEtcdMemberHealthyCondition)))
+		out := []int{boolToInt(record == nil || record.Machine != m.Name), boolToInt(!m.RemediateRequested), boolToInt(m.NodeName != "")}
+		out = append(out, boolToInt(m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)))
 
 		for _, name := range required {
-			out = append(out, truth(m.conditionStatus(name)))
+			out = append(out, boolToInt(m.isConditionTrue(name)))
 		}
 
 		return out
@@ -190,7 +190,7 @@ func (p *planner) unhealthy() []*Machine {
 	return all
 }
 
-func truth(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
@@ -223,14 +223,14 @@ func (p *planner) nextRecord(m *Machine) (RemediationRecord, *rejection) {
 	}
 
 	if left := last.Timestamp.Add(retry).Sub(p.Now); left > 0 {
-		n := later("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
+		n := deferRemediation("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
 		n.after = left
 
 		return next, n
 	}
 
 	if spec.MaxRetry != nil && last.RetryCount >= int(*spec.MaxRetry) {
-		return next, never("replacement has failed %d times in a row (spec.remediation.maxRetry)", last.RetryCount)
+		return next, rejectRemediation("replacement has failed %d times in a row (spec.remediation.maxRetry)", last.RetryCount)
 	}
 
 	next.RetryCount = max(next.RetryCount, last.RetryCount+1)
@@ -244,7 +244,7 @@ func deferral(d *Decision) *rejection {
 		return nil
 	}
 
-	return later("%s", d.Message)
+	return deferRemediation("%s", d.Message)
 }
 
 func retryLimits(p *planner, m *Machine) *rejection {
@@ -261,7 +261,7 @@ func retryLimits(p *planner, m *Machine) *rejection {
 func noOtherDeletion(p *planner, m *Machine) *rejection {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		if member.Healthy() {
-			return deferral(nobodyLeaves(p, m))
+			return deferral(noMachineDeleting(p, m))
 		}
 	}
 
@@ -271,13 +271,13 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 		}
 
 		if !other.Hook || !other.Deletion.AtHook {
-			return deferral(nobodyLeaves(p, m))
+			return deferral(noMachineDeleting(p, m))
 		}
 
 		switch p.leaveOne(other).Reason {
 		case controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason, controlplanev1.PlanEtcdLastMemberReason:
 		default:
-			return deferral(nobodyLeaves(p, m))
+			return deferral(noMachineDeleting(p, m))
 		}
 	}
 
@@ -291,7 +291,7 @@ func replacementFirst(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	return later("the replacement for %s has not been created yet", record.Machine)
+	return deferRemediation("the replacement for %s has not been created yet", record.Machine)
 }
 
 // obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be added
@@ -302,32 +302,32 @@ func (p *planner) obstructs(m *Machine) bool {
 	return len(members) > 0 && !slices.ContainsFunc(members, etcd.MemberState.Healthy)
 }
 
-func notTheFirst(p *planner, m *Machine) *rejection {
+func notBootstrapMachine(p *planner, m *Machine) *rejection {
 	record, _ := p.record()
 
 	switch {
 	case p.initialized:
 		return nil
-	case m.hasData():
-		return never("it has etcd data, and the control plane is not initialized. Fix the node, or delete the Machine if you do not need its data")
+	case m.hasEtcdData():
+		return rejectRemediation("it has etcd data, and the control plane is not initialized. Fix the node, or delete the Machine if you do not need its data")
 	case record != nil && record.Machine == m.Name:
-		return never("etcd may have been bootstrapped on it. Fix the node, or delete the Machine if you do not need its data")
+		return rejectRemediation("etcd may have been bootstrapped on it. Fix the node, or delete the Machine if you do not need its data")
 	case p.ControlPlane.ServedElsewhere && p.mayServe(m):
-		return never("it may run the Kubernetes API server that responded at this cluster's endpoint. Fix the node, or delete the Machine if it does not")
+		return rejectRemediation("it may run the Kubernetes API server that responded at this cluster's endpoint. Fix the node, or delete the Machine if it does not")
 	default:
 		return nil
 	}
 }
 
-func notTheOnly(p *planner, _ *Machine) *rejection {
+func notOnlyMachine(p *planner, _ *Machine) *rejection {
 	if p.initialized && len(p.ours) <= 1 {
-		return never("it is the only machine of the control plane")
+		return rejectRemediation("it is the only machine of the control plane")
 	}
 
 	return nil
 }
 
-func nobodyComesUp(p *planner, m *Machine) *rejection {
+func noMachineStarting(p *planner, m *Machine) *rejection {
 	if !p.initialized {
 		return nil
 	}
@@ -335,22 +335,22 @@ func nobodyComesUp(p *planner, m *Machine) *rejection {
 	for _, other := range p.live {
 		waits := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
 		if other != m && other.NodeName == "" && !other.unhealthy() && !waits {
-			return later("Machine %s is still starting", other.Name)
+			return deferRemediation("Machine %s is still starting", other.Name)
 		}
 	}
 
 	return nil
 }
 
-func anotherServes(p *planner, m *Machine) *rejection {
+func anotherControlPlaneHealthy(p *planner, m *Machine) *rejection {
 	if !p.initialized || slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() }) {
 		return nil
 	}
 
-	return never("no other machine has a healthy API server, controller manager and scheduler")
+	return rejectRemediation("no other machine has a healthy API server, controller manager and scheduler")
 }
 
-func quorumStays(p *planner, m *Machine) *rejection {
+func quorumIsKept(p *planner, m *Machine) *rejection {
 	if !p.initialized {
 		return nil
 	}
@@ -361,8 +361,8 @@ func quorumStays(p *planner, m *Machine) *rejection {
 	case d == nil:
 		return nil
 	case d.Reason == controlplanev1.PlanEtcdQuorumAtRiskReason, d.Reason == controlplanev1.PlanEtcdLastMemberReason:
-		return never("%s", d.Message)
+		return rejectRemediation("%s", d.Message)
 	default:
-		return later("%s", d.Message)
+		return deferRemediation("%s", d.Message)
 	}
 }

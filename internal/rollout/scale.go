@@ -23,7 +23,7 @@ func (p *planner) roll() *Decision {
 	}
 
 	m := p.nextToDelete(outdated)
-	message := "Machine " + m.Name + " is being replaced: " + m.differs()
+	message := "Machine " + m.Name + " is being replaced: " + m.describeDifferences()
 
 	if len(p.live) >= p.replicas()+p.surge() {
 		if d := p.pass(removal, m); d != nil {
@@ -39,7 +39,7 @@ func (p *planner) roll() *Decision {
 	}
 
 	// Delete an unhealthy outdated Machine first, so that it cannot block its replacement.
-	if !m.well() && len(p.live) > 1 && p.pass(removal, m) == nil {
+	if !m.isHealthy() && len(p.live) > 1 && p.pass(removal, m) == nil {
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
 	}
 
@@ -145,7 +145,7 @@ func (p *planner) scale() *Decision {
 }
 
 func (p *planner) create() CreateMachine {
-	return CreateMachine{FailureDomain: p.emptiest(), Remediation: p.replaces()}
+	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces()}
 }
 
 // nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in the
@@ -157,13 +157,13 @@ func (p *planner) nextToDelete(among []*Machine) *Machine {
 		func(m *Machine) bool { return m.DeleteRequested && outdated(m) },
 		func(m *Machine) bool { return m.DeleteRequested },
 		(*Machine).unhealthy,
-		func(m *Machine) bool { return outdated(m) && !m.well() },
-		func(m *Machine) bool { return !m.well() },
+		func(m *Machine) bool { return outdated(m) && !m.isHealthy() },
+		func(m *Machine) bool { return !m.isHealthy() },
 		outdated,
 		func(*Machine) bool { return true },
 	} {
 		if some := filter(among, class); len(some) > 0 {
-			return p.fullest(some)
+			return p.oldestInFullestDomain(some)
 		}
 	}
 
@@ -182,8 +182,8 @@ func filter(machines []*Machine, keep func(*Machine) bool) []*Machine {
 	return out
 }
 
-// differs describes a Machine's differences.
-func (m *Machine) differs() string {
+// describeDifferences describes a Machine's differences.
+func (m *Machine) describeDifferences() string {
 	out := make([]string, 0, len(m.Differences))
 	for _, d := range m.Differences {
 		out = append(out, d.Message)
@@ -196,7 +196,7 @@ func (m *Machine) differs() string {
 func described(machines []*Machine) string {
 	out := make([]string, 0, len(machines))
 	for _, m := range machines {
-		out = append(out, "Machine "+m.Name+" ("+m.differs()+")")
+		out = append(out, "Machine "+m.Name+" ("+m.describeDifferences()+")")
 	}
 
 	return prose.InOrder(out)

@@ -209,11 +209,11 @@ var required = []string{
 	controlplanev1.MachineTalosHealthyCondition,
 }
 
-// ofKubernetes are the conditions of the Kubernetes control-plane components.
-var ofKubernetes = required[:3]
+// componentConditions are the conditions of the Kubernetes control-plane components.
+var componentConditions = required[:3]
 
-// forOthers are the conditions that must hold for other machines to join.
-var forOthers = []string{controlplanev1.MachineAPIServerPodHealthyCondition, controlplanev1.MachineEtcdMemberHealthyCondition}
+// joinConditions are the conditions that must hold for other machines to join.
+var joinConditions = []string{controlplanev1.MachineAPIServerPodHealthyCondition, controlplanev1.MachineEtcdMemberHealthyCondition}
 
 // ShowsAPIServer is true if the Machine has a Node, which proves that an API server responded. Released Machines do not
 // count: their API server disappears with them, which would leave the control plane initialized without etcd.

@@ -49,8 +49,8 @@ func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte
 // connections pass, so only a new one shows that the node stays reachable. With Sharing, that is the connection of the preceding probe.
 func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		if s.way.node != "" {
-			s.way.node = unusedTarget(s.way.node)
+		if s.route.node != "" {
+			s.route.node = unusedTarget(s.route.node)
 		}
 
 		active, _, err := s.configs(ctx)
@@ -77,7 +77,7 @@ func unusedTarget(address string) string {
 
 // apply drops the response and the text of any error, because Talos quotes the config in both.
 func (s *session) apply(ctx context.Context, request *machineapi.ApplyConfigurationRequest) error {
-	return s.call(ctx, operationBound, func(ctx context.Context) error {
+	return s.call(ctx, operationTimeout, func(ctx context.Context) error {
 		_, err := s.conn.machine.ApplyConfiguration(ctx, request)
 
 		switch code := codeOf(err); code {

@@ -32,7 +32,7 @@ func classify(ctx context.Context, err error, seen failure, where candidate) *no
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return seen.classify(code, where)
 	default:
-		return answer(code, messageOf(err), where)
+		return classifyResponse(code, messageOf(err), where)
 	}
 }
 
@@ -45,26 +45,26 @@ func codeOf(err error) codes.Code {
 	return status.Code(err)
 }
 
-// answer classifies an error returned by the node itself.
-func answer(code codes.Code, said string, where candidate) *nodeError {
+// classifyResponse classifies an error returned by the node itself.
+func classifyResponse(code codes.Code, responseText string, where candidate) *nodeError {
 	switch code {
 	case codes.PermissionDenied, codes.Unauthenticated:
-		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s denied the call for the client's Talos role: %s", where, said)}
+		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s denied the call for the client's Talos role: %s", where, responseText)}
 	case codes.AlreadyExists:
-		return &nodeError{ErrAlreadyExists, said}
+		return &nodeError{ErrAlreadyExists, responseText}
 	case codes.NotFound:
-		return &nodeError{ErrNotFound, said}
+		return &nodeError{ErrNotFound, responseText}
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.OutOfRange:
-		return &nodeError{ErrPrecondition, said}
+		return &nodeError{ErrPrecondition, responseText}
 	case codes.Unimplemented:
-		return &nodeError{ErrUnsupported, "its Talos version does not support this call: " + said}
+		return &nodeError{ErrUnsupported, "its Talos version does not support this call: " + responseText}
 	default:
-		return &nodeError{ErrFailed, said}
+		return &nodeError{ErrFailed, responseText}
 	}
 }
 
-// reachable is the advice appended to connection errors.
-const reachable = "check that the machine is powered on and its Talos API can be reached from the management cluster"
+// reachabilityAdvice is the advice appended to connection errors.
+const reachabilityAdvice = "check that the machine is powered on and its Talos API can be reached from the management cluster"
 
 // classify explains a call that got no response.
 func (f failure) classify(code codes.Code, where candidate) *nodeError {
@@ -74,9 +74,9 @@ func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	case f.handshake != nil:
 		return f.untrusted(where)
 	case f.dial != nil:
-		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: %s; %s", where, spoken(f.dial), reachable)}
+		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: %s; %s", where, describeConnectionError(f.dial), reachabilityAdvice)}
 	case !f.connected:
-		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: no response; %s", where, reachable)}
+		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: no response; %s", where, reachabilityAdvice)}
 	case code == codes.DeadlineExceeded:
 		return &nodeError{ErrSlow, fmt.Sprintf("its node at %s did not respond in time: it may be overloaded, or the network may be dropping packets", where)}
 	case where.node != "":
@@ -122,7 +122,7 @@ func (f failure) untrusted(where candidate) *nodeError {
 			"delete the Machine to replace it. If all Machines report this, do not delete any: restore the correct secrets bundle", where)}
 	}
 
-	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, spoken(f.handshake))}
+	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, describeConnectionError(f.handshake))}
 }
 
 // errStarting is the error of a node that still has its maintenance certificate, which it keeps for some seconds after its first config.
@@ -142,8 +142,8 @@ func (f failure) foreign() bool {
 	return unknown || invalid
 }
 
-// spoken returns a stable description of a connection error, without local ports or times.
-func spoken(err error) string {
+// describeConnectionError returns a stable description of a connection error, without local ports or times.
+func describeConnectionError(err error) string {
 	if name, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Sprintf("the name %q cannot be resolved", name.Name)
 	}

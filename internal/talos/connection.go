@@ -49,7 +49,7 @@ func dial(address string, config *tls.Config, until time.Time, timeout time.Dura
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			// Respect the proxy environment variables, like the rest of the manager.
 			conn, err := dialer.DynamicProxyDialer(ctx, address)
-			seen.dialled(err)
+			seen.recordDial(err)
 
 			return conn, err
 		}),
@@ -136,14 +136,14 @@ func (t *trace) failure() failure {
 	return failure{dial: t.dial, handshake: t.handshake, alert: t.alert, connected: t.connected}
 }
 
-func (t *trace) dialled(err error) {
+func (t *trace) recordDial(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	t.dial, t.handshake, t.alert, t.connected = err, nil, 0, false
 }
 
-func (t *trace) shook(err error) {
+func (t *trace) recordHandshake(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -164,13 +164,13 @@ type tracedCredentials struct {
 func (c *tracedCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := c.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	if err != nil {
-		c.trace.shook(err)
+		c.trace.recordHandshake(err)
 
 		return nil, nil, err
 	}
 
-	checked, err := verdict(ctx, conn)
-	c.trace.shook(err)
+	checked, err := awaitFirstByte(ctx, conn)
+	c.trace.recordHandshake(err)
 
 	if err != nil {
 		_ = conn.Close() // return the handshake error instead
@@ -181,9 +181,9 @@ func (c *tracedCredentials) ClientHandshake(ctx context.Context, authority strin
 	return checked, info, nil
 }
 
-// verdict waits for the node's first byte; the server sends first. In TLS 1.3, a client certificate is rejected only after
+// awaitFirstByte waits for the node's first byte; the server sends first. In TLS 1.3, a client certificate is rejected only after
 // the client has completed its handshake. Writing at that point could reset the connection and lose the alert.
-func verdict(ctx context.Context, conn net.Conn) (net.Conn, error) {
+func awaitFirstByte(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetReadDeadline(deadline); err != nil {
 		return nil, err
@@ -194,21 +194,21 @@ func verdict(ctx context.Context, conn net.Conn) (net.Conn, error) {
 		return nil, err
 	}
 
-	return &spokenConn{Conn: conn, first: first}, conn.SetReadDeadline(time.Time{})
+	return &replayingConn{Conn: conn, first: first}, conn.SetReadDeadline(time.Time{})
 }
 
 func (c *tracedCredentials) Clone() credentials.TransportCredentials {
 	return &tracedCredentials{TransportCredentials: c.TransportCredentials.Clone(), trace: c.trace}
 }
 
-// spokenConn replays the byte that verdict consumed.
-type spokenConn struct {
+// replayingConn replays the byte that awaitFirstByte consumed.
+type replayingConn struct {
 	net.Conn
 
 	first []byte
 }
 
-func (c *spokenConn) Read(b []byte) (int, error) {
+func (c *replayingConn) Read(b []byte) (int, error) {
 	if len(c.first) > 0 && len(b) > 0 {
 		n := copy(b, c.first)
 		c.first = c.first[n:]

@@ -41,7 +41,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	case !service.Running():
 		view.Problem = cmp.Or(service.Problem(), "etcd has stopped") // After leaving, it stays stopped until the next boot.
 	default:
-		s.askEtcd(ctx, node, &view)
+		s.queryEtcd(ctx, node, &view)
 	}
 
 	if view.Self == 0 {
@@ -53,8 +53,8 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	node.Etcd = view
 }
 
-// askEtcd queries the node's own member.
-func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
+// queryEtcd queries the node's own member.
+func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
 		own                              *machineapi.EtcdMemberStatus
 		members                          []etcd.Member
@@ -149,13 +149,13 @@ func (s *session) etcdData(ctx context.Context) (etcd.DataState, error) {
 
 	data := etcd.DataUnknown
 
-	err = s.ask(ctx, func(ctx context.Context) error {
+	err = s.query(ctx, func(ctx context.Context) error {
 		list, err := s.conn.machine.List(ctx, &machineapi.ListRequest{Root: constants.EtcdDataPath})
 		if err != nil {
 			return err
 		}
 
-		data, err = judgeListing(list.Recv)
+		data, err = dataStateOf(list.Recv)
 
 		return err
 	})
@@ -163,8 +163,8 @@ func (s *session) etcdData(ctx context.Context) (etcd.DataState, error) {
 	return data, err
 }
 
-// judgeListing evaluates a listing of the data directory, which includes the directory itself.
-func judgeListing(next func() (*machineapi.FileInfo, error)) (etcd.DataState, error) {
+// dataStateOf evaluates a listing of the data directory, which includes the directory itself.
+func dataStateOf(next func() (*machineapi.FileInfo, error)) (etcd.DataState, error) {
 	seen := false
 
 	for {

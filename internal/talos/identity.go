@@ -32,9 +32,9 @@ const (
 	byNodeName
 )
 
-// prove verifies that the responding node is the Machine's. An address can lead to another node, because virtual IPs move
+// identify verifies that the responding node is the Machine's. An address can lead to another node, because virtual IPs move
 // and released addresses are reused. The Node name is decisive once it is known.
-func (n *Nodes) prove(m *Machine, f facts) (proof, error) {
+func (n *Nodes) identify(m *Machine, f facts) (proof, error) {
 	switch {
 	case f.controlPlane != m.ControlPlane:
 		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the responding node is %s, but the Machine is %s", kindOf(f.controlPlane), kindOf(m.ControlPlane))}
@@ -52,11 +52,11 @@ func (n *Nodes) prove(m *Machine, f facts) (proof, error) {
 		return 0, &nodeError{ErrNotReady, fmt.Sprintf("the responding node has not reported its name yet; expected %q", m.NodeName)}
 	}
 
-	return n.proveByAddress(m, f)
+	return n.identifyByAddress(m, f)
 }
 
-// proveByAddress is for a machine that has not joined yet.
-func (n *Nodes) proveByAddress(m *Machine, f facts) (proof, error) {
+// identifyByAddress is for a machine that has not joined yet.
+func (n *Nodes) identifyByAddress(m *Machine, f facts) (proof, error) {
 	var others []string
 
 	for _, address := range f.addresses {

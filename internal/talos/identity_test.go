@@ -70,7 +70,7 @@ func TestNodeIdentityIsVerified(t *testing.T) {
 			all := []Machine{test.machine, {Name: "other", NodeName: "other", Addresses: internal("10.0.0.9")}}
 			n := &Nodes{machines: map[string]*Machine{"m": &all[0], "other": &all[1]}, shared: sharedAddresses(all)}
 
-			got, err := n.prove(&all[0], test.facts)
+			got, err := n.identify(&all[0], test.facts)
 			if got != test.want || !errors.Is(err, test.class) {
 				t.Errorf("got %d, %v, want %d, %v", got, err, test.want, test.class)
 			}
@@ -118,7 +118,7 @@ func TestSameNodeAnsweringAtSeveralMachinesAddressesIsDetected(t *testing.T) {
 				found[node.Machine] = node
 			}
 
-			(&Nodes{}).separate(found)
+			(&Nodes{}).resolveSharedNodes(found)
 
 			got := map[string]string{}
 
@@ -143,13 +143,13 @@ func TestErrorMentionsUntriedAddressesOnlyIfTheNodeCouldBeAtOne(t *testing.T) {
 	const why = "1 more"
 
 	for class, want := range map[error]string{ErrSlow: "no; 1 more", ErrAnotherNode: "no; 1 more", ErrMaintenance: "no", ErrRefused: "no"} {
-		err := leftOut(&nodeError{class, "no"}, why)
+		err := withUntriedRoutes(&nodeError{class, "no"}, why)
 		if err.Error() != want || !errors.Is(err, class) {
 			t.Errorf("%v: %q, want %q", class, err, want)
 		}
 	}
 
-	if err := leftOut(&nodeError{ErrSlow, "no"}, ""); err.Error() != "no" {
+	if err := withUntriedRoutes(&nodeError{ErrSlow, "no"}, ""); err.Error() != "no" {
 		t.Errorf("none was left out: %q", err)
 	}
 }
@@ -241,11 +241,11 @@ func TestCandidateAddressesAreFilteredAndOrdered(t *testing.T) {
 
 			all := []Machine{{Name: "m", Addresses: test.addresses}, {Name: "other", Addresses: internal("10.0.0.9")}}
 
-			ways, why := test.reach.candidates(&all[0], sharedAddresses(all))
+			routes, why := test.reach.candidates(&all[0], sharedAddresses(all))
 
 			var got []string
-			for _, way := range ways {
-				got = append(got, way.String())
+			for _, route := range routes {
+				got = append(got, route.String())
 			}
 
 			if diff := cmp.Diff(test.want, got); diff != "" || why != test.why {

@@ -68,7 +68,7 @@ func (s *session) quoteErrors(ctx context.Context, node *Node) {
 }
 
 func (s *session) redactor(ctx context.Context) (func(string) string, error) {
-	privileged, err := s.nodes.try(ctx, s.m, s.way, admin)
+	privileged, err := s.nodes.try(ctx, s.m, s.route, admin)
 	if err != nil {
 		return nil, err
 	}

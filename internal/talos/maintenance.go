@@ -71,8 +71,8 @@ func (c *maintenanceConnection) inMaintenance(ctx context.Context) (bool, error)
 }
 
 // inMaintenance reports whether the server is an unconfigured Talos node. The check sends no credentials or data.
-func (c *Cluster) inMaintenance(ctx context.Context, way candidate) bool {
-	conn, err := dialMaintenance(way.dial, "", c.timeout)
+func (c *Cluster) inMaintenance(ctx context.Context, route candidate) bool {
+	conn, err := dialMaintenance(route.dial, "", c.timeout)
 	if err != nil {
 		return false
 	}
@@ -89,9 +89,9 @@ func (c *Cluster) inMaintenance(ctx context.Context, way candidate) bool {
 
 // InspectMaintenance describes the host at an address, if it is in maintenance mode. It sends no credentials or data.
 func InspectMaintenance(ctx context.Context, address string) hosts.Node {
-	way := candidate{dial: withPort(address)}
+	route := candidate{dial: withPort(address)}
 
-	conn, err := dialMaintenance(way.dial, "", DefaultTimeout)
+	conn, err := dialMaintenance(route.dial, "", DefaultTimeout)
 	if err != nil {
 		return hosts.Node{Problem: fmt.Sprintf("%q cannot be dialed", address)}
 	}
@@ -106,7 +106,7 @@ func InspectMaintenance(ctx context.Context, address string) hosts.Node {
 		return node
 	}
 
-	failure := classify(ctx, err, conn.trace.failure(), way)
+	failure := classify(ctx, err, conn.trace.failure(), route)
 	if errors.Is(failure, ErrRefused) {
 		return hosts.Node{Mode: hosts.Foreign, Problem: "the node at " + address + " has a config"}
 	}
@@ -166,16 +166,16 @@ func (c *maintenanceConnection) version(ctx context.Context) (version, platform 
 // ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then installs Talos if
 // necessary, and boots. Errors never quote Talos' response, which may contain parts of the config.
 func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config []byte) error {
-	way := candidate{dial: withPort(address)}
+	route := candidate{dial: withPort(address)}
 
-	conn, err := dialMaintenance(way.dial, fingerprint, DefaultTimeout)
+	conn, err := dialMaintenance(route.dial, fingerprint, DefaultTimeout)
 	if err != nil {
 		return &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}
 
 	defer conn.drop()
 
-	ctx, cancel := context.WithTimeout(ctx, operationBound)
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
 
 	_, err = conn.machine.ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_AUTO})
@@ -184,7 +184,7 @@ func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config
 	case codes.OK:
 		return nil
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
-		return conn.trace.failure().classify(code, way)
+		return conn.trace.failure().classify(code, route)
 	case codes.FailedPrecondition:
 		return &nodeError{ErrNotReady, "the node is applying another config"}
 	default:

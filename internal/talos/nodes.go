@@ -52,8 +52,8 @@ func MachineOf(machine *clusterv1.Machine) Machine {
 	return m
 }
 
-// mostAtOnce limits concurrent node queries. Each unreachable node holds a socket and a few goroutines.
-const mostAtOnce = 64
+// maxConcurrentQueries limits concurrent node queries. Each unreachable node holds a socket and a few goroutines.
+const maxConcurrentQueries = 64
 
 // Nodes is a client for a cluster's current Machines, valid for one reconcile.
 type Nodes struct {
@@ -76,9 +76,9 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 	for i := range machines {
 		n.machines[machines[i].Name] = &machines[i]
 
-		ways, _ := reach.candidates(&machines[i], n.shared)
-		for _, way := range ways {
-			used[way.dial] = true
+		routes, _ := reach.candidates(&machines[i], n.shared)
+		for _, route := range routes {
+			used[route.dial] = true
 		}
 	}
 
@@ -101,8 +101,8 @@ func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.timeout)
 	defer cancel()
 
-	found := n.askAll(ctx, names, n.observe)
-	n.separate(found)
+	found := n.queryAll(ctx, names, n.observe)
+	n.resolveSharedNodes(found)
 
 	return found
 }
@@ -134,9 +134,9 @@ func (n *Nodes) observe(ctx context.Context, name string) Node {
 	return s.observe(ctx)
 }
 
-// separate handles one node responding for several Machines, as behind a floating address. The Machine with the strongest
+// resolveSharedNodes handles one node responding for several Machines, as behind a floating address. The Machine with the strongest
 // evidence keeps the observation; in a tie, none does.
-func (n *Nodes) separate(found map[string]Node) {
+func (n *Nodes) resolveSharedNodes(found map[string]Node) {
 	same := map[string][]string{}
 
 	for name, node := range found {

@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// operationBound is the timeout for calls that normally return immediately.
-	operationBound = 15 * time.Second
+	// operationTimeout is the timeout for calls that normally return immediately.
+	operationTimeout = 15 * time.Second
 
-	// leaveBound is the timeout for leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller
+	// leaveTimeout is the timeout for leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller
 	// retries instead. It leaves enough of a one-minute reconcile to find the node first, and to verify and report the
 	// result.
-	leaveBound = 25 * time.Second
+	leaveTimeout = 25 * time.Second
 )
 
 // Bootstrap makes a node the first member of a new etcd cluster, after verifying that it has no etcd data. It returns
@@ -34,11 +34,11 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 			return &nodeError{ErrPrecondition, "etcd cannot be bootstrapped on a worker"}
 		}
 
-		if err := s.proveEmpty(ctx); err != nil {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
 			return err
 		}
 
-		err := send(ctx, s, operationBound, s.conn.machine.Bootstrap, &machineapi.BootstrapRequest{})
+		err := send(ctx, s, operationTimeout, s.conn.machine.Bootstrap, &machineapi.BootstrapRequest{})
 		if errors.Is(err, ErrPrecondition) {
 			// Talos is waiting for time sync or for boot to finish.
 			return &nodeError{ErrNotReady, "etcd cannot be bootstrapped yet: " + asNodeError(err).message}
@@ -63,7 +63,7 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 			return nil
 		}
 
-		response, err := invoke(ctx, s, operationBound, s.conn.machine.EtcdForfeitLeadership, &machineapi.EtcdForfeitLeadershipRequest{})
+		response, err := invoke(ctx, s, operationTimeout, s.conn.machine.EtcdForfeitLeadership, &machineapi.EtcdForfeitLeadershipRequest{})
 		for _, message := range response.GetMessages() {
 			leader = message.GetMember()
 		}
@@ -82,7 +82,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 		own, err := s.etcdStatus(ctx)
 
 		if err != nil || etcd.MemberID(own.GetMemberId()) != member {
-			gone, listed := s.gone(ctx, member, false)
+			gone, listed := s.isRemoved(ctx, member, false)
 
 			switch {
 			case listed == nil && gone:
@@ -104,13 +104,13 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			logr.FromContextOrDiscard(ctx).Error(err, "Failed to hand over the virtual IP; it may be unavailable for up to a minute", "Machine", machine)
 		}
 
-		if err := send(ctx, s, leaveBound, s.conn.machine.EtcdLeaveCluster, &machineapi.EtcdLeaveClusterRequest{}); err != nil {
+		if err := send(ctx, s, leaveTimeout, s.conn.machine.EtcdLeaveCluster, &machineapi.EtcdLeaveClusterRequest{}); err != nil {
 			return err
 		}
 
 		n.cluster.recordLeave()
 
-		return s.proveGone(ctx, member, false)
+		return s.verifyRemoved(ctx, member, false)
 	})
 }
 
@@ -127,17 +127,17 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 			return &nodeError{ErrPrecondition, fmt.Sprintf("etcd member %s runs on this node and must be removed through another", member)}
 		}
 
-		gone, err := s.gone(ctx, member, true)
+		gone, err := s.isRemoved(ctx, member, true)
 		if gone || err != nil {
 			return err
 		}
 
-		err = send(ctx, s, operationBound, s.conn.machine.EtcdRemoveMemberByID, &machineapi.EtcdRemoveMemberByIDRequest{MemberId: uint64(member)})
+		err = send(ctx, s, operationTimeout, s.conn.machine.EtcdRemoveMemberByID, &machineapi.EtcdRemoveMemberByIDRequest{MemberId: uint64(member)})
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
 
-		return s.proveGone(ctx, member, true)
+		return s.verifyRemoved(ctx, member, true)
 	})
 }
 
@@ -145,12 +145,12 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 // with the same errors as Bootstrap.
 func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, operator, func(ctx context.Context, s *session) error {
-		if err := s.proveEmpty(ctx); err != nil {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
 			return err
 		}
 
 		// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
-		return send(ctx, s, operationBound, s.conn.machine.Shutdown, &machineapi.ShutdownRequest{Force: true})
+		return send(ctx, s, operationTimeout, s.conn.machine.Shutdown, &machineapi.ShutdownRequest{Force: true})
 	})
 }
 
@@ -193,8 +193,8 @@ func (n *Nodes) sessionFor(ctx context.Context, m *Machine, of role.Role) (*sess
 	return n.open(ctx, m, of)
 }
 
-// proveEmpty fails unless the node confirms that it has no etcd data.
-func (s *session) proveEmpty(ctx context.Context) error {
+// verifyNoEtcdData fails unless the node confirms that it has no etcd data.
+func (s *session) verifyNoEtcdData(ctx context.Context) error {
 	data, err := s.etcdData(ctx)
 
 	switch {
@@ -213,8 +213,8 @@ func (s *session) otherMember(is, meant etcd.MemberID) error {
 	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is now etcd member %s, expected %s", is, meant)}
 }
 
-// gone reports whether a member is absent from the member list. An error means unknown.
-func (s *session) gone(ctx context.Context, member etcd.MemberID, local bool) (bool, error) {
+// isRemoved reports whether a member is absent from the member list. An error means unknown.
+func (s *session) isRemoved(ctx context.Context, member etcd.MemberID, local bool) (bool, error) {
 	members, err := s.etcdMembers(ctx, local)
 	if err != nil {
 		return false, err
@@ -227,9 +227,9 @@ func (s *session) gone(ctx context.Context, member etcd.MemberID, local bool) (b
 	return !slices.ContainsFunc(members, func(m etcd.Member) bool { return m.ID == member }), nil
 }
 
-// proveGone verifies a removal. An unreadable member list is ignored, because Talos already reported success.
-func (s *session) proveGone(ctx context.Context, member etcd.MemberID, local bool) error {
-	if gone, err := s.gone(ctx, member, local); err == nil && !gone {
+// verifyRemoved verifies a removal. An unreadable member list is ignored, because Talos already reported success.
+func (s *session) verifyRemoved(ctx context.Context, member etcd.MemberID, local bool) error {
+	if gone, err := s.isRemoved(ctx, member, local); err == nil && !gone {
 		return &nodeError{ErrFailed, fmt.Sprintf("Talos reports that etcd member %s has left, but it is still in the member list", member)}
 	}
 

@@ -226,19 +226,19 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 	}
 }
 
-// lastWay returns the zero value if no route has worked yet.
-func (c *Cluster) lastWay(machine string) candidate {
+// lastRoute returns the zero value if no route has worked yet.
+func (c *Cluster) lastRoute(machine string) candidate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	return c.last[machine]
 }
 
-func (c *Cluster) found(machine string, way candidate) {
+func (c *Cluster) recordRoute(machine string, route candidate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.last[machine] = way
+	c.last[machine] = route
 }
 
 func (c *Cluster) close() {

@@ -88,7 +88,7 @@ func (s *session) bootID(ctx context.Context) (string, error) {
 func (s *session) readFile(ctx context.Context, path string) (string, error) {
 	var content []byte
 
-	err := s.ask(ctx, func(ctx context.Context) error {
+	err := s.query(ctx, func(ctx context.Context) error {
 		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: path})
 		if err != nil {
 			return err
@@ -114,7 +114,7 @@ func (s *session) configs(ctx context.Context) (active, persistent []byte, err e
 	get := func(id string) ([]byte, error) {
 		spec := &configapi.MachineConfigSpec{}
 
-		err := s.ask(ctx, func(ctx context.Context) error {
+		err := s.query(ctx, func(ctx context.Context) error {
 			response, err := cosiapi.NewStateClient(s.conn.grpc).Get(ctx,
 				&cosiapi.GetRequest{Namespace: configres.NamespaceName, Type: configres.MachineConfigType, Id: id})
 			if err != nil {

@@ -47,7 +47,7 @@ func (n *Nodes) SampleImages(ctx context.Context, machine string) (samples []str
 func (s *session) images(ctx context.Context, system bool) ([]string, error) {
 	var images []*machineapi.ImageListResponse
 
-	err := s.ask(ctx, func(ctx context.Context) error {
+	err := s.query(ctx, func(ctx context.Context) error {
 		stream, err := s.conn.machine.ImageList(ctx, &machineapi.ImageListRequest{Namespace: imageStore(system).GetNamespace()})
 
 		for err == nil {

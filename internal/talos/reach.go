@@ -54,12 +54,12 @@ const maxCandidates = 6
 var defaultAddressTypes = []clusterv1.MachineAddressType{clusterv1.MachineInternalIP, clusterv1.MachineExternalIP}
 
 // candidates returns the routes to a Machine's node, best first. why explains an empty or truncated result.
-func (r Reach) candidates(m *Machine, shared map[string][]string) (ways []candidate, why string) {
+func (r Reach) candidates(m *Machine, shared map[string][]string) (routes []candidate, why string) {
 	targets, why := r.targets(m, shared)
 
 	if len(r.API.Endpoints) == 0 {
 		for _, target := range targets {
-			ways = append(ways, candidate{dial: net.JoinHostPort(target, strconv.Itoa(constants.ApidPort))})
+			routes = append(routes, candidate{dial: net.JoinHostPort(target, strconv.Itoa(constants.ApidPort))})
 		}
 	}
 
@@ -73,15 +73,15 @@ func (r Reach) candidates(m *Machine, shared map[string][]string) (ways []candid
 			shift++
 		}
 
-		ways = append(ways, candidate{dial: withPort(r.API.Endpoints[(endpoint+shift)%len(r.API.Endpoints)]), node: targets[target]})
+		routes = append(routes, candidate{dial: withPort(r.API.Endpoints[(endpoint+shift)%len(r.API.Endpoints)]), node: targets[target]})
 	}
 
-	if more := len(ways) - maxCandidates; more > 0 {
-		ways = ways[:maxCandidates]
+	if more := len(routes) - maxCandidates; more > 0 {
+		routes = routes[:maxCandidates]
 		why = fmt.Sprintf("routes not tried: %d (spec.talosAPI.cidrs of the TalosClusterConfig selects the addresses)", more)
 	}
 
-	return ways, why
+	return routes, why
 }
 
 // targets are a machine's own addresses.

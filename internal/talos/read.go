@@ -86,7 +86,7 @@ func (s *session) readFacts(ctx context.Context) (facts, error) {
 
 // read passes a resource to take, or does nothing if it does not exist.
 func read[T resource.Resource](ctx context.Context, s *session, wanted T, take func(T)) error {
-	return s.ask(ctx, func(ctx context.Context) error {
+	return s.query(ctx, func(ctx context.Context) error {
 		found, err := safe.StateGet[T](ctx, s.conn.state, wanted.Metadata())
 
 		switch {
@@ -104,7 +104,7 @@ func read[T resource.Resource](ctx context.Context, s *session, wanted T, take f
 
 // readAll returns all resources of a type, or none after an error.
 func readAll[T meta.ResourceWithRD](ctx context.Context, s *session) (all []T, _ error) {
-	err := s.ask(ctx, func(ctx context.Context) error {
+	err := s.query(ctx, func(ctx context.Context) error {
 		list, err := safe.StateListAll[T](ctx, s.conn.state)
 		all = slices.Collect(list.All())
 
@@ -117,22 +117,22 @@ func readAll[T meta.ResourceWithRD](ctx context.Context, s *session) (all []T, _
 // observe reads the rest of the node's state and records failed reads as gaps. If the deadline expires, it reports the node
 // as slow and discards the partial result.
 func (s *session) observe(ctx context.Context) Node {
-	node := s.say(ctx)
+	node := s.readNode(ctx)
 
-	if until, bounded := ctx.Deadline(); ctx.Err() != nil || (bounded && time.Until(until) < early) {
-		return unobserved(s.m.Name, classify(ctx, context.DeadlineExceeded, s.conn.trace.failure(), s.way))
+	if until, bounded := ctx.Deadline(); ctx.Err() != nil || (bounded && time.Until(until) < deadlineMargin) {
+		return unobserved(s.m.Name, classify(ctx, context.DeadlineExceeded, s.conn.trace.failure(), s.route))
 	}
 
 	return node
 }
 
-// early is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout is rounded.
-const early = 50 * time.Millisecond
+// deadlineMargin is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout is rounded.
+const deadlineMargin = 50 * time.Millisecond
 
-func (s *session) say(ctx context.Context) Node {
+func (s *session) readNode(ctx context.Context) Node {
 	f := s.facts
 	node := Node{
-		Machine: s.m.Name, Address: s.way.String(), Host: s.way.host(), Version: f.version,
+		Machine: s.m.Name, Address: s.route.String(), Host: s.route.host(), Version: f.version,
 		Hostname: f.hostname, NodeName: f.nodeName, SystemUUID: f.uuid, BootID: f.bootID, ControlPlane: f.controlPlane,
 		Stage: f.stage, Ready: f.ready, Unmet: f.unmet, TimeSynced: f.timeSynced,
 		proof: s.proof, addresses: f.addresses,

@@ -80,7 +80,7 @@ func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []strin
 // ResetUnjoined is ShutDown for a host that nothing could power on again. It resets the node instead, unless that is a container.
 func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		if err := s.proveEmpty(ctx); err != nil {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
 			return err
 		}
 
@@ -104,7 +104,7 @@ func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
 
 // stopContainer uses a reset that names nothing to wipe, because a container rejects Shutdown.
 func (s *session) stopContainer(ctx context.Context) error {
-	return send(ctx, s, operationBound, s.conn.machine.Reset, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
+	return send(ctx, s, operationTimeout, s.conn.machine.Reset, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
 }
 
 func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(context.Context, *session) error) error {
@@ -132,7 +132,7 @@ func (s *session) reset(ctx context.Context, disks []string) (err error) {
 		}
 	}
 
-	return send(ctx, s, operationBound, s.conn.machine.Reset, request)
+	return send(ctx, s, operationTimeout, s.conn.machine.Reset, request)
 }
 
 // systemPartitions is never empty, because Talos would then wipe the whole system disk.

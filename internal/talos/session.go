@@ -33,7 +33,7 @@ const stagger = time.Second
 type session struct {
 	nodes *Nodes
 	m     *Machine
-	way   candidate
+	route candidate
 	conn  *connection
 
 	facts facts
@@ -47,38 +47,38 @@ type session struct {
 // open returns a session on the first working route to a Machine's node, or the most informative error. The caller must
 // close the session.
 func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, error) {
-	ways, why := n.reach.candidates(m, n.shared)
-	if len(ways) == 0 {
+	routes, why := n.reach.candidates(m, n.shared)
+	if len(routes) == 0 {
 		return nil, &nodeError{ErrNoAddress, why}
 	}
 
 	// Try the last working route first.
-	if last := n.cluster.lastWay(m.Name); slices.Contains(ways, last) {
-		ways = slices.Insert(slices.DeleteFunc(ways, func(way candidate) bool { return way == last }), 0, last)
+	if last := n.cluster.lastRoute(m.Name); slices.Contains(routes, last) {
+		routes = slices.Insert(slices.DeleteFunc(routes, func(route candidate) bool { return route == last }), 0, last)
 	}
 
-	s, err := n.race(ctx, m, ways, of)
+	s, err := n.race(ctx, m, routes, of)
 	if err != nil {
-		return nil, leftOut(err, why)
+		return nil, withUntriedRoutes(err, why)
 	}
 
-	n.cluster.found(m.Name, s.way)
+	n.cluster.recordRoute(m.Name, s.route)
 
 	return s, nil
 }
 
-// leftOut mentions the untried routes in err if another route could have helped.
-func leftOut(err error, why string) error {
+// withUntriedRoutes mentions the untried routes in err if another route could have helped.
+func withUntriedRoutes(err error, why string) error {
 	fault, ok := errors.AsType[*nodeError](err)
-	if why == "" || !ok || !slices.Contains(elsewhere, fault.class) {
+	if why == "" || !ok || !slices.Contains(routeDependentErrors, fault.class) {
 		return err
 	}
 
 	return &nodeError{fault.class, fault.message + "; " + why}
 }
 
-// elsewhere lists the error classes after which another route may succeed.
-var elsewhere = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrOtherCA, ErrAnotherNode, ErrNoAddress}
+// routeDependentErrors lists the error classes after which another route may succeed.
+var routeDependentErrors = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrOtherCA, ErrAnotherNode, ErrNoAddress}
 
 // attempt is the result of trying one route.
 type attempt struct {
@@ -87,18 +87,18 @@ type attempt struct {
 }
 
 // race tries the routes with staggered starts and returns the first success.
-func (n *Nodes) race(ctx context.Context, m *Machine, ways []candidate, of role.Role) (*session, error) {
+func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, of role.Role) (*session, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	results, started := make(chan attempt, len(ways)), 0
+	results, started := make(chan attempt, len(routes)), 0
 	next := func() {
-		if started < len(ways) {
-			way := ways[started]
+		if started < len(routes) {
+			route := routes[started]
 			started++
 
 			go func() {
-				s, err := n.try(ctx, m, way, of)
+				s, err := n.try(ctx, m, route, of)
 				results <- attempt{s, err}
 			}()
 		}
@@ -111,7 +111,7 @@ func (n *Nodes) race(ctx context.Context, m *Machine, ways []candidate, of role.
 
 	var failures []error
 
-	for len(failures) < len(ways) {
+	for len(failures) < len(routes) {
 		select {
 		case <-ticker.C:
 			next()
@@ -128,7 +128,7 @@ func (n *Nodes) race(ctx context.Context, m *Machine, ways []candidate, of role.
 		}
 	}
 
-	return nil, mostTelling(failures)
+	return nil, mostRelevantError(failures)
 }
 
 // discardOthers closes the sessions of slower routes.
@@ -140,60 +140,60 @@ func discardOthers(results <-chan attempt, pending int) {
 	}
 }
 
-// telling ranks error classes, most informative first. A response outranks a timeout.
-var telling = []error{
+// errorsByRelevance ranks error classes, most informative first. A response outranks a timeout.
+var errorsByRelevance = []error{
 	ErrMaintenance, ErrAnotherNode, ErrClock, ErrRefused, ErrForeign, ErrNotReady, ErrFailed, ErrPrecondition, ErrUnsupported, ErrSlow, ErrUnreachable,
 }
 
-func mostTelling(failures []error) error {
+func mostRelevantError(failures []error) error {
 	rank := func(err error) int {
-		if at := slices.IndexFunc(telling, func(class error) bool { return errors.Is(err, class) }); at >= 0 {
+		if at := slices.IndexFunc(errorsByRelevance, func(class error) bool { return errors.Is(err, class) }); at >= 0 {
 			return at
 		}
 
-		return len(telling)
+		return len(errorsByRelevance)
 	}
 
 	return slices.MinFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
 // try connects over one route and verifies the node's identity.
-func (n *Nodes) try(ctx context.Context, m *Machine, way candidate, of role.Role) (*session, error) {
-	conn, err := n.cluster.connect(way.dial, of)
+func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Role) (*session, error) {
+	conn, err := n.cluster.connect(route.dial, of)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &session{nodes: n, m: m, way: way, conn: conn}
+	s := &session{nodes: n, m: m, route: route, conn: conn}
 
-	if err := s.introduce(ctx); err != nil {
+	if err := s.verifyIdentity(ctx); err != nil {
 		s.close()
 
-		return nil, n.explain(ctx, err, way)
+		return nil, n.explain(ctx, err, route)
 	}
 
 	return s, nil
 }
 
-// introduce reads and verifies the node's identity.
-func (s *session) introduce(ctx context.Context) error {
+// verifyIdentity reads and verifies the node's identity.
+func (s *session) verifyIdentity(ctx context.Context) error {
 	var err error
 
 	if s.facts, err = s.readFacts(ctx); err != nil {
 		return err
 	}
 
-	s.proof, err = s.nodes.prove(s.m, s.facts)
+	s.proof, err = s.nodes.identify(s.m, s.facts)
 
 	return err
 }
 
 // explain checks whether a node with an untrusted certificate is in maintenance mode.
-func (n *Nodes) explain(ctx context.Context, err error, way candidate) error {
+func (n *Nodes) explain(ctx context.Context, err error, route candidate) error {
 	untrusted := errors.Is(err, ErrForeign) || errors.Is(err, errStarting)
 
-	if untrusted && way.node == "" && n.cluster.inMaintenance(ctx, way) {
-		return &nodeError{ErrMaintenance, "its node at " + way.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
+	if untrusted && route.node == "" && n.cluster.inMaintenance(ctx, route) {
+		return &nodeError{ErrMaintenance, "its node at " + route.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
 	}
 
 	return err
@@ -203,18 +203,18 @@ func (s *session) close() { s.conn.release() }
 
 // outgoing sets the target node for proxied calls.
 func (s *session) outgoing(ctx context.Context) context.Context {
-	if s.way.node == "" {
+	if s.route.node == "" {
 		return ctx
 	}
 
-	return metadata.AppendToOutgoingContext(ctx, "node", s.way.node)
+	return metadata.AppendToOutgoingContext(ctx, "node", s.route.node)
 }
 
 // readTimeout is half the node timeout, so that a hung read leaves time for the next.
 func (s *session) readTimeout() time.Duration { return s.nodes.cluster.timeout / 2 }
 
-// ask makes a read call.
-func (s *session) ask(ctx context.Context, call func(context.Context) error) error {
+// query makes a read call.
+func (s *session) query(ctx context.Context, call func(context.Context) error) error {
 	return s.call(ctx, s.readTimeout(), call)
 }
 
@@ -229,12 +229,12 @@ func (s *session) call(ctx context.Context, bound time.Duration, call func(conte
 		return nil
 	}
 
-	failed := classify(ctx, err, s.conn.trace.failure(), s.way)
+	failed := classify(ctx, err, s.conn.trace.failure(), s.route)
 	refused := errors.Is(failed, ErrRefused) && codeOf(err) != codes.PermissionDenied
 
 	if refused || slices.ContainsFunc([]error{ErrUnreachable, ErrSlow, ErrForeign, ErrClock, ErrNotReady}, func(class error) bool { return errors.Is(failed, class) }) {
 		s.failed.Store(true)
-		s.nodes.cluster.discard(s.conn, s.way.dial)
+		s.nodes.cluster.discard(s.conn, s.route.dial)
 	}
 
 	return failed

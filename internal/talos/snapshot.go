@@ -68,7 +68,7 @@ func (s *session) download(ctx context.Context, to io.Writer) error {
 // Talos responds before it has read the snapshot, and forgets the request if it reboots before etcd starts.
 func (n *Nodes) Recover(ctx context.Context, machine string, snapshot io.Reader) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		if err := s.proveEmpty(ctx); err != nil {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
 			return err
 		}
 

@@ -58,7 +58,7 @@ func normalRestarts(component string) int32 {
 func (s *session) readStaticPods(ctx context.Context) ([]StaticPod, error) {
 	var pods []StaticPod
 
-	err := s.ask(ctx, func(ctx context.Context) error {
+	err := s.query(ctx, func(ctx context.Context) error {
 		list, err := safe.StateListAll[*k8s.StaticPodStatus](ctx, s.conn.state)
 		if err != nil {
 			return err

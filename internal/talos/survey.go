@@ -67,7 +67,7 @@ func Survey(ctx context.Context, talosconfig []byte, contextName string, address
 
 	var queries errgroup.Group
 
-	queries.SetLimit(mostAtOnce)
+	queries.SetLimit(maxConcurrentQueries)
 
 	found, errs := make([]Surveyed, len(addresses)), make([]error, len(addresses))
 

@@ -22,7 +22,7 @@ func (n *Nodes) Trust(ctx context.Context) map[string]carotation.Trust {
 
 	var reads errgroup.Group
 
-	reads.SetLimit(mostAtOnce)
+	reads.SetLimit(maxConcurrentQueries)
 
 	for i, name := range names {
 		reads.Go(func() error { results[i] = n.trustOf(ctx, name); return nil })

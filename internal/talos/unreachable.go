@@ -20,8 +20,8 @@ type silence struct {
 	node  Node
 }
 
-// silent returns the node's last observation if it timed out less than fullTimeoutInterval ago.
-func (c *Cluster) silent(machine string) (Node, bool) {
+// recentTimeout returns the node's last observation if it timed out less than fullTimeoutInterval ago.
+func (c *Cluster) recentTimeout(machine string) (Node, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -33,8 +33,8 @@ func (c *Cluster) silent(machine string) (Node, bool) {
 	return last.node, true
 }
 
-// heard records whether an observation timed out. Fast failures cause no delay and do not count.
-func (c *Cluster) heard(machine string, node Node, took time.Duration) {
+// recordDuration records whether an observation timed out. Fast failures cause no delay and do not count.
+func (c *Cluster) recordDuration(machine string, node Node, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -45,26 +45,26 @@ func (c *Cluster) heard(machine string, node Node, took time.Duration) {
 	}
 }
 
-// askAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or get the
+// queryAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or get the
 // full timeout if there are no others.
-func (n *Nodes) askAll(ctx context.Context, names []string, ask func(context.Context, string) Node) map[string]Node {
+func (n *Nodes) queryAll(ctx context.Context, names []string, query func(context.Context, string) Node) map[string]Node {
 	var (
 		mu             sync.Mutex
 		others, silent sync.WaitGroup
 		alone          = true
 	)
 
-	hurried, hurry := context.WithCancel(ctx)
-	defer hurry()
+	cancelable, cancelUnreachable := context.WithCancel(ctx)
+	defer cancelUnreachable()
 
-	found, free := make(map[string]Node, len(names)), make(chan struct{}, mostAtOnce)
+	found, free := make(map[string]Node, len(names)), make(chan struct{}, maxConcurrentQueries)
 
 	for _, name := range names {
 		group, bound := &others, ctx
 
-		last, known := n.cluster.silent(name)
+		last, known := n.cluster.recentTimeout(name)
 		if known {
-			group, bound = &silent, hurried
+			group, bound = &silent, cancelable
 		} else {
 			alone = false
 		}
@@ -74,13 +74,13 @@ func (n *Nodes) askAll(ctx context.Context, names []string, ask func(context.Con
 			defer func() { <-free }()
 
 			begun := time.Now()
-			node := ask(bound, name)
+			node := query(bound, name)
 
 			// A query canceled early keeps its previous result and does not count as a timeout.
 			if node.Err != nil && bound.Err() != nil && ctx.Err() == nil {
 				node = last
 			} else {
-				n.cluster.heard(name, node, time.Since(begun))
+				n.cluster.recordDuration(name, node, time.Since(begun))
 			}
 
 			mu.Lock()
@@ -93,7 +93,7 @@ func (n *Nodes) askAll(ctx context.Context, names []string, ask func(context.Con
 	others.Wait()
 
 	if !alone {
-		defer time.AfterFunc(stagger, hurry).Stop()
+		defer time.AfterFunc(stagger, cancelUnreachable).Stop()
 	}
 
 	silent.Wait()

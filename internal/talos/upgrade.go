@@ -39,7 +39,7 @@ func (s *session) requireBoot(ctx context.Context, bootID string) error {
 func (o Once) claim(ctx context.Context, s *session) error {
 	// What a shared session knows about the node may be older than a reboot.
 	if s.reused {
-		if err := s.introduce(ctx); err != nil {
+		if err := s.verifyIdentity(ctx); err != nil {
 			return err
 		}
 	}
@@ -150,7 +150,7 @@ func (s *session) install(ctx context.Context, name string) error {
 // Installing reports whether an installer is running. Talos checks that before it rejects an Upgrade without an image.
 func (n *Nodes) Installing(ctx context.Context, machine string) (installing bool, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		return s.ask(ctx, func(ctx context.Context) error {
+		return s.query(ctx, func(ctx context.Context) error {
 			err := s.install(ctx, "")
 			if installing = codeOf(err) == codes.FailedPrecondition; installing || codeOf(err) == codes.InvalidArgument {
 				return nil
@@ -201,7 +201,7 @@ func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOption
 			request.Mode = machineapi.RebootRequest_POWERCYCLE
 		}
 
-		return send(ctx, s, operationBound, s.conn.machine.Reboot, request)
+		return send(ctx, s, operationTimeout, s.conn.machine.Reboot, request)
 	})
 }
 
@@ -223,6 +223,6 @@ func (n *Nodes) Rollback(ctx context.Context, machine string, once Once) error {
 			return err
 		}
 
-		return send(ctx, s, operationBound, s.conn.machine.Rollback, &machineapi.RollbackRequest{})
+		return send(ctx, s, operationTimeout, s.conn.machine.Rollback, &machineapi.RollbackRequest{})
 	})
 }

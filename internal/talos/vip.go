@@ -74,7 +74,7 @@ type VIPs struct{ Configured, Campaigning, Held []netip.Addr }
 // VIPs reads a node's virtual IPs.
 func (n *Nodes) VIPs(ctx context.Context, machine string) (vips VIPs, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		return s.ask(ctx, func(ctx context.Context) error { vips, err = s.readVIPs(ctx); return err })
+		return s.query(ctx, func(ctx context.Context) error { vips, err = s.readVIPs(ctx); return err })
 	})
 
 	return vips, err

@@ -27,14 +27,14 @@ import (
 // The TalosConfig reconciler's RBAC markers cover this reconciler.
 
 const (
-	// maxTold limits the number of clusters whose last reported error is remembered.
-	maxTold = 1024
+	// maxReported limits the number of clusters whose last reported error is remembered.
+	maxReported = 1024
 
-	// longest caps the requeue delay, because a six-month timer would miss clock changes.
-	longest = 24 * time.Hour
+	// maxRequeueDelay caps the requeue delay, because a six-month timer would miss clock changes.
+	maxRequeueDelay = 24 * time.Hour
 
-	// conflictPause is the requeue delay after a write conflict.
-	conflictPause = time.Second
+	// conflictDelay is the requeue delay after a write conflict.
+	conflictDelay = time.Second
 )
 
 // Reconciler keeps the secrets of Clusters that have TalosConfigs.
@@ -54,8 +54,8 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosConfigs of the Clusters to reconcile. Empty: all.
 	WatchFilter string
 
-	// told holds the last reported error, by Cluster UID.
-	told *lru.Cache[types.UID, string]
+	// lastReported holds the last reported error, by Cluster UID.
+	lastReported *lru.Cache[types.UID, string]
 }
 
 // Reconcile maintains the secrets of one Cluster.
@@ -98,12 +98,12 @@ func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster
 // report returns the requeue delay and reports each error once.
 func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err error) (ctrl.Result, error) {
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
-		news := r.tell(cluster, fault)
+		isNew := r.recordIfNew(cluster, fault)
 
 		switch {
 		case fault.Again:
 			return ctrl.Result{}, err
-		case news:
+		case isNew:
 			// A watch reports the fix.
 			return ctrl.Result{}, reconcile.TerminalError(err)
 		}
@@ -113,27 +113,27 @@ func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err erro
 
 	switch {
 	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictPause}, nil
+		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	case err != nil:
 		return ctrl.Result{}, err
 	}
 
-	r.told.Remove(cluster.UID)
+	r.lastReported.Remove(cluster.UID)
 
 	if next.IsZero() {
 		return ctrl.Result{}, nil
 	}
 
-	return ctrl.Result{RequeueAfter: min(max(next.Sub(r.Clock.Now()), time.Second), longest)}, nil
+	return ctrl.Result{RequeueAfter: min(max(next.Sub(r.Clock.Now()), time.Second), maxRequeueDelay)}, nil
 }
 
-// tell emits an event unless it repeats the last one, and reports whether it did.
-func (r *Reconciler) tell(cluster *clusterv1.Cluster, fault *clustersecrets.FaultError) bool {
-	if last, ok := r.told.Get(cluster.UID); ok && last == fault.Error() {
+// recordIfNew emits an event unless it repeats the last one, and reports whether it did.
+func (r *Reconciler) recordIfNew(cluster *clusterv1.Cluster, fault *clustersecrets.FaultError) bool {
+	if last, ok := r.lastReported.Get(cluster.UID); ok && last == fault.Error() {
 		return false
 	}
 
-	r.told.Add(cluster.UID, fault.Error())
+	r.lastReported.Add(cluster.UID, fault.Error())
 	r.Secrets.RecordFault(cluster, fault)
 
 	return true

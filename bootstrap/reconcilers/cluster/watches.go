@@ -34,8 +34,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// carrierSettle batches changes to the machines that use the bundle, which can arrive by the hundred.
-const carrierSettle = time.Second
+// bundleUserBatchDelay batches changes to the machines that use the bundle, which can arrive by the hundred.
+const bundleUserBatchDelay = time.Second
 
 // SetupWithManager adds the reconciler to the manager, with everything that it watches:
 //
@@ -51,17 +51,17 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("clustersecrets: Client, Metadata, Secrets and Clock must be set")
 	}
 
-	r.told = lru.New[types.UID, string](maxTold)
+	r.lastReported = lru.New[types.UID, string](maxReported)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "clustersecrets")
 
-	carrier := reporting.WakeLater(forCarrier, carrierSettle)
+	carrier := reporting.WakeLater(forBundleUser, bundleUserBatchDelay)
 	retried := reporting.Retry(r)
 
 	_, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(clusterChanged())).
 		Named("clustersecrets").
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(forSecret)).
-		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(forCarrier), clusterNamed()).
+		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(forBundleUser), clusterNamed()).
 		Watches(&clusterv1.Machine{}, carrier, predicate.Or(clustersecrets.CarrierChanged(), addressesChanged())).
 		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
@@ -126,8 +126,8 @@ func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([
 	return keys, nil
 }
 
-// forCarrier handles objects that may use the cluster's bundle.
-func forCarrier(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
+// forBundleUser handles objects that may use the cluster's bundle.
+func forBundleUser(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.CarrierOf(object)
 	if cluster == "" {
 		return nil, nil

@@ -57,8 +57,8 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosClusterConfigs to report on. Empty: all.
 	WatchFilter string
 
-	objects *lru.Cache[types.UID, rememberedObject]
-	secrets *lru.Cache[clusterKey, rememberedCluster]
+	objects *lru.Cache[types.UID, cachedObjectResult]
+	secrets *lru.Cache[clusterKey, cachedClusterResult]
 	failing *reporting.Failing
 	writer  reporting.Writer
 }
@@ -69,8 +69,8 @@ const (
 	maxClusters = 16384
 )
 
-// lookAgain is the lifetime of a result that no watch invalidates.
-const lookAgain = time.Minute
+// recheckInterval is the lifetime of a result that no watch invalidates.
+const recheckInterval = time.Minute
 
 // clusterKey is a cluster under a TalosClusterConfig.
 type clusterKey struct{ config, cluster types.UID }
@@ -98,7 +98,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, fmt.Errorf("observe: %w", err)
 	}
 
-	found, err := r.judge(ctx, seen)
+	found, err := r.evaluate(ctx, seen)
 	if err != nil {
 		return r.failing.NotRead(ctx, r.writer, before, config, err,
 			bootstrapv1.RegistriesResolvedCondition, bootstrapv1.SecretsBundleAvailableCondition, bootstrapv1.TalosClusterConfigReadyCondition)
@@ -119,7 +119,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, config)
 	if result.IsZero() && (!registered || !found.notices.Empty() || slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })) {
-		result.RequeueAfter = lookAgain
+		result.RequeueAfter = recheckInterval
 	}
 
 	return result, errors.Join(err, labelErr)

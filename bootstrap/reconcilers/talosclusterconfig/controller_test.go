@@ -76,7 +76,7 @@ func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFix
 	d.r = &Reconciler{
 		Client: d.client, APIReader: live, Inputs: reader, Labels: moving.NewLabeller(d.client, reader, d.clock),
 		Secrets: clustersecrets.New(d.client, live, api, events.NewFakeRecorder(10), d.clock),
-		objects: lru.New[types.UID, rememberedObject](10), secrets: lru.New[clusterKey, rememberedCluster](10), failing: reporting.NewFailing(d.clock),
+		objects: lru.New[types.UID, cachedObjectResult](10), secrets: lru.New[clusterKey, cachedClusterResult](10), failing: reporting.NewFailing(d.clock),
 		writer: reporting.Writer{Client: d.client, Deferrer: upToDate{}},
 	}
 

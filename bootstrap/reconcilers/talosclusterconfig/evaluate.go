@@ -21,9 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// judgement is the result of validating the object and its Secrets. It holds no secret values.
-type judgement struct {
-	objectJudgement
+// evaluation is the result of validating the object and its Secrets. It holds no secret values.
+type evaluation struct {
+	objectEvaluation
 
 	// bundles lists the clusters whose secrets are unusable or not created yet.
 	bundles []bundleFinding
@@ -32,8 +32,8 @@ type judgement struct {
 	notices prose.Findings
 }
 
-// objectJudgement is the result of validating the object and its registry Secrets.
-type objectJudgement struct {
+// objectEvaluation is the result of validating the object and its registry Secrets.
+type objectEvaluation struct {
 	// warnings and registries are the warnings and errors in spec.registries.
 	warnings, registries []string
 
@@ -48,34 +48,34 @@ type bundleFinding struct {
 	again bool
 }
 
-type rememberedObject struct {
+type cachedObjectResult struct {
 	state objectState
-	found objectJudgement
+	found objectEvaluation
 }
 
-type rememberedCluster struct {
+type cachedClusterResult struct {
 	state clusterState
 	found []bundleFinding
 }
 
-// judge validates the Secrets, reusing results whose inputs are unchanged. It leaves time to report a timeout.
-func (r *Reconciler) judge(ctx context.Context, seen observation) (judgement, error) {
+// evaluate validates the Secrets, reusing results whose inputs are unchanged. It leaves time to report a timeout.
+func (r *Reconciler) evaluate(ctx context.Context, seen observation) (evaluation, error) {
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()
 
 	var (
-		found judgement
+		found evaluation
 		err   error
 	)
 
-	if found.objectJudgement, err = r.judgeObject(ctx, seen); err != nil {
+	if found.objectEvaluation, err = r.evaluateObject(ctx, seen); err != nil {
 		return found, err
 	}
 
 	read := r.reader(seen)
 
 	for i := range seen.clusters {
-		findings, err := r.judgeCluster(ctx, seen.config, &seen.clusters[i], seen.states[i], read)
+		findings, err := r.evaluateCluster(ctx, seen.config, &seen.clusters[i], seen.states[i], read)
 		if err != nil {
 			return found, err
 		}
@@ -95,12 +95,12 @@ func (r *Reconciler) judge(ctx context.Context, seen observation) (judgement, er
 	return found, nil
 }
 
-func (r *Reconciler) judgeObject(ctx context.Context, seen observation) (objectJudgement, error) {
+func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (objectEvaluation, error) {
 	if last, ok := r.objects.Get(seen.config.UID); ok && last.state.equal(seen.object) {
 		return last.found, nil
 	}
 
-	var found objectJudgement
+	var found objectEvaluation
 
 	warnings, err := machineconfig.CheckClusterConfig(seen.config)
 	found.warnings = warnings
@@ -118,13 +118,13 @@ func (r *Reconciler) judgeObject(ctx context.Context, seen observation) (objectJ
 		}
 	}
 
-	r.objects.Add(seen.config.UID, rememberedObject{seen.object, found})
+	r.objects.Add(seen.config.UID, cachedObjectResult{seen.object, found})
 
 	return found, nil
 }
 
-// judgeCluster validates the secrets of one cluster.
-func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster, state clusterState,
+// evaluateCluster validates the secrets of one cluster.
+func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster, state clusterState,
 	read secretReader,
 ) ([]bundleFinding, error) {
 	key := clusterKey{config.UID, cluster.UID}
@@ -143,10 +143,10 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 	var found []bundleFinding
 
 	// These results depend on state outside the cache key: the machines, or another Cluster's bundle.
-	unsteady := !made && config.Spec.SecretsRef != nil
+	uncacheable := !made && config.Spec.SecretsRef != nil
 	for _, fault := range faults {
 		found = append(found, bundleFinding{fault.Reason, cluster.Name, fault.Error(), fault.Again})
-		unsteady = unsteady || fault.Leftover || fault.Again
+		uncacheable = uncacheable || fault.Leftover || fault.Again
 	}
 
 	if !made && len(faults) == 0 {
@@ -157,8 +157,8 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 		})
 	}
 
-	if !unsteady {
-		r.secrets.Add(key, rememberedCluster{state, found})
+	if !uncacheable {
+		r.secrets.Add(key, cachedClusterResult{state, found})
 	}
 
 	return found, nil

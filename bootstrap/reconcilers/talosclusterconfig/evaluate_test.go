@@ -55,14 +55,14 @@ func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
 	api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, other, bundle("mine")).Build()
-	r := &Reconciler{Client: api, Secrets: clustersecrets.New(api, api, api, events.NewFakeRecorder(10), clock.RealClock{}), secrets: lru.New[clusterKey, rememberedCluster](10)}
+	r := &Reconciler{Client: api, Secrets: clustersecrets.New(api, api, api, events.NewFakeRecorder(10), clock.RealClock{}), secrets: lru.New[clusterKey, cachedClusterResult](10)}
 	type verdict struct {
 		reason string
 		again  bool
 	}
 
 	found := func() (verdicts []verdict) {
-		all, err := r.judgeCluster(t.Context(), config, cluster, clusterState{cluster: cluster.UID}, func(ctx context.Context, name string, _ inputs.Version) (*corev1.Secret, error) {
+		all, err := r.evaluateCluster(t.Context(), config, cluster, clusterState{cluster: cluster.UID}, func(ctx context.Context, name string, _ inputs.Version) (*corev1.Secret, error) {
 			secret := &corev1.Secret{}
 			if err := api.Get(ctx, client.ObjectKey{Namespace: "ns", Name: name}, secret); err != nil {
 				return nil, client.IgnoreNotFound(err)

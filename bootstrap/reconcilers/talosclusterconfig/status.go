@@ -16,7 +16,7 @@ import (
 )
 
 // report sets the conditions.
-func report(config *bootstrapv1.TalosClusterConfig, seen observation, found judgement) {
+func report(config *bootstrapv1.TalosClusterConfig, seen observation, found evaluation) {
 	registries := reporting.Condition(bootstrapv1.RegistriesResolvedCondition, metav1.ConditionTrue,
 		bootstrapv1.RegistriesResolvedReason, prose.Named(found.warnings))
 	if len(found.registries) > 0 {
@@ -32,7 +32,7 @@ func report(config *bootstrapv1.TalosClusterConfig, seen observation, found judg
 }
 
 // bundleCondition merges the bundle results, using the worst. The fault is empty unless rendering is blocked.
-func bundleCondition(seen observation, found judgement) (condition metav1.Condition, fault string) {
+func bundleCondition(seen observation, found evaluation) (condition metav1.Condition, fault string) {
 	of := func(status metav1.ConditionStatus, reason, message string) metav1.Condition {
 		return reporting.Condition(bootstrapv1.SecretsBundleAvailableCondition, status, reason, message)
 	}
@@ -84,7 +84,7 @@ func orNotCreatable(config *bootstrapv1.TalosClusterConfig, movable *metav1.Cond
 }
 
 // readyCondition is false if anything blocks rendering.
-func readyCondition(seen observation, found judgement, bundleFault string) metav1.Condition {
+func readyCondition(seen observation, found evaluation, bundleFault string) metav1.Condition {
 	reason := bootstrapv1.TalosClusterConfigNotReadyReason
 
 	var faults []string

@@ -45,15 +45,15 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosclusterconfig: Client, APIReader, Inputs, Metadata, Secrets and Labels must be set")
 	}
 
-	r.objects, r.secrets = lru.New[types.UID, rememberedObject](maxObjects), lru.New[clusterKey, rememberedCluster](maxClusters)
+	r.objects, r.secrets = lru.New[types.UID, cachedObjectResult](maxObjects), lru.New[clusterKey, cachedClusterResult](maxClusters)
 	r.failing = reporting.NewFailing(clock.RealClock{})
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosclusterconfig")
-	carrier := reporting.WakeLater(r.forCarrier, r.Settle)
+	carrier := reporting.WakeLater(r.forBundleUser, r.Settle)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
-		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.Own(), beganToSayNoCluster()))).
+		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.Own(), changedToNoCluster()))).
 		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forConfig), predicate.GenerationChangedPredicate{}).
 		Watches(&clusterv1.Cluster{}, reporting.Wake(reporting.Typed(r.forCluster)), clusterChanged()).
 		Watches(&clusterv1.Machine{}, carrier, clustersecrets.CarrierChanged()).
@@ -92,7 +92,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]cli
 // Clusters.
 func (r *Reconciler) forCluster(ctx context.Context, cluster *clusterv1.Cluster) ([]client.ObjectKey, error) {
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool {
-		return targets(config, cluster) || saysNoCluster(config)
+		return targets(config, cluster) || reportsNoCluster(config)
 	})
 }
 
@@ -102,14 +102,14 @@ func targets(config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster)
 	return targeted || err != nil
 }
 
-func saysNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
+func reportsNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
 	return conditions.GetReason(config, bootstrapv1.SecretsBundleAvailableCondition) == bootstrapv1.SecretsBundleNoClusterReason
 }
 
-// beganToSayNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
-func beganToSayNoCluster() predicate.Predicate {
+// changedToNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
+func changedToNoCluster() predicate.Predicate {
 	return reporting.Updated(func(before, now *bootstrapv1.TalosClusterConfig) bool {
-		return !saysNoCluster(before) && saysNoCluster(now)
+		return !reportsNoCluster(before) && reportsNoCluster(now)
 	})
 }
 
@@ -131,8 +131,8 @@ func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]cli
 	return keys, errors.Join(ownerErr, err)
 }
 
-// forCarrier handles objects that may use the cluster's bundle.
-func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+// forBundleUser handles objects that may use the cluster's bundle.
+func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, object.GetNamespace(), clustersecrets.CarrierOf(object))
 	if cluster == nil || err != nil {
 		return nil, err

@@ -40,7 +40,7 @@ func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			wakes := predicate.Or(reporting.Own(), beganToSayNoCluster())
+			wakes := predicate.Or(reporting.Own(), changedToNoCluster())
 			if got := wakes.Update(event.UpdateEvent{ObjectOld: test.before, ObjectNew: test.now}); got != test.want {
 				t.Errorf("wakes: %t, want %t", got, test.want)
 			}

@@ -70,8 +70,8 @@ type Reconciler struct {
 
 	failing *reporting.Failing
 
-	// told holds the last terminal error logged for each TalosConfig, by UID, and its last rejected status write.
-	told *lru.Cache[string, string]
+	// lastReported holds the last terminal error logged for each TalosConfig, by UID, and its last rejected status write.
+	lastReported *lru.Cache[string, string]
 }
 
 // cacheDelay is the requeue delay while a cache is stale.
@@ -183,20 +183,20 @@ func requeueForNotice(done outcome) ctrl.Result {
 // logOnce suppresses a terminal error that was already logged. The conditions still show it.
 func (r *Reconciler) logOnce(ctx context.Context, config *bootstrapv1.TalosConfig, fault error) error {
 	if fault == nil {
-		r.told.Remove(string(config.UID))
+		r.lastReported.Remove(string(config.UID))
 	}
 
 	if !errors.Is(fault, reconcile.TerminalError(nil)) {
 		return fault
 	}
 
-	if last, ok := r.told.Get(string(config.UID)); ok && last == fault.Error() {
+	if last, ok := r.lastReported.Get(string(config.UID)); ok && last == fault.Error() {
 		ctrl.LoggerFrom(ctx).V(4).Info("Input error is still unresolved", "fault", fault.Error())
 
 		return nil
 	}
 
-	r.told.Add(string(config.UID), fault.Error())
+	r.lastReported.Add(string(config.UID), fault.Error())
 
 	return fault
 }

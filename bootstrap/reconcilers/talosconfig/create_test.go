@@ -105,7 +105,7 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 				},
 			})
 
-			got, err := (&Reconciler{Client: api}).notCreated(t.Context(), secret, test.answer(string(config)))
+			got, err := (&Reconciler{Client: api}).createRejected(t.Context(), secret, test.answer(string(config)))
 			if diff := cmp.Diff(test.want, got.dataSecret.message); diff != "" {
 				t.Error(diff)
 			}
@@ -131,9 +131,9 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
-	refused := outcome{dataSecret: bad("NotAvailable", "The API server rejected Secret w-1: no team")}
-	made := outcome{bundle: good("Available", ""), rendered: good("ConfigRendered", "")}
-	yet := bad("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
+	refused := outcome{dataSecret: falseVerdict("NotAvailable", "The API server rejected Secret w-1: no team")}
+	made := outcome{bundle: trueVerdict("Available", ""), rendered: trueVerdict("ConfigRendered", "")}
+	yet := falseVerdict("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
 	behind := apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "c-talos", errors.New("hunter2"))
 
 	tests := map[string]struct {
@@ -180,7 +180,7 @@ func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, err := notUpdated(secret, test.answer)
+			got, err := updateFailed(secret, test.answer)
 			if diff := cmp.Diff(test.want, got.rendered.message); diff != "" {
 				t.Error(diff)
 			}
@@ -209,18 +209,18 @@ func TestFailedSecretAdoptionIsReported(t *testing.T) {
 	}{
 		"refused": {
 			false, denied,
-			bad("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
+			falseVerdict("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
 		},
-		"rejected while the machine runs":     {true, denied, good("Available", "")},
+		"rejected while the machine runs":     {true, denied, trueVerdict("Available", "")},
 		"down":                                {false, down, verdict{}},
-		"webhook down while the machine runs": {true, down, good("Available", "")},
+		"webhook down while the machine runs": {true, down, trueVerdict("Available", "")},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			seen := observation{config: &bootstrapv1.TalosConfig{}, owner: &owner{joined: test.joined}}
 
-			got, err := (&Reconciler{}).notClaimed(t.Context(), seen, secret, test.answer)
+			got, err := (&Reconciler{}).claimFailed(t.Context(), seen, secret, test.answer)
 			if diff := cmp.Diff(test.want, got.dataSecret, cmp.AllowUnexported(verdict{})); diff != "" {
 				t.Error(diff)
 			}

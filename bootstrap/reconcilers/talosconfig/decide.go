@@ -42,18 +42,18 @@ type (
 	// refuse reports that the Secret name is taken or reserved.
 	refuse struct{ reason, message string }
 
-	// forgo accepts a Secret that was lost or changed after the machine joined and no longer needs it.
-	forgo struct{ message string }
+	// skipLostSecret accepts a Secret that was lost or changed after the machine joined and no longer needs it.
+	skipLostSecret struct{ message string }
 )
 
-func (wait) isStep()    {}
-func (render) isStep()  {}
-func (keep) isStep()    {}
-func (refresh) isStep() {}
-func (claim) isStep()   {}
-func (adopt) isStep()   {}
-func (refuse) isStep()  {}
-func (forgo) isStep()   {}
+func (wait) isStep()           {}
+func (render) isStep()         {}
+func (keep) isStep()           {}
+func (refresh) isStep()        {}
+func (claim) isStep()          {}
+func (adopt) isStep()          {}
+func (refuse) isStep()         {}
+func (skipLostSecret) isStep() {}
 
 // decide picks the next step. It is pure. Existing data is checked before any wait, so a machine always keeps its config.
 func decide(seen observation) step {
@@ -70,7 +70,7 @@ func decide(seen observation) step {
 		return decideSecret(seen)
 
 	case owner.joined:
-		return forgo{fmt.Sprintf("Secret %s does not exist; %s", config.Name, joinedMessage)}
+		return skipLostSecret{fmt.Sprintf("Secret %s does not exist; %s", config.Name, joinedMessage)}
 
 	case mayHaveJoined(seen):
 		return wait{bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
@@ -83,7 +83,7 @@ func decide(seen observation) step {
 			"Secret name %s is reserved by Cluster %s: recreate the TalosConfig with another name", config.Name, cluster)}
 	}
 
-	if missing := unready(seen); missing != (wait{}) {
+	if missing := renderBlocker(seen); missing != (wait{}) {
 		return missing
 	}
 
@@ -96,8 +96,8 @@ func mayHaveJoined(seen observation) bool {
 	return seen.owner.provisioned && seen.owner.dataSecretName == seen.config.Name && !ptr.Deref(seen.config.Status.Initialization.DataSecretCreated, false)
 }
 
-// unready returns what blocks the render of an owned TalosConfig, or the zero value.
-func unready(seen observation) wait {
+// renderBlocker returns what blocks the render of an owned TalosConfig, or the zero value.
+func renderBlocker(seen observation) wait {
 	owner, cluster := seen.owner, seen.cluster
 
 	switch {
@@ -145,9 +145,9 @@ func decideSecret(seen observation) step {
 	if owner := seen.owner; owner != nil && owner.joined {
 		switch {
 		case holder == holderOther && owner.dataSecretName == seen.secret.Name:
-			return forgo{fmt.Sprintf("Secret %s was replaced by one that %s; %s", seen.secret.Name, belongs(seen.secret), joinedMessage)}
+			return skipLostSecret{fmt.Sprintf("Secret %s was replaced by one that %s; %s", seen.secret.Name, describeOwner(seen.secret), joinedMessage)}
 		case holder != holderOther && isEmpty(seen.secret):
-			return forgo{fmt.Sprintf("Secret %s has no value for the key %q any more; %s", seen.secret.Name, dataKey, joinedMessage)}
+			return skipLostSecret{fmt.Sprintf("Secret %s has no value for the key %q any more; %s", seen.secret.Name, dataKey, joinedMessage)}
 		}
 	}
 
@@ -158,7 +158,7 @@ func decideSecret(seen observation) step {
 		}
 
 		// A Machine keeps its original bootstrap data. A pool may get a new instance at any time.
-		if seen.owner.machine.Kind == machineconfig.KindMachinePool && unready(seen) == (wait{}) {
+		if seen.owner.machine.Kind == machineconfig.KindMachinePool && renderBlocker(seen) == (wait{}) {
 			return refresh{seen.secret}
 		}
 
@@ -179,10 +179,10 @@ func foreignMessage(secret *corev1.Secret) string {
 			secret.Name, cluster)
 	}
 
-	return fmt.Sprintf("Secret %s exists and %s; it is not reused: delete or rename it", secret.Name, belongs(secret))
+	return fmt.Sprintf("Secret %s exists and %s; it is not reused: delete or rename it", secret.Name, describeOwner(secret))
 }
 
-func belongs(secret *corev1.Secret) string {
+func describeOwner(secret *corev1.Secret) string {
 	if controller := metav1.GetControllerOf(secret); controller != nil {
 		return fmt.Sprintf("belongs to %s %s (UID %s)", controller.Kind, controller.Name, controller.UID)
 	}

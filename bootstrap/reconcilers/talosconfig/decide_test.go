@@ -151,7 +151,7 @@ func describeStep(s step) string {
 		return "adopt " + s.name
 	case refuse:
 		return "refuse " + s.reason
-	case forgo:
+	case skipLostSecret:
 		return "forgo: " + s.message
 	}
 

@@ -84,7 +84,7 @@ func descriptionOf(secret *corev1.Secret) description {
 		d.inputs[i].Name = cmp.Or(d.inputs[i].Name, secret.Name)
 	}
 
-	d.inputs = slices.DeleteFunc(d.inputs, func(input bootstrapv1.RenderedInput) bool { return !fits(input) })
+	d.inputs = slices.DeleteFunc(d.inputs, func(input bootstrapv1.RenderedInput) bool { return !fitsInStatus(input) })
 	d.inputs = d.inputs[:min(len(d.inputs), maxInputs)]
 
 	return d
@@ -99,8 +99,8 @@ const (
 	maxLayer    = 16
 )
 
-// fits reports whether the status may hold the input.
-func fits(input bootstrapv1.RenderedInput) bool {
+// fitsInStatus reports whether the status may hold the input.
+func fitsInStatus(input bootstrapv1.RenderedInput) bool {
 	within := func(text string, limit int) bool { return text != "" && utf8.RuneCountInString(text) <= limit }
 
 	return within(input.Kind, maxKind) && within(input.Name, maxName) && within(input.Layer, maxLayer) && ptr.Deref(input.Generation, 0) >= 0

@@ -68,7 +68,7 @@ func (r *Reconciler) recordClaimed(config *bootstrapv1.TalosConfig, secret *core
 func (r *Reconciler) recordFault(before, config *bootstrapv1.TalosConfig) {
 	for _, conditionType := range summarized {
 		now := conditions.Get(config, conditionType)
-		if now == nil || now.Status != metav1.ConditionFalse || follows(config, now) {
+		if now == nil || now.Status != metav1.ConditionFalse || isConsequence(config, now) {
 			continue
 		}
 
@@ -80,17 +80,19 @@ func (r *Reconciler) recordFault(before, config *bootstrapv1.TalosConfig) {
 	}
 }
 
-// unwritten is the deduplication key for rejected status writes.
-func unwritten(config *bootstrapv1.TalosConfig) string { return "status of " + string(config.UID) }
+// rejectedStatusKey is the deduplication key for rejected status writes.
+func rejectedStatusKey(config *bootstrapv1.TalosConfig) string {
+	return "status of " + string(config.UID)
+}
 
-// recordUnwritten emits one event when the API server rejects a status write, which blocks Cluster API.
-func (r *Reconciler) recordUnwritten(config *bootstrapv1.TalosConfig, err error) {
+// recordStatusRejected emits one event when the API server rejects a status write, which blocks Cluster API.
+func (r *Reconciler) recordStatusRejected(config *bootstrapv1.TalosConfig, err error) {
 	answer := secrets.AnswerOf(err)
-	if last, ok := r.told.Get(unwritten(config)); ok && last == answer {
+	if last, ok := r.lastReported.Get(rejectedStatusKey(config)); ok && last == answer {
 		return
 	}
 
-	r.told.Add(unwritten(config), answer)
+	r.lastReported.Add(rejectedStatusKey(config), answer)
 	r.Recorder.Eventf(config, nil, corev1.EventTypeWarning, eventStatusRefused, actionReport,
 		"The API server rejected the TalosConfig status update (%s), which blocks Cluster API: restore the RBAC permissions of the controller's "+
 			"ServiceAccount, or change the admission policy; retrying", answer)

@@ -48,8 +48,8 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next step) (
 		return adopted(next.name, seen.owner.machine.Kind), nil
 	case refuse:
 		return refused(next), reconcile.TerminalError(errors.New(next.message))
-	case forgo:
-		return forgone(seen.config.Name, next.message), nil
+	case skipLostSecret:
+		return secretNotNeeded(seen.config.Name, next.message), nil
 	case render:
 		return r.render(ctx, seen, next.again)
 	}
@@ -70,11 +70,11 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 
 	switch fault, isFault := errors.AsType[*clustersecrets.FaultError](err); {
 	case isFault:
-		done.bundle = bad(fault.Reason, prose.Shorten(fault.Error()))
+		done.bundle = falseVerdict(fault.Reason, prose.Shorten(fault.Error()))
 	case err != nil:
 		return outcome{}, err
 	case known:
-		done.bundle = good(bootstrapv1.SecretsBundleAvailableReason, "")
+		done.bundle = trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")
 	}
 
 	return done, nil
@@ -97,13 +97,13 @@ func kept(secret *corev1.Secret) outcome {
 func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	claimed := secret.DeepCopy()
 	claimed.OwnerReferences = append(slices.DeleteFunc(claimed.OwnerReferences, func(ref metav1.OwnerReference) bool {
-		return isFormerSelf(ref, seen.config)
+		return refersToSameName(ref, seen.config)
 	}), controllerReference(seen.config))
 	metav1.SetMetaDataLabel(&claimed.ObjectMeta, clusterv1.ClusterNameLabel, seen.owner.clusterName)
 
 	// The optimistic lock preserves an owner that was set concurrently.
 	if err := r.Client.Patch(ctx, claimed, objects.IfUnchanged(secret)); err != nil {
-		return r.notClaimed(ctx, seen, secret, secrets.WithoutWords(err))
+		return r.claimFailed(ctx, seen, secret, secrets.WithoutWords(err))
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.config, secretKind, claimed.ResourceVersion)
@@ -112,8 +112,8 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 	return r.keep(ctx, seen, claimed)
 }
 
-// notClaimed reports a failed ownership update, which is retried. A joined machine stays ready.
-func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *corev1.Secret, err error) (outcome, error) {
+// claimFailed reports a failed ownership update, which is retried. A joined machine stays ready.
+func (r *Reconciler) claimFailed(ctx context.Context, seen observation, secret *corev1.Secret, err error) (outcome, error) {
 	fault := fmt.Errorf("secret %s: set its owner: %w", secret.Name, err)
 
 	switch {
@@ -122,7 +122,7 @@ func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *c
 
 		return done, errors.Join(fault, keepErr)
 	case secrets.IsRefusal(err):
-		return outcome{dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
+		return outcome{dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
 			"The API server rejected the owner reference that protects Secret %s from garbage collection: %s", secret.Name, err))}, fault
 	default:
 		return outcome{}, fault
@@ -181,7 +181,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	}
 
 	if err != nil {
-		return r.notCreated(ctx, secret, err)
+		return r.createRejected(ctx, secret, err)
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.config, secretKind, secret.ResourceVersion)

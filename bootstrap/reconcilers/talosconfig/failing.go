@@ -24,29 +24,29 @@ import (
 func (r *Reconciler) explain(seen observation, next step, done outcome, fault error) outcome {
 	_, rendering := next.(render)
 
-	if untold := done == (outcome{}) || rendering && done.dataSecret == (verdict{}); fault == nil || !untold {
+	if unexplained := done == (outcome{}) || rendering && done.dataSecret == (verdict{}); fault == nil || !unexplained {
 		r.failing.Passed(seen.config.UID)
 
 		return done
 	}
 
-	said := r.failing.Say(seen.config.UID, fault)
+	cause := r.failing.Say(seen.config.UID, fault)
 
 	switch {
 	case rendering:
-		return notYet(seen.config, done, fault, said)
-	case said == "":
+		return creationFailed(seen.config, done, fault, cause)
+	case cause == "":
 		return done
 	}
 
 	if follows, ok := next.(refresh); ok {
-		return behind(follows.secret, said)
+		return behind(follows.secret, cause)
 	}
 
 	// The failure does not block a machine that already has its Secret.
 	if !conditions.IsTrue(seen.config, bootstrapv1.TalosConfigDataSecretAvailableCondition) {
-		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
-			"Failed to check bootstrap data Secret %s: %s; retrying", seen.config.Name, said))
+		done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
+			"Failed to check bootstrap data Secret %s: %s; retrying", seen.config.Name, cause))
 	}
 
 	return done
@@ -59,45 +59,45 @@ func (r *Reconciler) isBrieflyStale(config *bootstrapv1.TalosConfig, fault error
 	return behind && r.failing.Say(config.UID, fault) == ""
 }
 
-// notYet reports a failed creation from the first attempt, replacing any outdated "waiting" message.
-func notYet(config *bootstrapv1.TalosConfig, done outcome, fault error, said string) outcome {
+// creationFailed reports a failed creation from the first attempt, replacing any outdated "waiting" message.
+func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, cause string) outcome {
 	if apierrors.IsConflict(fault) {
 		return done
 	}
 
-	if said == reporting.Unanswered {
-		said = ""
+	if cause == reporting.Unanswered {
+		cause = ""
 	}
 
-	done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
-		config.Name, cmp.Or(said, "see the controller logs for the error")))
+	done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
+		config.Name, cmp.Or(cause, "see the controller logs for the error")))
 
 	return done
 }
 
 // behind reports that a MachinePool's Secret is usable but may be out of date.
-func behind(secret *corev1.Secret, said string) outcome {
+func behind(secret *corev1.Secret, cause string) outcome {
 	done := kept(secret)
 	done.bundle = verdict{}
-	done.rendered = bad(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
-		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, said))
+	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
+		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, cause))
 
 	return done
 }
 
-// notCreated reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
-// For transient errors see notYet.
-func (r *Reconciler) notCreated(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
+// createRejected reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
+// For transient errors see creationFailed.
+func (r *Reconciler) createRejected(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
 	err = clustersecrets.CreateFault(ctx, r.Client, secret, err)
 	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)
 
 	done := outcome{
-		bundle:   good(bootstrapv1.SecretsBundleAvailableReason, ""),
-		rendered: good(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		bundle:   trueVerdict(bootstrapv1.SecretsBundleAvailableReason, ""),
+		rendered: trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 
 	if secrets.IsRefusal(err) {
-		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+		done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
 			prose.Shorten(fmt.Sprintf("The API server rejected Secret %s: %s", secret.Name, err)))
 	}
 

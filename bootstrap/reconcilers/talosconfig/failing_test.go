@@ -46,7 +46,7 @@ func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 		clock.SetTime(clock.Now().Add(try.after))
 
 		// Pass the outcome of a reconcile in which the secrets bundle was available and only creating the data Secret failed.
-		done := outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, "")}
+		done := outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")}
 
 		got := r.explain(seen, render{}, done, try.fault)
 		if !strings.Contains(got.dataSecret.message, try.want) || got.bundle != done.bundle {
@@ -82,12 +82,12 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
-		if got := requeueForNotice(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
+		if got := requeueForNotice(outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
 			t.Errorf("%q: got %s", message, got.RequeueAfter)
 		}
 	}
 
-	if got := requeueForNotice(outcome{bundle: bad(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
+	if got := requeueForNotice(outcome{bundle: falseVerdict(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
 		t.Errorf("a fault is watched, got %s", got.RequeueAfter)
 	}
 }

@@ -178,7 +178,7 @@ func holderOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *own
 	switch bootsFromIt := owner != nil && owner.dataSecretName == secret.Name; {
 	case !bootsFromIt:
 		return holderOther
-	case controller != nil && isFormerSelf(*controller, config):
+	case controller != nil && refersToSameName(*controller, config):
 		return holderLost
 	case controller != nil:
 		return holderOther
@@ -189,7 +189,7 @@ func holderOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *own
 	}
 }
 
-// isFormerSelf reports whether the reference is to a TalosConfig of the name, whatever its UID.
-func isFormerSelf(ref metav1.OwnerReference, config *bootstrapv1.TalosConfig) bool {
+// refersToSameName reports whether the reference is to a TalosConfig of the name, whatever its UID.
+func refersToSameName(ref metav1.OwnerReference, config *bootstrapv1.TalosConfig) bool {
 	return clustersecrets.IsTalosConfig(ref) && ref.Name == config.Name
 }

@@ -34,7 +34,7 @@ func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluste
 	}
 
 	if secrets.IsRefusal(err) {
-		r.recordUnwritten(config, err)
+		r.recordStatusRejected(config, err)
 	}
 
 	return stop, err

@@ -54,7 +54,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 
 	// The fingerprint covers only the bundle, so verify the derived Secrets too.
 	if _, err := r.Secrets.Look(ctx, seen.cluster, seen.owner.String()); err != nil {
-		return r.keepOld(seen, secret, current, renderInputs{}, err)
+		return r.keepSecretAfterFailure(seen, secret, current, renderInputs{}, err)
 	}
 
 	last, cached := r.refreshed.Get(seen.config.UID)
@@ -66,7 +66,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 
 	in, err := r.resolve(ctx, seen, observed)
 	if err != nil {
-		return r.keepOld(seen, secret, current, in, err)
+		return r.keepSecretAfterFailure(seen, secret, current, in, err)
 	}
 
 	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite each
@@ -76,7 +76,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	} else if !isRenderedFrom(secret, in.fingerprint) {
 		config, err := r.renderConfig(ctx, observed, in)
 		if err != nil {
-			return r.keepOld(seen, secret, current, in, err)
+			return r.keepSecretAfterFailure(seen, secret, current, in, err)
 		}
 
 		updated, done, err := r.update(ctx, seen, secret, config, in)
@@ -137,7 +137,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 
 	// The optimistic lock preserves a newer config written by another manager.
 	if err = r.Client.Patch(ctx, updated, objects.IfUnchanged(secret)); err != nil {
-		done, err := notUpdated(secret, err)
+		done, err := updateFailed(secret, err)
 
 		return nil, done, err
 	}
@@ -162,8 +162,8 @@ func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed
 	return r.Inputs.Fingerprint(ctx, observed, inputs.ContentVersion(bundle), seen.config.Status.ConfigContract)
 }
 
-// keepOld reports a render failure while the existing Secret stays usable.
-func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current inputs.Fingerprint, in renderInputs, err error) (outcome, error) {
+// keepSecretAfterFailure reports a render failure while the existing Secret stays usable.
+func (r *Reconciler) keepSecretAfterFailure(seen observation, secret *corev1.Secret, current inputs.Fingerprint, in renderInputs, err error) (outcome, error) {
 	fault, err := failed(in, err)
 	if fault == (outcome{}) {
 		return fault, err
@@ -183,8 +183,8 @@ func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current in
 	return done, err
 }
 
-// notUpdated reports a failed update, which is retried.
-func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
+// updateFailed reports a failed update, which is retried.
+func updateFailed(secret *corev1.Secret, err error) (outcome, error) {
 	err = secrets.WithoutWords(err)
 	fault := fmt.Errorf("secret %s: update: %w", secret.Name, err)
 
@@ -193,13 +193,13 @@ func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
 		return outcome{}, fault
 	}
 
-	said := fmt.Sprintf("Failed to update Secret %s: the API server returned %s; retrying", secret.Name, secrets.AnswerOf(err))
+	cause := fmt.Sprintf("Failed to update Secret %s: the API server returned %s; retrying", secret.Name, secrets.AnswerOf(err))
 	if secrets.IsRefusal(err) {
-		said = fmt.Sprintf("The API server rejected the update of Secret %s: %s", secret.Name, err)
+		cause = fmt.Sprintf("The API server rejected the update of Secret %s: %s", secret.Name, err)
 	}
 
 	done := kept(secret)
-	done.rendered = bad(bootstrapv1.TalosConfigRenderFailedReason, said)
+	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, cause)
 
 	return done, fault
 }
@@ -210,7 +210,7 @@ func immutableSecret(seen observation, secret *corev1.Secret) (outcome, error) {
 		secret.Name, seen.owner.machine.Kind, seen.owner.machine.Name)
 
 	done := kept(secret)
-	done.rendered = bad(bootstrapv1.TalosConfigRenderFailedReason, fault.Error())
+	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, fault.Error())
 
 	return done, reconcile.TerminalError(fault)
 }

@@ -37,22 +37,26 @@ type verdict struct {
 	reason, message string
 }
 
-func good(reason, message string) verdict { return verdict{metav1.ConditionTrue, reason, message} }
+func trueVerdict(reason, message string) verdict {
+	return verdict{metav1.ConditionTrue, reason, message}
+}
 
-func bad(reason, message string) verdict { return verdict{metav1.ConditionFalse, reason, message} }
+func falseVerdict(reason, message string) verdict {
+	return verdict{metav1.ConditionFalse, reason, message}
+}
 
-// see is the message of a condition that is false because another is.
-func see(conditionType string) string { return "See the condition " + conditionType }
+// seeCondition is the message of a condition that is false because another is.
+func seeCondition(conditionType string) string { return "See the condition " + conditionType }
 
-// follows reports whether a condition is false because another is.
-func follows(config *bootstrapv1.TalosConfig, condition *metav1.Condition) bool {
+// isConsequence reports whether a condition is false because another is.
+func isConsequence(config *bootstrapv1.TalosConfig, condition *metav1.Condition) bool {
 	waits := condition.Reason == bootstrapv1.TalosConfigWaitingForInputsReason
 	if condition.Type != bootstrapv1.TalosConfigDataSecretAvailableCondition {
 		return waits
 	}
 
 	rendered := conditions.Get(config, bootstrapv1.TalosConfigConfigRenderedCondition)
-	unrendered := rendered != nil && rendered.Status == metav1.ConditionFalse && !follows(config, rendered)
+	unrendered := rendered != nil && rendered.Status == metav1.ConditionFalse && !isConsequence(config, rendered)
 
 	return condition.Reason == bootstrapv1.TalosConfigDataSecretNotAvailableReason &&
 		(unrendered || conditions.IsFalse(config, bootstrapv1.SecretsBundleAvailableCondition))
@@ -82,8 +86,8 @@ func (o outcome) fault() string {
 
 func waiting(next wait) outcome {
 	return outcome{
-		dataSecret: bad(next.reason, next.message),
-		rendered:   bad(bootstrapv1.TalosConfigWaitingForInputsReason, see(bootstrapv1.TalosConfigDataSecretAvailableCondition)),
+		dataSecret: falseVerdict(next.reason, next.message),
+		rendered:   falseVerdict(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.TalosConfigDataSecretAvailableCondition)),
 	}
 }
 
@@ -93,15 +97,15 @@ func available(secret *corev1.Secret) outcome {
 	return outcome{
 		dataSecretName: secret.Name,
 		described:      &described,
-		dataSecret:     good(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
-		bundle:         good(bootstrapv1.SecretsBundleAvailableReason, ""),
-		rendered:       good(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
+		bundle:         trueVerdict(bootstrapv1.SecretsBundleAvailableReason, ""),
+		rendered:       trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 }
 
 func damaged(name string) outcome {
 	return outcome{
-		dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+		dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
 			fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret to regenerate it", name, dataKey)),
 	}
 }
@@ -109,36 +113,36 @@ func damaged(name string) outcome {
 func adopted(name, kind string) outcome {
 	return outcome{
 		dataSecretName: name,
-		dataSecret:     good(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
-		rendered: good(bootstrapv1.TalosConfigAdoptedReason,
+		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
+		rendered: trueVerdict(bootstrapv1.TalosConfigAdoptedReason,
 			fmt.Sprintf("The %s already has bootstrap data in Secret %s", kind, name)),
 	}
 }
 
-func forgone(name, message string) outcome {
+func secretNotNeeded(name, message string) outcome {
 	return outcome{
 		dataSecretName: name,
-		dataSecret:     good(bootstrapv1.TalosConfigDataSecretNotNeededReason, message),
-		rendered:       good(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretNotNeededReason, message),
+		rendered:       trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 }
 
 func refused(next refuse) outcome {
-	return outcome{dataSecret: bad(next.reason, next.message)}
+	return outcome{dataSecret: falseVerdict(next.reason, next.message)}
 }
 
 // failed classifies a render error. Bundle and input errors become conditions and are terminal; others are retried.
 func failed(in renderInputs, err error) (outcome, error) {
-	done := outcome{dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, see(bootstrapv1.TalosConfigConfigRenderedCondition))}
+	done := outcome{dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, seeCondition(bootstrapv1.TalosConfigConfigRenderedCondition))}
 
 	if in.bundle != nil {
-		done.bundle = good(bootstrapv1.SecretsBundleAvailableReason, "")
+		done.bundle = trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")
 	}
 
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
-		done.bundle = bad(fault.Reason, prose.Shorten(fault.Error()))
-		done.dataSecret.message = see(bootstrapv1.SecretsBundleAvailableCondition)
-		done.rendered = bad(bootstrapv1.TalosConfigWaitingForInputsReason, see(bootstrapv1.SecretsBundleAvailableCondition))
+		done.bundle = falseVerdict(fault.Reason, prose.Shorten(fault.Error()))
+		done.dataSecret.message = seeCondition(bootstrapv1.SecretsBundleAvailableCondition)
+		done.rendered = falseVerdict(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.SecretsBundleAvailableCondition))
 
 		if fault.Again {
 			return done, err
@@ -148,7 +152,7 @@ func failed(in renderInputs, err error) (outcome, error) {
 	}
 
 	if reason := machineconfig.ReasonOf(err); reason != "" {
-		done.rendered = bad(string(reason), faultMessage(machineconfig.Errors(err)))
+		done.rendered = falseVerdict(string(reason), faultMessage(machineconfig.Errors(err)))
 
 		return done, reconcile.TerminalError(err)
 	}
@@ -210,7 +214,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv
 
 	switch {
 	case err == nil:
-		r.told.Remove(unwritten(config))
+		r.lastReported.Remove(rejectedStatusKey(config))
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(config, configKind, config.ResourceVersion)
 
 		return nil
@@ -222,7 +226,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv
 	case apierrors.IsNotFound(err):
 		return nil
 	case secrets.IsRefusal(err):
-		r.recordUnwritten(config, err)
+		r.recordStatusRejected(config, err)
 	}
 
 	return fmt.Errorf("patch the status: %w", err)
@@ -262,7 +266,7 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	var faults []string
 
 	for _, conditionType := range counting {
-		if condition := conditions.Get(config, conditionType); condition != nil && condition.Status == metav1.ConditionFalse && !follows(config, condition) {
+		if condition := conditions.Get(config, conditionType); condition != nil && condition.Status == metav1.ConditionFalse && !isConsequence(config, condition) {
 			faults = append(faults, conditionType)
 		}
 	}

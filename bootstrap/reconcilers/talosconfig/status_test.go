@@ -60,18 +60,18 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 		"bundle": {
 			err: fmt.Errorf("render: %w", &clustersecrets.FaultError{Reason: "Missing", Err: errors.New("secret c-talos does not exist")}),
 			want: outcome{
-				dataSecret: bad("NotAvailable", "See the condition SecretsBundleAvailable"),
-				bundle:     bad("Missing", "secret c-talos does not exist"),
-				rendered:   bad("WaitingForInputs", "See the condition SecretsBundleAvailable"),
+				dataSecret: falseVerdict("NotAvailable", "See the condition SecretsBundleAvailable"),
+				bundle:     falseVerdict("Missing", "secret c-talos does not exist"),
+				rendered:   falseVerdict("WaitingForInputs", "See the condition SecretsBundleAvailable"),
 			},
 			wantTerminal: true,
 		},
 		"bundle rejected by the API server": {
 			err: &clustersecrets.FaultError{Reason: "NotAvailable", Again: true, Err: errors.New("exceeded quota")},
 			want: outcome{
-				dataSecret: bad("NotAvailable", "See the condition SecretsBundleAvailable"),
-				bundle:     bad("NotAvailable", "exceeded quota"),
-				rendered:   bad("WaitingForInputs", "See the condition SecretsBundleAvailable"),
+				dataSecret: falseVerdict("NotAvailable", "See the condition SecretsBundleAvailable"),
+				bundle:     falseVerdict("NotAvailable", "exceeded quota"),
+				rendered:   falseVerdict("WaitingForInputs", "See the condition SecretsBundleAvailable"),
 			},
 		},
 		"inputs": {
@@ -79,7 +79,7 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 				&machineconfig.Error{Reason: machineconfig.ReasonInvalidReference, Err: errors.New("b")},
 				&machineconfig.Error{Reason: machineconfig.ReasonRenderFailed, Err: errors.New("a")},
 			),
-			want:         outcome{dataSecret: bad("NotAvailable", "See the condition ConfigRendered"), rendered: bad("InvalidReference", "a; b")},
+			want:         outcome{dataSecret: falseVerdict("NotAvailable", "See the condition ConfigRendered"), rendered: falseVerdict("InvalidReference", "a; b")},
 			wantTerminal: true,
 		},
 		"API server error": {err: errors.New("connection refused")},
@@ -163,7 +163,7 @@ func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
 	}
 
 	config := &bootstrapv1.TalosConfig{}
-	setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, bad("RenderFailed", message))
+	setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, falseVerdict("RenderFailed", message))
 
 	recorder := events.NewFakeRecorder(1)
 	(&Reconciler{Recorder: recorder}).recordFault(&bootstrapv1.TalosConfig{}, config)

@@ -53,7 +53,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosconfig: Client, APIReader, Metadata, Inputs, Recorder, Secrets and Clock must be set")
 	}
 
-	r.refreshed, r.told = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
+	r.refreshed, r.lastReported = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
 	r.failing = reporting.NewFailing(r.Clock)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
@@ -66,10 +66,10 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&clusterv1.Machine{}, reporting.Wake(reporting.Typed(r.forMachine)), machineChanged()).
 		Watches(&clusterv1.MachinePool{}, reporting.Wake(reporting.Typed(r.forMachinePool)), machineChanged()).
 		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
-		Watches(&clusterv1.Machine{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.Machine{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
+		Watches(&corev1.Secret{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), contentChanged()).
 		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(reporting.Typed(r.forPatch)), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
 		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(reporting.Typed(r.forStorage)), contentChanged()).
@@ -154,8 +154,8 @@ func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([
 	return append(keys, configs...), errors.Join(client.IgnoreNotFound(err), waitingErr)
 }
 
-// forCarrier handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
-func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+// forBundleUser handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
+func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.CarrierOf(object)
 	if cluster == "" {
 		return nil, nil
@@ -174,17 +174,17 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 	var (
 		namespace, name = object.GetNamespace(), object.GetName()
 		keys            []client.ObjectKey
-		faults          []error
+		errs            []error
 	)
 
 	// The manager's cache reports labeled Secrets once it has the change.
 	if object.GetLabels()[clusterv1.ClusterNameLabel] == "" {
 		concerned, err := r.forSecretName(ctx, object)
-		keys, faults = concerned, append(faults, err)
+		keys, errs = concerned, append(errs, err)
 	}
 
 	list := &bootstrapv1.TalosClusterConfigList{}
-	faults = append(faults, r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy))
+	errs = append(errs, r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy))
 
 	for i := range list.Items {
 		if !slices.Contains(inputs.ReferencedSecrets(&list.Items[i]), name) {
@@ -192,12 +192,12 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 		}
 
 		concerned, err := r.forClusterConfig(ctx, &list.Items[i])
-		keys, faults = append(keys, concerned...), append(faults, err)
+		keys, errs = append(keys, concerned...), append(errs, err)
 	}
 
 	concerned, err := r.forReferenced(ctx, namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
 
-	return append(keys, concerned...), errors.Join(append(faults, err)...)
+	return append(keys, concerned...), errors.Join(append(errs, err)...)
 }
 
 func (r *Reconciler) forConfigMapMetadata(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
@@ -212,8 +212,8 @@ func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object
 	}
 
 	var (
-		keys   []client.ObjectKey
-		faults []error
+		keys []client.ObjectKey
+		errs []error
 	)
 
 	for _, patch := range patches {
@@ -222,8 +222,8 @@ func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object
 		}
 
 		concerned, err := r.forPatch(ctx, patch.Object())
-		keys, faults = append(keys, concerned...), append(faults, err)
+		keys, errs = append(keys, concerned...), append(errs, err)
 	}
 
-	return keys, errors.Join(faults...)
+	return keys, errors.Join(errs...)
 }

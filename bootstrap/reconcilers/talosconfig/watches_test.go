@@ -133,10 +133,10 @@ func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 		}}}, nil},
 		"Cluster": {r.forCluster, &clusterv1.Cluster{ObjectMeta: named("a")}, []string{"a-cp", "a-done", "a-gpu", "a-pool", "a-worker"}},
 
-		"bundle user in a cluster without a bundle": {r.forCarrier, &clusterv1.Machine{
+		"bundle user in a cluster without a bundle": {r.forBundleUser, &clusterv1.Machine{
 			ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{ClusterName: "b"},
 		}, []string{"b-worker"}},
-		"bundle user without a cluster": {r.forCarrier, &corev1.Secret{ObjectMeta: named("m", "b")}, nil},
+		"bundle user without a cluster": {r.forBundleUser, &corev1.Secret{ObjectMeta: named("m", "b")}, nil},
 
 		"TalosClusterConfig by name":     {reporting.Typed(r.forClusterConfig), clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterName: "b"}), []string{"b-worker"}},
 		"TalosClusterConfig by selector": {reporting.Typed(r.forClusterConfig), clusterConfigFor(lab), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},

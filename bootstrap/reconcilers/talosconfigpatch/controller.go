@@ -71,8 +71,8 @@ var judged = []string{
 	bootstrapv1.TalosConfigPatchValidCondition, bootstrapv1.TalosConfigPatchEffectiveCondition, bootstrapv1.TalosConfigPatchReadyCondition,
 }
 
-// maxJudged limits the cached results for machine groups.
-const maxJudged = 4096
+// maxVerdicts limits the cached results for machine groups.
+const maxVerdicts = 4096
 
 // maxPlaceholders exceeds the number of config contracts.
 const maxPlaceholders = 64

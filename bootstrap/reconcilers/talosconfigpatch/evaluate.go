@@ -27,8 +27,8 @@ type verdict struct {
 // fault is a render error. patch is empty unless a TalosConfigPatch caused it.
 type fault struct{ patch, message string }
 
-// judge renders the group, or returns the cached result if its inputs are unchanged.
-func (p *pass) judge(ctx context.Context, group inputs.Group) (verdict, error) {
+// evaluate renders the group, or returns the cached result if its inputs are unchanged.
+func (p *pass) evaluate(ctx context.Context, group inputs.Group) (verdict, error) {
 	pin, err := p.pin(ctx, group.Cluster)
 	if err != nil {
 		return verdict{}, err

@@ -36,8 +36,8 @@ type survey struct {
 	unread bool
 }
 
-// lasts returns the survey's lifetime. Incomplete surveys expire sooner.
-func (s *survey) lasts(settle time.Duration) time.Duration {
+// lifetime returns the survey's lifetime. Incomplete surveys expire sooner.
+func (s *survey) lifetime(settle time.Duration) time.Duration {
 	if s.unread {
 		return settle
 	}
@@ -94,7 +94,7 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 	pass := &pass{Reconciler: r, live: r.Inputs.Live(ctx, namespace), pins: map[string]string{}, running: map[string]map[string]int64{}}
 
 	for _, group := range groups {
-		if err := pass.look(ctx, made, group); err != nil {
+		if err := pass.evaluateGroup(ctx, made, group); err != nil {
 			return nil, err
 		}
 	}
@@ -115,8 +115,8 @@ type pass struct {
 	running map[string]map[string]int64
 }
 
-// look evaluates a machine group and adds the result to each patch that applies to it.
-func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error {
+// evaluateGroup evaluates a machine group and adds the result to each patch that applies to it.
+func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Group) error {
 	selected, _ := group.Applied() // The render reports selection errors.
 
 	var (
@@ -148,7 +148,7 @@ func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error
 		return nil
 	}
 
-	verdict, err := p.judge(ctx, group)
+	verdict, err := p.evaluate(ctx, group)
 
 	switch {
 	case err == nil:
@@ -156,7 +156,7 @@ func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error
 		// There is no time left for the others.
 		return err
 	default:
-		made.lacks(applied, err)
+		made.recordReadFailure(applied, err)
 
 		return nil
 	}
@@ -169,8 +169,8 @@ func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error
 	return nil
 }
 
-// lacks records a read failure for the patches that apply to these machines.
-func (s *survey) lacks(applied []*findings, why error) {
+// recordReadFailure records a read failure for the patches that apply to these machines.
+func (s *survey) recordReadFailure(applied []*findings, why error) {
 	s.unread = true
 
 	for _, found := range applied {
@@ -191,7 +191,7 @@ func (p *pass) count(ctx context.Context, applied []*findings, group inputs.Grou
 
 		machines++
 
-		running, err := p.runs(ctx, owner)
+		running, err := p.runningGenerations(ctx, owner)
 		if err != nil {
 			return 0, err
 		}
@@ -230,13 +230,13 @@ func configFailure(owner metav1.Object) string {
 	return ""
 }
 
-// runs returns the patch generations that a node runs: from the running-inputs annotation, or else from the bootstrap data
+// runningGenerations returns the patch generations that a node runs: from the running-inputs annotation, or else from the bootstrap data
 // once it has joined.
-func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
+func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
 	machine, ok := owner.(*clusterv1.Machine)
 
 	if text, noted := owner.GetAnnotations()[bootstrapv1.RunningInputsAnnotation]; noted {
-		found := p.noted(text)
+		found := p.parseRunningInputs(text)
 
 		// As on a data Secret, an omitted input name means the name of the machine's TalosConfig.
 		if own, unnamed := found[""]; unnamed && ok {
@@ -262,8 +262,8 @@ func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64,
 	return generations(config.Status.Inputs), nil
 }
 
-// noted parses the annotation, caching by value.
-func (p *pass) noted(text string) map[string]int64 {
+// parseRunningInputs parses the annotation, caching by value.
+func (p *pass) parseRunningInputs(text string) map[string]int64 {
 	if known, ok := p.running[text]; ok {
 		return known
 	}

@@ -40,12 +40,12 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosconfigpatch: Client, Inputs, Metadata, Labels and Clock must be set")
 	}
 
-	r.judged, r.windows = lru.New[inputs.Fingerprint, verdict](maxJudged), lru.New[string, *window](maxWindows)
+	r.judged, r.windows = lru.New[inputs.Fingerprint, verdict](maxVerdicts), lru.New[string, *window](maxWindows)
 	r.bundles = lru.New[version.Contract, *secrets.Bundle](maxPlaceholders)
 	r.failing = reporting.NewFailing(r.Clock)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfigpatch")
 	// Wait slightly longer than the minimum survey interval.
-	later := r.Settle + r.Settle/ownShare
+	later := r.Settle + r.Settle/editedPatchDivisor
 	all := reporting.WakeLater(r.all, later)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)

@@ -19,8 +19,8 @@ const (
 	// maxAge is a survey's lifetime without watch events. The periodic resync then covers missed changes.
 	maxAge = time.Minute
 
-	// ownShare is the fraction of Settle after which an edited patch may trigger a survey.
-	ownShare = 5
+	// editedPatchDivisor is the fraction of Settle after which an edited patch may trigger a survey.
+	editedPatchDivisor = 5
 )
 
 // window is the last survey of a namespace.
@@ -46,12 +46,12 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 
 	if last := window.last; last != nil {
 		age, pause, has := r.Clock.Since(last.made), r.Settle, last.has(patch)
-		if has && last.changes == changes && age < last.lasts(r.Settle) {
+		if has && last.changes == changes && age < last.lifetime(r.Settle) {
 			return last, 0, nil
 		}
 
 		if !has {
-			pause /= ownShare
+			pause /= editedPatchDivisor
 		}
 
 		if age < pause {
@@ -73,7 +73,7 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 
 	if !made.has(patch) {
 		// The cache has a newer version of the patch, which triggers its own reconcile.
-		return nil, r.Settle / ownShare, nil
+		return nil, r.Settle / editedPatchDivisor, nil
 	}
 
 	return made, 0, nil

@@ -70,7 +70,7 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 	w.client = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()
 	w.r = &Reconciler{
 		Client: w.client, Inputs: inputs.NewReader(w.client, w.client, w.client), Clock: w.clock, Settle: settle,
-		judged: lru.New[inputs.Fingerprint, verdict](maxJudged), windows: lru.New[string, *window](maxWindows),
+		judged: lru.New[inputs.Fingerprint, verdict](maxVerdicts), windows: lru.New[string, *window](maxWindows),
 		bundles: lru.New[version.Contract, *secrets.Bundle](maxPlaceholders),
 	}
 
@@ -151,9 +151,9 @@ func TestChangedPatchIsEvaluatedWithoutTheBatchingDelay(t *testing.T) {
 	w.Expect(w.client.Update(t.Context(), changed)).To(Succeed())
 
 	_, wait := w.survey(changed)
-	w.Expect(wait).To(Equal(settle / ownShare))
+	w.Expect(wait).To(Equal(settle / editedPatchDivisor))
 
-	w.clock.SetTime(w.clock.Now().Add(settle / ownShare))
+	w.clock.SetTime(w.clock.Now().Add(settle / editedPatchDivisor))
 
 	second, wait := w.survey(changed)
 	w.Expect(wait).To(BeZero())
@@ -302,7 +302,7 @@ func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	w.Expect(w.client.Update(t.Context(), machine)).To(Succeed())
 
 	pass := &pass{Reconciler: w.r, running: map[string]map[string]int64{}}
-	running, err := pass.runs(t.Context(), machine)
+	running, err := pass.runningGenerations(t.Context(), machine)
 	w.Expect(err).NotTo(HaveOccurred())
 	w.Expect(running).To(HaveKeyWithValue("a", BeEquivalentTo(1)))
 }

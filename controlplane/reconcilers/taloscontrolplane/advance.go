@@ -18,34 +18,34 @@ const (
 	// minProbeInterval is the shortest probe interval for a starting node.
 	minProbeInterval = time.Second
 
-	// share divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll interval after
+	// ageToIntervalRatio divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll interval after
 	// fifty.
-	share = 150
+	ageToIntervalRatio = 150
 )
 
-// pace returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
+// fastProbeInterval returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
 // responded, and to deleted Machines that are shutting down or released, which could still join etcd.
-func (r *Reconciler) pace(seen *observation, i int) time.Duration {
+func (r *Reconciler) fastProbeInterval(seen *observation, i int) time.Duration {
 	m, known := seen.machines[i].object, &seen.snapshot.Machines[i]
 
 	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
 
 	// A Machine without an address cannot be probed; a watch reports the address.
 	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || kept || len(m.Status.Addresses) == 0 ||
-		(seen.initialized() && well(m)) {
+		(seen.initialized() && passesReadinessGates(m)) {
 		return 0
 	}
 
-	return min(r.PollInterval, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/share))
+	return min(r.PollInterval, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/ageToIntervalRatio))
 }
 
-// well reports whether all of Ichor's readiness gates are true.
-func well(machine *clusterv1.Machine) bool {
+// passesReadinessGates reports whether all of Ichor's readiness gates are true.
+func passesReadinessGates(machine *clusterv1.Machine) bool {
 	return !slices.ContainsFunc(readinessGates, func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) })
 }
 
-// advanced probes only the starting nodes that are due, and reports whether any changed.
-func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
+// startingNodeChanged probes only the starting nodes that are due, and reports whether any changed.
+func (r *Reconciler) startingNodeChanged(ctx context.Context, seen *observation) bool {
 	var (
 		coming []*machine
 		off    bool
@@ -53,7 +53,7 @@ func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 
 	for i, m := range seen.machines {
 		last := seen.plane.views[m.object.UID]
-		if pace := r.pace(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
+		if pace := r.fastProbeInterval(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
 			coming = append(coming, m)
 			off = off || (seen.snapshot.Machines[i].Deletion != nil && last.node.Err != nil)
 		}
@@ -70,18 +70,18 @@ func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 		names[i] = m.object.Name
 	}
 
-	said := seen.nodes.Observe(ctx, names...)
+	observed := seen.nodes.Observe(ctx, names...)
 	now := r.Clock.Now()
 
 	for _, m := range coming {
-		last, node := seen.plane.views[m.object.UID], said[m.object.Name]
-		if !same(last.node, node) {
+		last, node := seen.plane.views[m.object.UID], observed[m.object.Name]
+		if !sameObservation(last.node, node) {
 			return true
 		}
 
 		last.at = now
 		if node.Err == nil {
-			last.heard = now
+			last.lastResponse = now
 		}
 
 		seen.plane.views[m.object.UID] = last
@@ -90,8 +90,8 @@ func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 	return false
 }
 
-// same compares two observations, ignoring etcd's applied index.
-func same(one, other talos.Node) bool {
+// sameObservation compares two observations, ignoring etcd's applied index.
+func sameObservation(one, other talos.Node) bool {
 	one.Etcd.Applied, other.Etcd.Applied = 0, 0
 
 	return reflect.DeepEqual(one, other)

@@ -96,11 +96,11 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 		last.Deletion, last.Hook, last.ShutdownCalled = &rollout.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
 	}
 
-	if w.r.due(seen) || w.r.advanced(ctx, seen) {
-		w.r.ask(ctx, seen)
+	if w.r.isProbeDue(seen) || w.r.startingNodeChanged(ctx, seen) {
+		w.r.observeNodes(ctx, seen)
 	}
 
-	w.clock.Step(w.r.next(seen, rollout.Decision{Action: rollout.Wait{}, RetryAfter: pollPeriod}))
+	w.clock.Step(w.r.requeueDelay(seen, rollout.Decision{Action: rollout.Wait{}, RetryAfter: pollPeriod}))
 
 	return seen.fresh
 }

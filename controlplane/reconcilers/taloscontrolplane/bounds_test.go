@@ -57,8 +57,8 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 
 	for i, m := range seen.machines {
 		m.object.UID = types.UID(m.object.Name)
-		conditions.Set(m.object, no(clusterv1.MachineHealthCheckSucceededCondition, "X", long))
-		conditions.Set(m.object, no(controlplanev1.MachineOwnerRemediatedCondition, "X", long))
+		conditions.Set(m.object, falseCondition(clusterv1.MachineHealthCheckSucceededCondition, "X", long))
+		conditions.Set(m.object, falseCondition(controlplanev1.MachineOwnerRemediatedCondition, "X", long))
 
 		seen.plane.views[m.object.UID] = view{at: seen.snapshot.Now, node: talos.Node{
 			Etcd: seen.snapshot.Machines[i].Etcd, Hostname: long, PodsKnown: true, Stage: long,

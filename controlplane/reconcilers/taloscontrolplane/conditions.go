@@ -34,13 +34,13 @@ func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decis
 		deletingCondition(tcp, decision),
 		aggregate(ctx, machines, clusterv1.MachineReadyCondition, metav1.Condition{Type: controlplanev1.MachinesReadyCondition},
 			controlplanev1.MachinesNotReadyReason, controlplanev1.MachinesReadyUnknownReason, controlplanev1.MachinesReadyReason),
-		aggregate(ctx, reported(machines), clusterv1.MachineUpToDateCondition, metav1.Condition{Type: controlplanev1.MachinesUpToDateCondition},
+		aggregate(ctx, withUpToDateCondition(machines), clusterv1.MachineUpToDateCondition, metav1.Condition{Type: controlplanev1.MachinesUpToDateCondition},
 			controlplanev1.MachinesNotUpToDateReason, controlplanev1.MachinesUpToDateUnknownReason, controlplanev1.MachinesUpToDateReason),
 	} {
-		say(tcp, condition, maxMessage)
+		setCondition(tcp, condition, maxMessage)
 	}
 
-	say(tcp, availableCondition(seen, members), maxMessage)
+	setCondition(tcp, availableCondition(seen, members), maxMessage)
 }
 
 // Message limits in bytes. The API server rejects the whole status if one message exceeds 32768 characters, and Cluster
@@ -50,22 +50,22 @@ const (
 	maxMachineMessage = 2048
 )
 
-// say sets a condition, truncating the message.
-func say(of conditions.Setter, condition metav1.Condition, most int) {
+// setCondition sets a condition, truncating the message.
+func setCondition(of conditions.Setter, condition metav1.Condition, most int) {
 	condition.Message = prose.ShortenTo(condition.Message, most)
 	conditions.Set(of, condition)
 }
 
 func initializedCondition(seen *observation, decision rollout.Decision) metav1.Condition {
 	if seen.initialized() {
-		return yes(controlplanev1.InitializedCondition, controlplanev1.InitializedReason, "")
+		return trueCondition(controlplanev1.InitializedCondition, controlplanev1.InitializedReason, "")
 	}
 
 	if decision.Reason == controlplanev1.PlanServedElsewhereReason {
-		return no(controlplanev1.InitializedCondition, controlplanev1.ServedElsewhereReason, decision.Message)
+		return falseCondition(controlplanev1.InitializedCondition, controlplanev1.ServedElsewhereReason, decision.Message)
 	}
 
-	return no(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not responded yet")
+	return falseCondition(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not responded yet")
 }
 
 func certificatesCondition(seen *observation) metav1.Condition {
@@ -73,31 +73,31 @@ func certificatesCondition(seen *observation) metav1.Condition {
 
 	switch {
 	case seen.secretsErr != nil:
-		return no(condition, seen.secretsErr.Reason, sentence(prose.Shorten(seen.secretsErr.Error())))
+		return falseCondition(condition, seen.secretsErr.Reason, capitalize(prose.Shorten(seen.secretsErr.Error())))
 	case seen.bundle == nil:
-		return no(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets will be created with its first machine config")
-	case !seen.kubeconfigLooked && slices.Contains(ofKubeconfig, conditions.GetReason(seen.controlPlane, condition)):
+		return falseCondition(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets will be created with its first machine config")
+	case !seen.kubeconfigChecked && slices.Contains(kubeconfigReasons, conditions.GetReason(seen.controlPlane, condition)):
 		return *conditions.Get(seen.controlPlane, condition)
 	case seen.kubeconfigErr != nil:
-		return no(condition, controlplanev1.KubeconfigNotAvailableReason, sentence(prose.Shorten(seen.kubeconfigErr.Error())))
+		return falseCondition(condition, controlplanev1.KubeconfigNotAvailableReason, capitalize(prose.Shorten(seen.kubeconfigErr.Error())))
 	default:
-		return yes(condition, controlplanev1.CertificatesAvailableReason, seen.kubeconfigNote)
+		return trueCondition(condition, controlplanev1.CertificatesAvailableReason, seen.kubeconfigNote)
 	}
 }
 
-// ofKubeconfig lists the CertificatesAvailable reasons that reflect a kubeconfig check.
-var ofKubeconfig = []string{controlplanev1.KubeconfigNotAvailableReason, controlplanev1.CertificatesAvailableReason}
+// kubeconfigReasons lists the CertificatesAvailable reasons that reflect a kubeconfig check.
+var kubeconfigReasons = []string{controlplanev1.KubeconfigNotAvailableReason, controlplanev1.CertificatesAvailableReason}
 
 func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision) metav1.Condition {
 	if tcp.DeletionTimestamp.IsZero() {
-		return no(controlplanev1.DeletingCondition, controlplanev1.NotDeletingReason, "")
+		return falseCondition(controlplanev1.DeletingCondition, controlplanev1.NotDeletingReason, "")
 	}
 
-	return yes(controlplanev1.DeletingCondition, controlplanev1.DeletingReason, decision.Message)
+	return trueCondition(controlplanev1.DeletingCondition, controlplanev1.DeletingReason, decision.Message)
 }
 
-// reported returns the Machines that already have an UpToDate condition.
-func reported(machines []*clusterv1.Machine) []*clusterv1.Machine {
+// withUpToDateCondition returns the Machines that already have an UpToDate condition.
+func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *clusterv1.Machine) bool {
 		return !conditions.Has(m, controlplanev1.MachineUpToDateCondition)
 	})
@@ -106,7 +106,7 @@ func reported(machines []*clusterv1.Machine) []*clusterv1.Machine {
 // aggregate merges a condition across Machines, as Cluster API does.
 func aggregate(ctx context.Context, machines []*clusterv1.Machine, of string, into metav1.Condition, bad, doubtful, good string) metav1.Condition {
 	if len(machines) == 0 {
-		return yes(into.Type, controlplanev1.NoReplicasReason, "")
+		return trueCondition(into.Type, controlplanev1.NoReplicasReason, "")
 	}
 
 	made, err := conditions.NewAggregateCondition(machines, of, conditions.TargetConditionType(into.Type), conditions.CustomMergeStrategy{
@@ -115,7 +115,7 @@ func aggregate(ctx context.Context, machines []*clusterv1.Machine, of string, in
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", of)
 
-		return unknown(into.Type, doubtful, "Failed to aggregate the Machines' conditions")
+		return unknownCondition(into.Type, doubtful, "Failed to aggregate the Machines' conditions")
 	}
 
 	return *made

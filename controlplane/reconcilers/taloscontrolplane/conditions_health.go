@@ -33,52 +33,52 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		}
 
 		if members.Agreement == etcd.NoMembers || members.Agreement == etcd.NoQuorum {
-			return unknown(condition, controlplanev1.EtcdClusterUnknownReason, sentence(cmp.Or(members.Problem, "no node reports etcd members")))
+			return unknownCondition(condition, controlplanev1.EtcdClusterUnknownReason, capitalize(cmp.Or(members.Problem, "no node reports etcd members")))
 		}
 
-		return no(condition, controlplanev1.EtcdClusterNotHealthyReason, sentence(members.Problem))
+		return falseCondition(condition, controlplanev1.EtcdClusterNotHealthyReason, capitalize(members.Problem))
 	}
 
 	var problems, silent []string
 
 	// Report each alarm once, with its member.
-	told := map[etcd.MemberID]bool{}
+	reportedAlarms := map[etcd.MemberID]bool{}
 
 	for _, member := range members.Members {
 		switch {
 		case member.Evidence < etcd.ByNameAndAddress:
 			problems = append(problems, fmt.Sprintf("member %s matches no Machine", member))
 		case member.Name == "":
-			problems, told[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
+			problems, reportedAlarms[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
 		case member.Learner:
 			problems = append(problems, fmt.Sprintf("member %s is a learner and cannot vote until it catches up", member))
 		case member.Healthy():
-		case seen.etcdOf(member.Host) == metav1.ConditionTrue: // unreachable within the grace period
-		case seen.etcdOf(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
+		case seen.etcdMemberStatus(member.Host) == metav1.ConditionTrue: // unreachable within the grace period
+		case seen.etcdMemberStatus(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
 			silent = append(silent, fmt.Sprintf("member %s %s", member, member.Problem))
 		default:
-			problems, told[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
+			problems, reportedAlarms[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
 		}
 	}
 
 	for _, alarm := range members.Alarms {
-		if !told[alarm.Member] {
+		if !reportedAlarms[alarm.Member] {
 			problems = append(problems, fmt.Sprintf("%s has the alarm %s", alarm.Of(), alarm))
 		}
 	}
 
 	switch {
 	case len(problems) > 0:
-		return no(condition, controlplanev1.EtcdClusterNotHealthyReason, sentence(prose.Named(slices.Concat(problems, silent))))
+		return falseCondition(condition, controlplanev1.EtcdClusterNotHealthyReason, capitalize(prose.Named(slices.Concat(problems, silent))))
 	case len(silent) > 0:
-		return unknown(condition, controlplanev1.EtcdClusterHealthUnknownReason, sentence(prose.Named(silent)))
+		return unknownCondition(condition, controlplanev1.EtcdClusterHealthUnknownReason, capitalize(prose.Named(silent)))
 	default:
-		return yes(condition, controlplanev1.EtcdClusterHealthyReason, "")
+		return trueCondition(condition, controlplanev1.EtcdClusterHealthyReason, "")
 	}
 }
 
-// etcdOf returns the status of a Machine's EtcdMemberHealthy condition, or "" if it has none.
-func (o *observation) etcdOf(name string) metav1.ConditionStatus {
+// etcdMemberStatus returns the status of a Machine's EtcdMemberHealthy condition, or "" if it has none.
+func (o *observation) etcdMemberStatus(name string) metav1.ConditionStatus {
 	m, err := o.machine(name)
 	if err != nil {
 		return ""
@@ -114,20 +114,20 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 			case c == nil || c.Status == metav1.ConditionUnknown:
 				silent = append(silent, "Machine "+machine.Name)
 			case c.Status == metav1.ConditionFalse:
-				unhealthy = append(unhealthy, joined("Machine "+machine.Name, c.Message))
+				unhealthy = append(unhealthy, withCause("Machine "+machine.Name, c.Message))
 			}
 		}
 	}
 
 	switch {
 	case len(unhealthy) > 0:
-		return no(condition, controlplanev1.ControlPlaneComponentsNotHealthyReason, prose.Named(unhealthy))
+		return falseCondition(condition, controlplanev1.ControlPlaneComponentsNotHealthyReason, prose.Named(unhealthy))
 	case len(silent) > 0:
-		return unknown(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Component health is unknown on "+prose.Names(silent))
+		return unknownCondition(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Component health is unknown on "+prose.Names(silent))
 	case !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return m.Spec.ProviderID != "" }):
-		return unknown(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "No machine is provisioned")
+		return unknownCondition(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "No machine is provisioned")
 	default:
-		return yes(condition, controlplanev1.ControlPlaneComponentsHealthyReason, "")
+		return trueCondition(condition, controlplanev1.ControlPlaneComponentsHealthyReason, "")
 	}
 }
 
@@ -138,11 +138,11 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 
 	switch {
 	case seen.snapshot.ControlPlane.Deleting:
-		return no(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
+		return falseCondition(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
 	case !seen.initialized():
-		return no(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not responded yet")
+		return falseCondition(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not responded yet")
 	case seen.secretsErr != nil:
-		return no(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
+		return falseCondition(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
 
 	serving, maybe := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
@@ -165,15 +165,15 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		problems = append(problems, "no machine has a healthy API server, controller manager and scheduler")
 	}
 
-	switch message := sentence(strings.Join(problems, "; ")); {
+	switch message := capitalize(strings.Join(problems, "; ")); {
 	case len(problems) == 0 && seen.operations.EndpointDown != "":
-		return no(condition, controlplanev1.NotAvailableReason, sentence(seen.operations.EndpointDown))
+		return falseCondition(condition, controlplanev1.NotAvailableReason, capitalize(seen.operations.EndpointDown))
 	case len(problems) == 0:
-		return yes(condition, controlplanev1.AvailableReason, "")
+		return trueCondition(condition, controlplanev1.AvailableReason, "")
 	case healthy+doubtful >= quorum && serving+maybe > 0:
-		return unknown(condition, controlplanev1.AvailableUnknownReason, message)
+		return unknownCondition(condition, controlplanev1.AvailableUnknownReason, message)
 	default:
-		return no(condition, controlplanev1.NotAvailableReason, message)
+		return falseCondition(condition, controlplanev1.NotAvailableReason, message)
 	}
 }
 

@@ -36,7 +36,7 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	}
 
 	if count == 0 {
-		return no(controlplanev1.RollingOutCondition, controlplanev1.NotRollingOutReason, "")
+		return falseCondition(controlplanev1.RollingOutCondition, controlplanev1.NotRollingOutReason, "")
 	}
 
 	// Cluster API wants the version first.
@@ -48,11 +48,11 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 
 	message := strings.Join(append([]string{fmt.Sprintf("Rolling out %d not up-to-date replicas", count)}, slices.Compact(lines)...), "\n")
 
-	return yes(controlplanev1.RollingOutCondition, controlplanev1.RollingOutReason, message)
+	return trueCondition(controlplanev1.RollingOutCondition, controlplanev1.RollingOutReason, message)
 }
 
-// wanted returns the desired number of Machines.
-func (o *observation) wanted() int {
+// desiredReplicas returns the desired number of Machines.
+func (o *observation) desiredReplicas() int {
 	if o.snapshot.ControlPlane.Deleting {
 		return 0
 	}
@@ -61,7 +61,7 @@ func (o *observation) wanted() int {
 }
 
 func scalingUpCondition(seen *observation, decision rollout.Decision) metav1.Condition {
-	have, want := len(seen.own()), seen.wanted()
+	have, want := len(seen.own()), seen.desiredReplicas()
 
 	if have >= want {
 		message := ""
@@ -69,19 +69,19 @@ func scalingUpCondition(seen *observation, decision rollout.Decision) metav1.Con
 			message = "Scaling up would be blocked: " + seen.missing
 		}
 
-		return no(controlplanev1.ScalingUpCondition, controlplanev1.NotScalingUpReason, message)
+		return falseCondition(controlplanev1.ScalingUpCondition, controlplanev1.NotScalingUpReason, message)
 	}
 
-	return yes(controlplanev1.ScalingUpCondition, controlplanev1.ScalingUpReason, scaling("up", have, want, decision, seen.missing))
+	return trueCondition(controlplanev1.ScalingUpCondition, controlplanev1.ScalingUpReason, scaling("up", have, want, decision, seen.missing))
 }
 
 func scalingDownCondition(seen *observation, decision rollout.Decision) metav1.Condition {
-	have, want := len(seen.own()), seen.wanted()
+	have, want := len(seen.own()), seen.desiredReplicas()
 	if have <= want {
-		return no(controlplanev1.ScalingDownCondition, controlplanev1.NotScalingDownReason, "")
+		return falseCondition(controlplanev1.ScalingDownCondition, controlplanev1.NotScalingDownReason, "")
 	}
 
-	return yes(controlplanev1.ScalingDownCondition, controlplanev1.ScalingDownReason, scaling("down", have, want, decision, ""))
+	return trueCondition(controlplanev1.ScalingDownCondition, controlplanev1.ScalingDownReason, scaling("down", have, want, decision, ""))
 }
 
 // scaling builds the progress message, including any blocker from the plan.
@@ -119,7 +119,7 @@ func remediatingCondition(machines []*clusterv1.Machine, decision rollout.Decisi
 				message = note.Message
 			}
 
-			waiting = append(waiting, joined("Machine "+machine.Name, message))
+			waiting = append(waiting, withCause("Machine "+machine.Name, message))
 		} else {
 			unhealthy = append(unhealthy, "Machine "+machine.Name)
 		}
@@ -127,11 +127,11 @@ func remediatingCondition(machines []*clusterv1.Machine, decision rollout.Decisi
 
 	switch {
 	case len(waiting) > 0:
-		return yes(controlplanev1.RemediatingCondition, controlplanev1.RemediatingReason, prose.Named(waiting))
+		return trueCondition(controlplanev1.RemediatingCondition, controlplanev1.RemediatingReason, prose.Named(waiting))
 	case len(unhealthy) > 0:
-		return no(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason,
+		return falseCondition(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason,
 			prose.Names(unhealthy)+": unhealthy, but not marked for remediation by the control plane")
 	default:
-		return no(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason, "")
+		return falseCondition(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason, "")
 	}
 }

@@ -41,10 +41,10 @@ func healthyPlane() *observation {
 
 		object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: clusterv1.MachineSpec{ProviderID: "sim:///" + name, Version: "v1.36.1"}}
 		for _, gate := range readinessGates {
-			conditions.Set(object, yes(gate.ConditionType, controlplanev1.MachineHealthyReason, ""))
+			conditions.Set(object, trueCondition(gate.ConditionType, controlplanev1.MachineHealthyReason, ""))
 		}
 
-		conditions.Set(object, yes(controlplanev1.MachineUpToDateCondition, controlplanev1.MachineUpToDateReason, ""))
+		conditions.Set(object, trueCondition(controlplanev1.MachineUpToDateCondition, controlplanev1.MachineUpToDateReason, ""))
 
 		seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
 		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{
@@ -168,7 +168,7 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 			all[2] = etcd.Member{ID: 9, Name: "gone", PeerURLs: []string{"https://10.0.0.9:2380"}}
 		}), etcdCluster, `False NotHealthy: Member 9 ("gone") matches no Machine`},
 		"no response":                   {combine(withCondition(member, isUnknown, "", 1, 2, 3), allUnreachable), etcdCluster, "Unknown InspectionFailed: No node reports etcd members"},
-		"no response for a short while": {combine(allUnreachable, func(seen *observation) { conditions.Set(seen.controlPlane, yes(etcdCluster, "Healthy", "")) }), etcdCluster, "True Healthy: "},
+		"no response for a short while": {combine(allUnreachable, func(seen *observation) { conditions.Set(seen.controlPlane, trueCondition(etcdCluster, "Healthy", "")) }), etcdCluster, "True Healthy: "},
 		"two clusters": {func(seen *observation) {
 			for i := range 3 {
 				view := &seen.snapshot.Machines[i].Etcd
@@ -304,7 +304,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 
 	var done []string
 
-	err := each([]string{"a", "b", "c"}, func(name string) error {
+	err := forEachMachine([]string{"a", "b", "c"}, func(name string) error {
 		done = append(done, name)
 
 		return fails[name]
@@ -315,7 +315,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 
 	fails["b"] = conflict
 
-	if err := each([]string{"a", "b", "c"}, func(name string) error { return fails[name] }); !apierrors.IsConflict(err) {
+	if err := forEachMachine([]string{"a", "b", "c"}, func(name string) error { return fails[name] }); !apierrors.IsConflict(err) {
 		t.Errorf("the error is not a conflict: %v", err)
 	}
 

@@ -171,7 +171,7 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
 	seen, err := r.observe(ctx, cluster, tcp)
 	if err != nil {
-		counted(actionObserve, err)
+		countAction(actionObserve, err)
 
 		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reportObservationFailed(ctx, tcp))
 	}
@@ -181,7 +181,7 @@ func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 
 	result, err := r.report(ctx, seen, decision, fault)
 	if err != nil {
-		counted(actionReport, err)
+		countAction(actionReport, err)
 	}
 
 	// Decide again once the cache has the conflicting write.

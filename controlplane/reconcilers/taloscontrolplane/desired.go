@@ -22,8 +22,8 @@ const (
 	clusterKind           = clusterv1.ClusterKind
 )
 
-// carried are Ichor's Machine annotations that an apply must preserve.
-var carried = []string{controlplanev1.PreTerminateHookAnnotation, controlplanev1.RemediationForAnnotation}
+// preservedAnnotations are Ichor's Machine annotations that an apply must preserve.
+var preservedAnnotations = []string{controlplanev1.PreTerminateHookAnnotation, controlplanev1.RemediationForAnnotation}
 
 // labelsFor are the labels of a control plane's Machines, TalosConfigs and infrastructure machines.
 func labelsFor(tcp *controlplanev1.TalosControlPlane, cluster string) map[string]string {
@@ -76,7 +76,7 @@ func machineFor(tcp *controlplanev1.TalosControlPlane, cluster string, existing 
 		},
 	}
 
-	for _, name := range carried {
+	for _, name := range preservedAnnotations {
 		if value, ok := existing.Annotations[name]; ok {
 			out.Annotations[name] = value
 		}

@@ -30,7 +30,7 @@ func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, 
 	}
 
 	name := rollout.Name(decision.Action)
-	counted(name, fault)
+	countAction(name, fault)
 
 	machine, news := eventSubject(decision.Action)
 

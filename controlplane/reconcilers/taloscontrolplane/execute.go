@@ -44,7 +44,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 func (r *Reconciler) settleCounted(ctx context.Context, seen *observation) error {
 	err := r.settle(ctx, seen)
 	if err != nil && !apierrors.IsConflict(err) {
-		counted(actionSettle, err)
+		countAction(actionSettle, err)
 	}
 
 	return err
@@ -56,7 +56,7 @@ func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 		return nil
 	}
 
-	seen.kubeconfigErr, seen.kubeconfigLooked = r.ensureKubeconfig(ctx, seen), true
+	seen.kubeconfigErr, seen.kubeconfigChecked = r.ensureKubeconfig(ctx, seen), true
 
 	return errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
 }
@@ -101,9 +101,9 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 	case rollout.ReleaseHook:
 		return r.setHook(ctx, seen, action.Machine, false)
 	case rollout.ReleaseHooks:
-		return each(action.Machines, func(name string) error { return r.setHook(ctx, seen, name, false) })
+		return forEachMachine(action.Machines, func(name string) error { return r.setHook(ctx, seen, name, false) })
 	case rollout.DeleteMachines:
-		return each(action.Machines, func(name string) error { return r.deleteMachine(ctx, seen, name) })
+		return forEachMachine(action.Machines, func(name string) error { return r.deleteMachine(ctx, seen, name) })
 	case rollout.ReleaseControlPlane:
 		return r.release(ctx, seen)
 	}
@@ -111,9 +111,9 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 	return fmt.Errorf("action %T is not known", decision.Action)
 }
 
-// each runs for every Machine despite errors. A conflict requeues the whole control plane.
-func each(machines []string, do func(name string) error) error {
-	var faults []error
+// forEachMachine runs for every Machine despite errors. A conflict requeues the whole control plane.
+func forEachMachine(machines []string, do func(name string) error) error {
+	var errs []error
 
 	for _, name := range machines {
 		err := do(name)
@@ -121,8 +121,8 @@ func each(machines []string, do func(name string) error) error {
 			return err
 		}
 
-		faults = append(faults, err)
+		errs = append(errs, err)
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }

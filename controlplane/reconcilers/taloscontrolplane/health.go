@@ -62,18 +62,18 @@ func (r *Reconciler) evaluateHealth(seen *observation) {
 			continue
 		}
 
-		say(m.object, seen.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
+		setCondition(m.object, seen.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
 
 		last, asked := seen.plane.views[m.object.UID]
 		asked = asked && seen.nodes != nil
-		node := seen.answerOf(last, asked)
+		node := seen.lastObservation(last, asked)
 		now := health(out.Name, node, members, ready > 0 && (ready > 1 || !nodeReady(node)))
 		out.Steady = node.Err == nil && (node.Stage == runningStage || node.Stage == bootingStage)
 		out.ComponentsStarting = componentsStarting(node)
 		out.ServiceError = node.ServiceError()
 
 		if m.config != nil {
-			noteHostname(now, misnamed(&m.config.Spec, out.Name, node))
+			noteHostname(now, hostnameMismatch(&m.config.Spec, out.Name, node))
 		}
 
 		silent := disconnectedSince
@@ -82,7 +82,7 @@ func (r *Reconciler) evaluateHealth(seen *observation) {
 		}
 
 		for _, each := range now {
-			say(m.object, r.graced(each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
+			setCondition(m.object, r.withGracePeriod(each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
 		}
 
 		// A briefly unreachable node is not unhealthy, but it blocks disrupting others.
@@ -116,8 +116,8 @@ func (o *observation) disconnectedFor() time.Duration {
 	return o.snapshot.Now.Sub(o.plane.disconnectedSince)
 }
 
-// answerOf returns a node's last observation or error.
-func (o *observation) answerOf(last view, asked bool) talos.Node {
+// lastObservation returns a node's last observation or error.
+func (o *observation) lastObservation(last view, asked bool) talos.Node {
 	switch {
 	case asked:
 		return last.node
@@ -130,8 +130,8 @@ func (o *observation) answerOf(last view, asked bool) talos.Node {
 	}
 }
 
-// graced keeps a condition unchanged while the node is unreachable within the grace period.
-func (r *Reconciler) graced(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
+// withGracePeriod keeps a condition unchanged while the node is unreachable within the grace period.
+func (r *Reconciler) withGracePeriod(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
 	never := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
 	switch {
@@ -149,11 +149,11 @@ func (r *Reconciler) graced(now metav1.Condition, before *metav1.Condition, sile
 // health derives conditions from a node's observation. othersReady is true if another Machine's Node is ready.
 func health(name string, node talos.Node, members etcd.Cluster, othersReady bool) []metav1.Condition {
 	if node.Err != nil {
-		message := sentence(prose.Shorten(node.Err.Error()))
+		message := capitalize(prose.Shorten(node.Err.Error()))
 
 		out := make([]metav1.Condition, 0, len(readinessGates))
 		for _, gate := range readinessGates {
-			out = append(out, unknown(gate.ConditionType, controlplanev1.MachineNotInspectedReason, message))
+			out = append(out, unknownCondition(gate.ConditionType, controlplanev1.MachineNotInspectedReason, message))
 		}
 
 		return out
@@ -184,17 +184,17 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 
 	switch {
 	case there && pod.Ready:
-		return yes(condition, controlplanev1.MachineComponentRunningReason, "")
+		return trueCondition(condition, controlplanev1.MachineComponentRunningReason, "")
 	case there:
-		return no(condition, controlplanev1.MachineComponentNotReadyReason, joined(component+" is not ready", pod.Problem))
+		return falseCondition(condition, controlplanev1.MachineComponentNotReadyReason, withCause(component+" is not ready", pod.Problem))
 	case node.KubeletCSRPending:
-		return unknown(condition, controlplanev1.MachineInspectionFailedReason,
+		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason,
 			"Talos cannot read static pod status until the kubelet's serving certificate is approved (rotate-server-certificates): "+
 				"approve the pending CertificateSigningRequest in the workload cluster, or install an approver")
 	case !node.PodsKnown:
-		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report its static pods")
+		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report its static pods")
 	default:
-		return no(condition, controlplanev1.MachineComponentMissingReason, "The node is not running "+component)
+		return falseCondition(condition, controlplanev1.MachineComponentMissingReason, "The node is not running "+component)
 	}
 }
 
@@ -209,25 +209,25 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 
 	switch {
 	case node.Etcd.Self == 0 && len(node.Services) == 0:
-		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report the state of etcd")
-	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !follows(node, members):
-		return no(condition, controlplanev1.MachineNotHealthyReason, sentence(members.Problem))
+		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report the state of etcd")
+	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !followsVotingLeader(node, members):
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, capitalize(members.Problem))
 	case at < 0:
-		return no(condition, controlplanev1.MachineEtcdMemberMissingReason, joined("The machine has no etcd member", node.Etcd.Problem))
+		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, withCause("The machine has no etcd member", node.Etcd.Problem))
 	case own[at].Name == "":
-		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice))
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice))
 	case own[at].Learner:
-		return no(condition, controlplanev1.MachineNotHealthyReason,
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason,
 			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, stuckMemberAdvice))
 	case !own[at].Healthy():
-		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
 	default:
-		return yes(condition, controlplanev1.MachineHealthyReason, "")
+		return trueCondition(condition, controlplanev1.MachineHealthyReason, "")
 	}
 }
 
-// follows is true for a voter that follows a voting leader. That implies quorum, because a leader without one steps down.
-func follows(node talos.Node, members etcd.Cluster) bool {
+// followsVotingLeader is true for a voter that follows a voting leader. That implies quorum, because a leader without one steps down.
+func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 	leader, known := members.Member(node.Etcd.Leader)
 	self, votes := members.Member(node.Etcd.Self)
 
@@ -247,30 +247,30 @@ func upToDate(machine *clusterv1.Machine, differences []rollout.Difference) meta
 			lines = append(lines, "* "+d.Message)
 		}
 
-		return no(condition, controlplanev1.MachineNotUpToDateReason, strings.Join(lines, "\n"))
+		return falseCondition(condition, controlplanev1.MachineNotUpToDateReason, strings.Join(lines, "\n"))
 	}
 
 	if info := machine.Status.NodeInfo; info != nil && info.KubeletVersion != "" && info.KubeletVersion != machine.Spec.Version {
-		return no(condition, controlplanev1.MachineUpToDateUpdatingReason,
+		return falseCondition(condition, controlplanev1.MachineUpToDateUpdatingReason,
 			fmt.Sprintf("* Kubelet has version %s, %s required", info.KubeletVersion, machine.Spec.Version))
 	}
 
-	return yes(condition, controlplanev1.MachineUpToDateReason, "")
+	return trueCondition(condition, controlplanev1.MachineUpToDateReason, "")
 }
 
-func yes(condition, reason, message string) metav1.Condition {
+func trueCondition(condition, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: condition, Status: metav1.ConditionTrue, Reason: reason, Message: message}
 }
 
-func no(condition, reason, message string) metav1.Condition {
+func falseCondition(condition, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: condition, Status: metav1.ConditionFalse, Reason: reason, Message: message}
 }
 
-func unknown(condition, reason, message string) metav1.Condition {
+func unknownCondition(condition, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: condition, Status: metav1.ConditionUnknown, Reason: reason, Message: message}
 }
 
-func joined(what, why string) string {
+func withCause(what, why string) string {
 	if why == "" {
 		return what
 	}
@@ -278,8 +278,8 @@ func joined(what, why string) string {
 	return what + ": " + why
 }
 
-// sentence capitalizes the first character.
-func sentence(text string) string {
+// capitalize makes the first character uppercase.
+func capitalize(text string) string {
 	if text == "" {
 		return text
 	}

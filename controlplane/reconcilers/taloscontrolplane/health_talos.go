@@ -20,12 +20,12 @@ import (
 func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	// Everything else follows from a failing service.
 	if cause := node.ServiceError(); cause != "" {
-		return no(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, sentence(cause))
+		return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(cause))
 	}
 
 	var problems, notes []string
 
-	idle := waiting(node)
+	idle := waitingServices(node)
 
 	switch {
 	case node.Stage == bootingStage && len(idle) > 0:
@@ -40,7 +40,7 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	services := unhealthyServices(node)
 
 	if !node.Ready {
-		some, note := unmet(node, othersReady, len(services) > 0)
+		some, note := unmetChecks(node, othersReady, len(services) > 0)
 		problems = append(problems, some...)
 
 		if note != "" {
@@ -57,10 +57,10 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	}
 
 	if len(problems) == 0 {
-		return yes(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, sentence(prose.Named(notes)))
+		return trueCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, capitalize(prose.Named(notes)))
 	}
 
-	return no(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, sentence(prose.Named(problems)))
+	return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(prose.Named(problems)))
 }
 
 // unhealthyServices lists the problems of running and required services.
@@ -76,8 +76,8 @@ func unhealthyServices(node talos.Node) []string {
 	return out
 }
 
-// waiting lists optional services that are not running.
-func waiting(node talos.Node) []string {
+// waitingServices lists optional services that are not running.
+func waitingServices(node talos.Node) []string {
 	var out []string
 
 	for _, service := range node.Services {
@@ -89,20 +89,20 @@ func waiting(node talos.Node) []string {
 	return out
 }
 
-// unmet returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
-func unmet(node talos.Node, othersReady, servicesTold bool) (problems []string, note string) {
+// unmetChecks returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
+func unmetChecks(node talos.Node, othersReady, servicesReported bool) (problems []string, note string) {
 	for _, each := range node.Unmet {
-		if each.Name == servicesCheck && servicesTold {
+		if each.Name == servicesCheck && servicesReported {
 			continue
 		}
 
 		if each.Name == nodeReadyCheck && !othersReady {
-			note = joined("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
+			note = withCause("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
 
 			continue
 		}
 
-		problems = append(problems, joined(each.Name, each.Reason))
+		problems = append(problems, withCause(each.Name, each.Reason))
 	}
 
 	return problems, note
@@ -135,9 +135,9 @@ func nodeReady(node talos.Node) bool {
 		!slices.ContainsFunc(node.Unmet, func(unmet talos.Unmet) bool { return unmet.Name == nodeReadyCheck })
 }
 
-// misnamed describes a hostname that differs from hostname.source, or returns "". It is informational: a patch may set the
+// hostnameMismatch describes a hostname that differs from hostname.source, or returns "". It is informational: a patch may set the
 // name, and members and Nodes are matched by ID.
-func misnamed(spec *bootstrapv1.TalosConfigSpec, machine string, node talos.Node) string {
+func hostnameMismatch(spec *bootstrapv1.TalosConfigSpec, machine string, node talos.Node) string {
 	// What follows a dot in the name is the domain.
 	wanted, _, _ := strings.Cut(machine, ".")
 	if spec.Hostname.Source != bootstrapv1.HostnameSourceMachineName || node.Hostname == "" || strings.EqualFold(node.Hostname, wanted) {

@@ -261,8 +261,8 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	r := &Reconciler{GracePeriod: time.Minute}
 	before := &metav1.Condition{Type: "X", Status: metav1.ConditionTrue, Reason: controlplanev1.MachineHealthyReason}
 	never := &metav1.Condition{Type: "X", Status: metav1.ConditionUnknown, Reason: controlplanev1.MachineNotInspectedReason}
-	now := unknown("X", controlplanev1.MachineNotInspectedReason, "Machine cp-1: connection refused")
-	bad := no("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
+	now := unknownCondition("X", controlplanev1.MachineNotInspectedReason, "Machine cp-1: connection refused")
+	bad := falseCondition("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
 
 	tests := map[string]struct {
 		now         metav1.Condition
@@ -279,7 +279,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := r.graced(test.now, test.before, test.unreachable)
+			got := r.withGracePeriod(test.now, test.before, test.unreachable)
 			if diff := cmp.Diff(test.want, string(got.Status)+" "+got.Reason); diff != "" {
 				t.Error(diff)
 			}
@@ -296,7 +296,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	p := newMemory().of(types.NamespacedName{Name: "cp"}, "plane")
 
 	stored := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "one"}}
-	conditions.Set(stored, yes(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, ""))
+	conditions.Set(stored, trueCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, ""))
 
 	evaluated := func(after time.Duration, connection nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
@@ -353,7 +353,7 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 
 			spec := &bootstrapv1.TalosConfigSpec{Hostname: bootstrapv1.HostnameSpec{Source: test.source}}
 			all := []metav1.Condition{talosHealth(node, true)}
-			noteHostname(all, misnamed(spec, test.machine, node))
+			noteHostname(all, hostnameMismatch(spec, test.machine, node))
 
 			if all[0].Status != metav1.ConditionTrue || !strings.HasPrefix(all[0].Message, test.want) || (test.want == "") != (all[0].Message == "") {
 				t.Errorf("%s: %q", all[0].Status, all[0].Message)

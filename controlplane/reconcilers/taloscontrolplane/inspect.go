@@ -32,8 +32,8 @@ type nodes interface {
 // inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
 // reuses the last result. Nodes are probed together for a consistent view.
 func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
-	if now || r.due(seen) || r.advanced(ctx, seen) {
-		r.ask(ctx, seen)
+	if now || r.isProbeDue(seen) || r.startingNodeChanged(ctx, seen) {
+		r.observeNodes(ctx, seen)
 	}
 
 	// Discard earlier observations when the nodes can no longer be contacted.
@@ -45,20 +45,20 @@ func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
 		}
 	}
 
-	seen.plane.note(rollout.Orphans(seen.snapshot), seen.snapshot.Now)
+	seen.plane.trackOrphans(rollout.Orphans(seen.snapshot), seen.snapshot.Now)
 	seen.snapshot.Orphans = seen.plane.orphans
 
 	if seen.cluster != nil && rollout.NeedsNodes(seen.snapshot) {
 		seen.snapshot.Nodes = r.workloadNodes(ctx, seen)
 	}
 
-	r.probe(ctx, seen)
-	seen.snapshot.ControlPlane.Serving = seen.fresh && rollout.Begins(seen.snapshot) && r.serving(ctx, seen)
+	r.detectInitialization(ctx, seen)
+	seen.snapshot.ControlPlane.Serving = seen.fresh && rollout.Begins(seen.snapshot) && r.endpointIsServed(ctx, seen)
 	r.evaluateHealth(seen)
 }
 
-// due reports whether an observation is missing, expired or for other addresses.
-func (r *Reconciler) due(seen *observation) bool {
+// isProbeDue reports whether an observation is missing, expired or for other addresses.
+func (r *Reconciler) isProbeDue(seen *observation) bool {
 	if seen.nodes == nil {
 		return false
 	}
@@ -83,26 +83,26 @@ func probeKey(m *rollout.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
 
-func (r *Reconciler) ask(ctx context.Context, seen *observation) {
+func (r *Reconciler) observeNodes(ctx context.Context, seen *observation) {
 	seen.fresh = true
 
 	if seen.nodes == nil || len(seen.machines) == 0 {
 		return
 	}
 
-	said := seen.nodes.Observe(ctx)
+	observed := seen.nodes.Observe(ctx)
 	seen.snapshot.Now = r.Clock.Now()
 
 	for i, m := range seen.machines {
-		node, there := said[m.object.Name]
+		node, there := observed[m.object.Name]
 		if !there {
 			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
 
-		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, heard: seen.snapshot.Now}
+		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, lastResponse: seen.snapshot.Now}
 
 		if last, asked := seen.plane.views[m.object.UID]; asked && next.node.Err != nil {
-			next.heard = last.heard
+			next.lastResponse = last.lastResponse
 		}
 
 		if next.node.Err != nil {
@@ -125,9 +125,9 @@ func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) rollo
 	return rollout.Nodes{Known: true, Items: nodes}
 }
 
-// probe checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
+// detectInitialization checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
 // result.
-func (r *Reconciler) probe(ctx context.Context, seen *observation) {
+func (r *Reconciler) detectInitialization(ctx context.Context, seen *observation) {
 	s := &seen.snapshot
 	if s.ControlPlane.Initialized || s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
 		return
@@ -151,9 +151,9 @@ func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 	s.ControlPlane.Initialized = true
 }
 
-// serving probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
+// endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
 // its Machines. Only a server signed by the cluster CA counts.
-func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
+func (r *Reconciler) endpointIsServed(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
 	}
@@ -178,7 +178,7 @@ func (v view) silent(now time.Time) time.Duration {
 		return 0
 	}
 
-	return now.Sub(v.heard)
+	return now.Sub(v.lastResponse)
 }
 
 // initialized reports whether any evidence shows that the Kubernetes API server has ever responded.

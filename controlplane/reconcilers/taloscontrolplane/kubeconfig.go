@@ -129,7 +129,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 	// A restored Secret has an old owner UID. Cluster API also creates this Secret for clusters without a control-plane
 	// provider.
 	if !util.HasExactOwnerRef(wanted.OwnerReferences, owner) {
-		if stays, err := r.stays(ctx, seen); err != nil || !stays {
+		if stays, err := r.controlPlaneIsLive(ctx, seen); err != nil || !stays {
 			return err
 		}
 
@@ -140,7 +140,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 	}
 
-	why := stale(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, r.Clock.Now())
+	why := renewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, r.Clock.Now())
 	if why == "" && rotation.Asked(existing) {
 		why = rotation.Reason()
 	}
@@ -203,8 +203,8 @@ func serverOf(cluster *clusterv1.Cluster) string {
 	return "https://" + cluster.Spec.ControlPlaneEndpoint.String()
 }
 
-// stale returns the reason to renew a kubeconfig, or "".
-func stale(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, now time.Time) string {
+// renewalReason returns the reason to renew a kubeconfig, or "".
+func renewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, now time.Time) string {
 	config, err := clientcmd.Load(content)
 	if err != nil {
 		return "it cannot be read"
@@ -224,7 +224,7 @@ func stale(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret,
 	}
 
 	for _, user := range config.AuthInfos {
-		if why := staleUser(user, authority, now); why != "" {
+		if why := userRenewalReason(user, authority, now); why != "" {
 			return why
 		}
 	}
@@ -232,13 +232,13 @@ func stale(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret,
 	return ""
 }
 
-func staleUser(user *api.AuthInfo, authority *corev1.Secret, now time.Time) string {
-	certificate, err := first(user.ClientCertificateData)
+func userRenewalReason(user *api.AuthInfo, authority *corev1.Secret, now time.Time) string {
+	certificate, err := firstCertificate(user.ClientCertificateData)
 	if err != nil {
 		return "its client certificate cannot be read"
 	}
 
-	parent, err := first(authority.Data[secret.TLSCrtDataName])
+	parent, err := firstCertificate(authority.Data[secret.TLSCrtDataName])
 	if err != nil {
 		return "" // renewal cannot fix an invalid CA
 	}
@@ -254,7 +254,7 @@ func staleUser(user *api.AuthInfo, authority *corev1.Secret, now time.Time) stri
 	}
 }
 
-func first(content []byte) (*x509.Certificate, error) {
+func firstCertificate(content []byte) (*x509.Certificate, error) {
 	all, err := cert.ParseCertsPEM(content)
 	if err != nil {
 		return nil, err
@@ -264,12 +264,12 @@ func first(content []byte) (*x509.Certificate, error) {
 }
 
 func sameCertificate(a, b []byte) bool {
-	one, err := first(a)
+	one, err := firstCertificate(a)
 	if err != nil {
 		return false
 	}
 
-	other, err := first(b)
+	other, err := firstCertificate(b)
 
 	return err == nil && bytes.Equal(one.Raw, other.Raw)
 }

@@ -40,7 +40,7 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 			t.Fatalf("%q: the kubeconfig is the same", value)
 		}
 
-		if why := stale([]byte(after), w.cluster, w.ca, time.Now()); why != "" {
+		if why := renewalReason([]byte(after), w.cluster, w.ca, time.Now()); why != "" {
 			t.Errorf("%q: %s", value, why)
 		}
 
@@ -110,7 +110,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Helper()
 
 		seen := w.seen()
-		if seen.kubeconfigErr, seen.kubeconfigLooked = w.Reconciler.ensureKubeconfig(t.Context(), seen), true; seen.kubeconfigErr != nil {
+		if seen.kubeconfigErr, seen.kubeconfigChecked = w.Reconciler.ensureKubeconfig(t.Context(), seen), true; seen.kubeconfigErr != nil {
 			t.Fatal(seen.kubeconfigErr)
 		}
 
@@ -121,7 +121,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		// In a reconcile that does not check the kubeconfig, the certificates condition keeps its previous message.
 		conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
-		seen.kubeconfigLooked, seen.kubeconfigNote = false, ""
+		seen.kubeconfigChecked, seen.kubeconfigNote = false, ""
 		if got := certificatesCondition(seen); got.Message != want {
 			t.Errorf("without a reconcile: %q, want %q", got.Message, want)
 		}

@@ -81,7 +81,7 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				if diff := cmp.Diff(want, stale(content, cluster, ca, time.Now().Add(after))); diff != "" {
+				if diff := cmp.Diff(want, renewalReason(content, cluster, ca, time.Now().Add(after))); diff != "" {
 					t.Errorf("after %s: %s", after, diff)
 				}
 			}
@@ -153,7 +153,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, stale(test.content, cluster, ca, time.Now().Add(test.after))); diff != "" {
+			if diff := cmp.Diff(test.want, renewalReason(test.content, cluster, ca, time.Now().Add(test.after))); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -272,7 +272,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			if why := stale(got.Data["value"], cluster, ca, time.Now()); why != "" {
+			if why := renewalReason(got.Data["value"], cluster, ca, time.Now()); why != "" {
 				t.Error(why)
 			}
 		})

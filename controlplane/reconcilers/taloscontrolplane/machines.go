@@ -111,19 +111,19 @@ func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation,
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, machine.ResourceVersion)
 
 		return nil
-	case apierrors.IsNotFound(err) && answered(first):
+	case apierrors.IsNotFound(err) && isDefiniteRejection(first):
 		return r.cleanUp(ctx, first, created...)
 	default:
 		return first
 	}
 }
 
-// answered distinguishes a definite rejection from an unknown outcome.
-func answered(err error) bool {
-	_, said := errors.AsType[*apierrors.StatusError](err)
+// isDefiniteRejection distinguishes a definite rejection from an unknown outcome.
+func isDefiniteRejection(err error) bool {
+	_, observed := errors.AsType[*apierrors.StatusError](err)
 
 	// Other responses come from a proxy.
-	return said && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
+	return observed && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
 }
 
 // maxNames limits the attempts to generate a free name. The random part makes collisions rare.
@@ -139,7 +139,7 @@ func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, e
 			return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template: %w", seen.controlPlane.Name, err)
 		}
 
-		taken, err := r.taken(ctx, seen, name)
+		taken, err := r.isNameInUse(ctx, seen, name)
 		if err != nil {
 			return "", err
 		}
@@ -152,8 +152,8 @@ func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, e
 	return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template generates names that are already in use", seen.controlPlane.Name)
 }
 
-// taken reports whether a Machine, a TalosConfig or an infrastructure machine has a name.
-func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) (bool, error) {
+// isNameInUse reports whether a Machine, a TalosConfig or an infrastructure machine has a name.
+func (r *Reconciler) isNameInUse(ctx context.Context, seen *observation, name string) (bool, error) {
 	key := client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}
 
 	for _, object := range []client.Object{&clusterv1.Machine{}, &bootstrapv1.TalosConfig{}} {
@@ -174,7 +174,7 @@ func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) 
 	infrastructure := &metav1.PartialObjectMetadata{}
 	infrastructure.SetGroupVersionKind(kind)
 
-	err := seen.ofKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.Client.Get(ctx, key, infrastructure) })
+	err := seen.readKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.Client.Get(ctx, key, infrastructure) })
 
 	// Creation works without read permission, and collisions are rare.
 	return err == nil, ctx.Err()
@@ -182,7 +182,7 @@ func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) 
 
 // cleanUp deletes the objects created before a failure. It returns first, joined with any cleanup errors.
 func (r *Reconciler) cleanUp(ctx context.Context, first error, created ...client.Object) error {
-	faults := []error{first}
+	errs := []error{first}
 
 	for _, object := range created {
 		if object.GetUID() == "" {
@@ -191,11 +191,11 @@ func (r *Reconciler) cleanUp(ctx context.Context, first error, created ...client
 
 		uid := object.GetUID()
 		if err := r.Client.Delete(context.WithoutCancel(ctx), object, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
-			faults = append(faults, fmt.Errorf("clean up %s: %w", object.GetName(), err))
+			errs = append(errs, fmt.Errorf("clean up %s: %w", object.GetName(), err))
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // deleteMachine deletes a Machine if it is unchanged since the decision.
@@ -225,7 +225,7 @@ func (r *Reconciler) deleteMachine(ctx context.Context, seen *observation, name 
 
 // adopt makes the control plane the controller of a Machine.
 func (r *Reconciler) adopt(ctx context.Context, seen *observation, name string) error {
-	stays, err := r.stays(ctx, seen)
+	stays, err := r.controlPlaneIsLive(ctx, seen)
 	if err != nil {
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
 	}
@@ -248,9 +248,9 @@ func (r *Reconciler) adopt(ctx context.Context, seen *observation, name string) 
 	return r.changeAsSeen(ctx, seen, m, wanted)
 }
 
-// stays verifies live that the control plane is not being deleted before it adopts an object. A stale cache may show an
+// controlPlaneIsLive verifies live that the control plane is not being deleted before it adopts an object. A stale cache may show an
 // orphaned object before the deletion that orphaned it.
-func (r *Reconciler) stays(ctx context.Context, seen *observation) (bool, error) {
+func (r *Reconciler) controlPlaneIsLive(ctx context.Context, seen *observation) (bool, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); client.IgnoreNotFound(err) != nil {
 		return false, err
@@ -293,7 +293,7 @@ func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action
 
 // changeAsSeen patches a Machine's metadata with an optimistic lock.
 func (r *Reconciler) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
-	return r.changed(seen, m, wanted, r.Client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
+	return r.applyPatchResult(seen, m, wanted, r.Client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
 // annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster
@@ -312,11 +312,11 @@ func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, nam
 
 	after := m.stored.DeepCopy()
 
-	return r.changed(seen, m, after, r.Client.Patch(ctx, after, client.RawPatch(types.MergePatchType, change)))
+	return r.applyPatchResult(seen, m, after, r.Client.Patch(ctx, after, client.RawPatch(types.MergePatchType, change)))
 }
 
-// changed updates the observation with the result of a metadata patch.
-func (r *Reconciler) changed(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
+// applyPatchResult updates the observation with the result of a metadata patch.
+func (r *Reconciler) applyPatchResult(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil // a deleted Machine needs no change

@@ -71,7 +71,7 @@ type view struct {
 	of string
 
 	// at is the last probe; heard is the last response, or else the first probe.
-	at, heard time.Time
+	at, lastResponse time.Time
 }
 
 // of returns a control plane's state, resetting it if the UID changed.
@@ -108,8 +108,8 @@ func (m *memory) forget(key types.NamespacedName) types.NamespacedName {
 	return p.cluster
 }
 
-// keep forgets the Machines that are gone.
-func (p *plane) keep(there map[types.UID]bool) {
+// retainMachines forgets the Machines that are gone.
+func (p *plane) retainMachines(there map[types.UID]bool) {
 	forgetOthers(p.views, there)
 	forgetOthers(p.leaveFailed, there)
 	forgetOthers(p.forwards, there)
@@ -147,8 +147,8 @@ func (p *plane) bundle(secret *corev1.Secret, read func(*corev1.Secret) (*secret
 	return opened, nil
 }
 
-// note updates the first-seen times of unmatched members.
-func (p *plane) note(orphans []etcd.MemberID, now time.Time) {
+// trackOrphans updates the first-seen times of unmatched members.
+func (p *plane) trackOrphans(orphans []etcd.MemberID, now time.Time) {
 	seen := make(map[etcd.MemberID]time.Time, len(orphans))
 
 	for _, id := range orphans {

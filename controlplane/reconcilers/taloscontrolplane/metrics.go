@@ -32,8 +32,8 @@ var actionsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
 
 func init() { ctrlmetrics.Registry.MustRegister(actionsCounter) }
 
-// counted counts an action.
-func counted(action string, fault error) {
+// countAction records the result of an action in the metrics.
+func countAction(action string, fault error) {
 	result := resultSuccess
 	if fault != nil {
 		result = resultFailure

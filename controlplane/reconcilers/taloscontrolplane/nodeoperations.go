@@ -89,7 +89,7 @@ func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.
 		condition.Status = metav1.ConditionUnknown
 	}
 
-	say(tcp, condition, maxMessage)
+	setCondition(tcp, condition, maxMessage)
 
 	tcp.Status.Nodes, tcp.Status.EtcdSnapshot = controlplanev1.NodesStatus{}, schedule.SnapshotRecordOf(tcp).EtcdSnapshotStatus
 	if summary.Total > 0 {

@@ -54,8 +54,8 @@ type observation struct {
 	secretsErr *clustersecrets.FaultError
 
 	// kubeconfigErr is the kubeconfig error, if it was checked.
-	kubeconfigErr    error
-	kubeconfigLooked bool
+	kubeconfigErr     error
+	kubeconfigChecked bool
 
 	// kubeconfigNote is an informational message about the kubeconfig.
 	kubeconfigNote string
@@ -240,7 +240,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 	}
 
 	slices.SortFunc(seen.machines, func(a, b *machine) int { return strings.Compare(a.object.Name, b.object.Name) })
-	seen.plane.keep(there)
+	seen.plane.retainMachines(there)
 
 	return nil
 }

@@ -35,6 +35,6 @@ func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condi
 		return upToDate
 	}
 
-	return no(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
+	return falseCondition(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
 		fmt.Sprintf("* Version %s, %s required after the earlier hops of the upgrade path", machine.Spec.Version, spec.Version))
 }

@@ -33,19 +33,19 @@ const (
 
 // propagate updates labels, annotations, timeouts, taints and readiness gates without a rollout.
 func (r *Reconciler) propagate(ctx context.Context, seen *observation) error {
-	var faults []error
+	var errs []error
 
 	for i, m := range seen.machines {
 		switch out := &seen.snapshot.Machines[i]; {
 		case !out.Ours:
 		case out.Deletion != nil:
-			faults = append(faults, r.propagateToLeaving(ctx, seen, m))
+			errs = append(errs, r.propagateToLeaving(ctx, seen, m))
 		default:
-			faults = append(faults, r.propagateTo(ctx, seen, m))
+			errs = append(errs, r.propagateTo(ctx, seen, m))
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func (r *Reconciler) propagateTo(ctx context.Context, seen *observation, m *machine) error {
@@ -179,7 +179,7 @@ func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *un
 	rest.SetAnnotations(without(rest.GetAnnotations(), annotationsFor(seen.controlPlane)))
 
 	// Infrastructure providers also write to new objects.
-	err := retry.RetryOnConflict(takeoverTries, func() error { return r.takeOver(ctx, seen, object, rest) })
+	err := retry.RetryOnConflict(takeoverBackoff, func() error { return r.takeOver(ctx, seen, object, rest) })
 	if err != nil {
 		return fmt.Errorf("%s: %w", object.GetKind(), err)
 	}
@@ -187,8 +187,8 @@ func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *un
 	return nil
 }
 
-// takeoverTries limits conflict retries.
-var takeoverTries = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
+// takeoverBackoff limits conflict retries.
+var takeoverBackoff = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
 
 // takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.
 func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {

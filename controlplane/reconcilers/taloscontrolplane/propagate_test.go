@@ -81,7 +81,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	}
 
 	last := fleet[0].plane
-	if last.keep(map[types.UID]bool{fleet[0].machines[1].object.UID: true}); len(last.applied) != 1 {
+	if last.retainMachines(map[types.UID]bool{fleet[0].machines[1].object.UID: true}); len(last.applied) != 1 {
 		t.Errorf("%d Machines are recorded, want 1", len(last.applied))
 	}
 }

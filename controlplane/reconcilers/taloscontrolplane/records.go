@@ -76,8 +76,8 @@ func (r *Reconciler) changeControlPlane(ctx context.Context, seen *observation, 
 	return nil
 }
 
-// notBegun are the errors after which a node has certainly not begun to bootstrap etcd.
-var notBegun = []error{
+// bootstrapNotStartedErrors are the errors after which a node has certainly not begun to bootstrap etcd.
+var bootstrapNotStartedErrors = []error{
 	talos.ErrNoAddress, talos.ErrForeign, talos.ErrAnotherNode, talos.ErrMaintenance, talos.ErrRefused, talos.ErrClock,
 	talos.ErrNotReady, talos.ErrNotFound, talos.ErrPrecondition, talos.ErrUnsupported,
 }
@@ -109,7 +109,7 @@ func (r *Reconciler) callBootstrap(ctx context.Context, seen *observation, machi
 
 	err = seen.nodes.Bootstrap(ctx, machine)
 
-	if !slices.ContainsFunc(notBegun, func(certain error) bool { return errors.Is(err, certain) }) {
+	if !slices.ContainsFunc(bootstrapNotStartedErrors, func(certain error) bool { return errors.Is(err, certain) }) {
 		seen.plane.bootstraps[m.object.UID] = r.Clock.Now()
 	}
 

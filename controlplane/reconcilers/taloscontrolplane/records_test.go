@@ -82,7 +82,7 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 				t.Errorf("the recorded call time is %s, want %s", got, want)
 			}
 
-			if plane.keep(map[types.UID]bool{}); len(plane.bootstraps) != 0 {
+			if plane.retainMachines(map[types.UID]bool{}); len(plane.bootstraps) != 0 {
 				t.Error("the record of a deleted Machine is kept")
 			}
 		})

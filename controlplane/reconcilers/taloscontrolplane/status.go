@@ -37,7 +37,7 @@ func (r *Reconciler) report(ctx context.Context, seen *observation, decision rol
 		return ctrl.Result{}, nil
 	}
 
-	faults := []error{r.reportMachines(ctx, seen, decision)}
+	errs := []error{r.reportMachines(ctx, seen, decision)}
 
 	tcp := seen.controlPlane
 	before := tcp.DeepCopy()
@@ -45,12 +45,12 @@ func (r *Reconciler) report(ctx context.Context, seen *observation, decision rol
 
 	err := r.patchStatus(ctx, before, tcp)
 	if apierrors.IsConflict(err) {
-		return ctrl.Result{RequeueAfter: conflictDelay}, errors.Join(faults...)
+		return ctrl.Result{RequeueAfter: conflictDelay}, errors.Join(errs...)
 	}
 
-	faults = append(faults, err)
+	errs = append(errs, err)
 
-	return ctrl.Result{RequeueAfter: r.next(seen, decision)}, errors.Join(faults...)
+	return ctrl.Result{RequeueAfter: r.requeueDelay(seen, decision)}, errors.Join(errs...)
 }
 
 // maxObservationFailures is the number of consecutive read failures before the plan reports them.
@@ -79,7 +79,7 @@ func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlpl
 		return nil // the reconcile is retried
 	}
 
-	counted(actionReport, err)
+	countAction(actionReport, err)
 
 	return err
 }
@@ -99,8 +99,8 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, tcp *controlplanev
 	return nil
 }
 
-// next returns the requeue delay.
-func (r *Reconciler) next(seen *observation, decision rollout.Decision) time.Duration {
+// requeueDelay returns the time until the next reconcile.
+func (r *Reconciler) requeueDelay(seen *observation, decision rollout.Decision) time.Duration {
 	_, rests := decision.Action.(rollout.Rest)
 	seen.plane.settled = rests
 
@@ -119,7 +119,7 @@ func (r *Reconciler) next(seen *observation, decision rollout.Decision) time.Dur
 	}
 
 	for i := range seen.machines {
-		if pace := r.pace(seen, i); pace > 0 {
+		if pace := r.fastProbeInterval(seen, i); pace > 0 {
 			interval = min(interval, pace)
 		}
 	}
@@ -143,9 +143,9 @@ func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision 
 	}
 
 	status.Replicas = new(int32(len(machines)))
-	status.ReadyReplicas = counting(machines, clusterv1.MachineReadyCondition)
-	status.AvailableReplicas = counting(machines, clusterv1.MachineAvailableCondition)
-	status.UpToDateReplicas = counting(machines, clusterv1.MachineUpToDateCondition)
+	status.ReadyReplicas = countTrue(machines, clusterv1.MachineReadyCondition)
+	status.AvailableReplicas = countTrue(machines, clusterv1.MachineAvailableCondition)
+	status.UpToDateReplicas = countTrue(machines, clusterv1.MachineUpToDateCondition)
 
 	status.Versions = versionsOf(machines)
 	status.Version = ""
@@ -182,7 +182,7 @@ func (o *observation) own() []*clusterv1.Machine {
 	return out
 }
 
-func counting(machines []*clusterv1.Machine, condition string) *int32 {
+func countTrue(machines []*clusterv1.Machine, condition string) *int32 {
 	n := int32(0)
 
 	for _, machine := range machines {
@@ -201,7 +201,7 @@ func setPlan(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision, p
 	}
 
 	if problem != "" && !strings.Contains(plan.Message, problem) {
-		plan.Message = joined(plan.Message, problem)
+		plan.Message = withCause(plan.Message, problem)
 	}
 
 	plan.Message = prose.ShortenTo(plan.Message, maxMessage)

@@ -24,7 +24,7 @@ import (
 
 // reportMachines writes the conditions of the Machines.
 func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, decision rollout.Decision) error {
-	var faults []error
+	var errs []error
 
 	for i, m := range seen.machines {
 		if !seen.snapshot.Machines[i].Ours {
@@ -32,22 +32,22 @@ func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, deci
 		}
 
 		if err := errors.Join(r.reportRemediation(ctx, m, decision.Remediation), r.reportHealth(ctx, seen, m)); err != nil {
-			faults = append(faults, fmt.Errorf("machine %s: report: %w", m.object.Name, err))
+			errs = append(errs, fmt.Errorf("machine %s: report: %w", m.object.Name, err))
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // reportHealth applies Ichor's conditions without a lock, which would keep conflicting with Cluster API's frequent
 // updates.
 func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *machine) error {
-	said := ours(m.object)
-	if equality.Semantic.DeepEqual(ours(m.stored), said) {
+	observed := ownedConditions(m.object)
+	if equality.Semantic.DeepEqual(ownedConditions(m.stored), observed) {
 		return nil
 	}
 
-	status, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&clusterv1.MachineStatus{Conditions: said})
+	status, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&clusterv1.MachineStatus{Conditions: observed})
 	if err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *mac
 	return nil
 }
 
-// ours returns the Machine conditions that only this controller writes.
-func ours(machine *clusterv1.Machine) []metav1.Condition {
+// ownedConditions returns the Machine conditions that only this controller writes.
+func ownedConditions(machine *clusterv1.Machine) []metav1.Condition {
 	return slices.DeleteFunc(slices.Clone(machine.Status.Conditions), func(c metav1.Condition) bool { return !slices.Contains(machineConditions, c.Type) })
 }
 
@@ -93,22 +93,22 @@ func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *ro
 		return err
 	}
 
-	if err := helper.Patch(ctx, after, patch.WithOwnedConditions{Conditions: []string{controlplanev1.MachineOwnerRemediatedCondition}}); err != nil && !gone(err) {
+	if err := helper.Patch(ctx, after, patch.WithOwnedConditions{Conditions: []string{controlplanev1.MachineOwnerRemediatedCondition}}); err != nil && !isOnlyNotFound(err) {
 		return err
 	}
 
 	return nil
 }
 
-// gone reports whether the only error is NotFound.
-func gone(err error) bool {
+// isOnlyNotFound reports whether the only error is NotFound.
+func isOnlyNotFound(err error) bool {
 	if apierrors.IsNotFound(err) {
 		return true
 	}
 
 	all, ok := err.(interface{ Errors() []error })
 
-	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !gone(part) })
+	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !isOnlyNotFound(part) })
 }
 
 // remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It returns
@@ -119,7 +119,7 @@ func remediation(machine *clusterv1.Machine, note *rollout.RemediationNote) func
 	switch {
 	case note != nil && note.Machine == machine.Name && asked:
 		return func(machine *clusterv1.Machine) {
-			say(machine, no(controlplanev1.MachineOwnerRemediatedCondition, note.Reason, note.Message), maxMachineMessage)
+			setCondition(machine, falseCondition(controlplanev1.MachineOwnerRemediatedCondition, note.Reason, note.Message), maxMachineMessage)
 		}
 	case asked && conditions.IsTrue(machine, clusterv1.MachineHealthCheckSucceededCondition) && machine.DeletionTimestamp.IsZero():
 		return func(machine *clusterv1.Machine) {

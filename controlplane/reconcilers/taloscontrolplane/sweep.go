@@ -29,20 +29,20 @@ func (r *Reconciler) sweep(ctx context.Context, seen *observation) error {
 		return fmt.Errorf("list TalosConfigs: %w", err)
 	}
 
-	var faults []error
+	var errs []error
 
 	for i := range configs.Items {
-		faults = append(faults, r.sweepOne(ctx, seen, &configs.Items[i]))
+		errs = append(errs, r.sweepOne(ctx, seen, &configs.Items[i]))
 	}
 
 	infrastructure, err := r.infrastructureMachines(ctx, seen)
-	faults = append(faults, err)
+	errs = append(errs, err)
 
 	for i := range infrastructure {
-		faults = append(faults, r.sweepOne(ctx, seen, &infrastructure[i]))
+		errs = append(errs, r.sweepOne(ctx, seen, &infrastructure[i]))
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // infrastructureMachines lists the control plane's objects of the current template's kind only.
@@ -60,7 +60,7 @@ func (r *Reconciler) infrastructureMachines(ctx context.Context, seen *observati
 	single := kind
 	single.Kind = strings.TrimSuffix(kind.Kind, "List")
 
-	err := seen.ofKind(ctx, single.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
+	err := seen.readKind(ctx, single.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", kind.Kind, err)
 	}

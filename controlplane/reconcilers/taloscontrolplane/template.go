@@ -45,8 +45,8 @@ func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object cl
 // kindReadTimeout limits a read of one kind. The first read waits for an informer, which never syncs without RBAC permissions.
 const kindReadTimeout = 5 * time.Second
 
-// ofKind skips kinds that already failed in this reconcile. NotFound is not a failure.
-func (o *observation) ofKind(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
+// readKind skips kinds that already failed in this reconcile. NotFound is not a failure.
+func (o *observation) readKind(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
 	if err := o.unread[kind]; err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (r *Reconciler) metadata(
 ) (*metav1.PartialObjectMetadata, error) {
 	metadata := &metav1.PartialObjectMetadata{}
 
-	err := seen.ofKind(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) error {
+	err := seen.readKind(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) error {
 		_, err := external.GetObjectFromContractVersionedRef(ctx, metadataReader{r.Client, metadata}, ref, namespace)
 
 		return err

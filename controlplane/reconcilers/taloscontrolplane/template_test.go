@@ -128,7 +128,7 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 			seen, reads := &observation{}, 0
 
 			for range 2 {
-				err := seen.ofKind(ctx, kind, func(context.Context) error {
+				err := seen.readKind(ctx, kind, func(context.Context) error {
 					reads++
 
 					return test.err

@@ -77,7 +77,7 @@ func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 
 // decode returns the Secret's bundle after verifying that it is complete.
 func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secrets.Bundle, error) {
-	if err := refuseMachines(secret); err != nil {
+	if err := rejectBootstrapData(secret); err != nil {
 		return nil, err
 	}
 
@@ -102,7 +102,7 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 // and otherwise returns a *FaultError.
 func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
-	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.makeOnce(ctx, cluster, config, contract) })
+	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.createBundle(ctx, cluster, config, contract) })
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *b
 	return made.(*corev1.Secret), nil
 }
 
-func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
+func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
 	// Another worker or process may have created a bundle that is not cached yet.
 	if existing, err := k.read(ctx, keyOf(cluster, secrets.BundleName(cluster.Name))); existing != nil || err != nil {
@@ -118,12 +118,12 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 	}
 
 	// Check for a lost bundle only after that read: machines may already use a bundle that another worker just created.
-	existing, err := k.foundInstead(ctx, cluster, k.refuseLostLive(ctx, cluster))
+	existing, err := k.confirmLost(ctx, cluster, k.checkNotLostLive(ctx, cluster))
 	if existing != nil {
 		return existing, nil
 	}
 
-	if err := k.unlessNamed(ctx, k.read, k.read, cluster, config, err); err != nil {
+	if err := k.unlessCopyable(ctx, k.read, k.read, cluster, config, err); err != nil {
 		return nil, err
 	}
 
@@ -154,7 +154,7 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 		k.proofs.Add(proof{bundle: inputs.ContentVersion(secret), object: copied}, true)
 	}
 
-	k.recordMade(cluster, secret, origin)
+	k.recordBundleCreated(cluster, secret, origin)
 	ctrl.LoggerFrom(ctx).Info("Created the cluster's secrets bundle", "Secret", klog.KObj(secret), "origin", origin)
 
 	return secret, nil
@@ -211,7 +211,7 @@ func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluste
 		return nil, copied, invalid(secretsRefError(config, fmt.Errorf("secret %s: key %q: %w", ref, secrets.BundleKey, err)))
 	}
 
-	if err := k.refuseShared(ctx, others, cluster, config, bundle); err != nil {
+	if err := k.rejectSharedBundle(ctx, others, cluster, config, bundle); err != nil {
 		return nil, copied, err
 	}
 
@@ -237,7 +237,7 @@ func (k *Keeper) supplied(ctx context.Context, read reader, cluster *clusterv1.C
 			continue
 		}
 
-		if err := refuseMachines(secret); err != nil {
+		if err := rejectBootstrapData(secret); err != nil {
 			return nil, err
 		}
 

@@ -33,7 +33,7 @@ func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, r
 	case apierrors.IsConflict(err):
 		return secrets.CARotation{}, err
 	case err != nil:
-		return secrets.CARotation{}, refusal(secret, "store the phase of the CA rotation", err)
+		return secrets.CARotation{}, redactedWriteError(secret, "store the phase of the CA rotation", err)
 	default:
 		return secrets.CARotationOf(next)
 	}

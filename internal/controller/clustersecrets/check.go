@@ -38,9 +38,9 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 
 	var found []error
 	if bundle == nil {
-		found = k.checkUnmade(ctx, reader, cluster, config)
+		found = k.checkBeforeCreation(ctx, reader, cluster, config)
 	} else {
-		found = k.checkMade(ctx, reader, cluster, config, bundle)
+		found = k.checkExisting(ctx, reader, cluster, config, bundle)
 	}
 
 	for _, each := range found {
@@ -54,8 +54,8 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 	return bundle != nil, faults, nil
 }
 
-// checkMade verifies an existing bundle and the Secrets that must match it.
-func (k *Keeper) checkMade(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
+// checkExisting verifies an existing bundle and the Secrets that must match it.
+func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret,
 ) []error {
 	bundle, err := k.Read(secret)
@@ -83,15 +83,15 @@ func (k *Keeper) checkMade(ctx context.Context, read reader, cluster *clusterv1.
 		}
 
 		all = append(all, derived)
-		found = append(found, k.agrees(cluster, bundle, inputs.ContentVersion(secret), derived))
+		found = append(found, k.checkMatchesBundle(cluster, bundle, inputs.ContentVersion(secret), derived))
 	}
 
-	return append(found, k.refuseLeftovers(ctx, cluster, all))
+	return append(found, k.rejectLeftovers(ctx, cluster, all))
 }
 
-// checkUnmade verifies the inputs of a bundle that does not exist yet.
-func (k *Keeper) checkUnmade(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig) []error {
-	if err := k.unlessNamed(ctx, read, k.find, cluster, config, k.refuseLost(ctx, cluster)); err != nil {
+// checkBeforeCreation verifies the inputs of a bundle that does not exist yet.
+func (k *Keeper) checkBeforeCreation(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig) []error {
+	if err := k.unlessCopyable(ctx, read, k.find, cluster, config, k.checkNotLost(ctx, cluster)); err != nil {
 		return []error{err}
 	}
 

@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// talosconfigLife is how long an administrator's certificate is valid.
-const talosconfigLife = 365 * 24 * time.Hour
+// talosconfigLifetime is how long an administrator's certificate is valid.
+const talosconfigLifetime = 365 * 24 * time.Hour
 
 // reader returns a Secret, or nil if it does not exist.
 type reader func(context.Context, client.ObjectKey) (*corev1.Secret, error)
@@ -71,7 +71,7 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 			continue
 		}
 
-		if err := k.agrees(cluster, bundle, made, secret); err != nil {
+		if err := k.checkMatchesBundle(cluster, bundle, made, secret); err != nil {
 			return nil, err
 		}
 
@@ -81,9 +81,9 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 	return found, nil
 }
 
-// agrees verifies an existing Secret against the bundle. A talosconfig may be user-managed; see renew.
-func (k *Keeper) agrees(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
-	if err := refuseMachines(secret); err != nil {
+// checkMatchesBundle verifies an existing Secret against the bundle. A talosconfig may be user-managed; see renew.
+func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
+	if err := rejectBootstrapData(secret); err != nil {
 		return err
 	}
 
@@ -116,12 +116,12 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 	all := slices.AppendSeq([]*corev1.Secret{bundleSecret}, maps.Values(found))
 
 	for _, secret := range made {
-		if _, err := k.giveEndpoints(ctx, cluster, secret); err != nil {
+		if _, err := k.setEndpoints(ctx, cluster, secret); err != nil {
 			return err
 		}
 	}
 
-	if err := k.refuseLeftovers(ctx, cluster, all); err != nil {
+	if err := k.rejectLeftovers(ctx, cluster, all); err != nil {
 		return err
 	}
 
@@ -146,7 +146,6 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 
 // make builds the Secrets missing from found, in derivedNames order.
 func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found map[string]*corev1.Secret) ([]*corev1.Secret, error) {
-
 	authorities, err := secrets.AuthoritySecrets(cluster, bundle)
 	if err != nil {
 		return nil, invalid(err)
@@ -159,7 +158,7 @@ func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found 
 	}
 
 	// No machine endpoints yet: a machine has no address before it has a config.
-	data, err := secrets.Talosconfig(bundle, cluster.Name, nil, talosconfigLife, k.clock.Now())
+	data, err := secrets.Talosconfig(bundle, cluster.Name, nil, talosconfigLifetime, k.clock.Now())
 	if err != nil {
 		return nil, invalid(err)
 	}
@@ -185,7 +184,7 @@ func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, 
 		return nil
 	}
 
-	if err := k.agrees(cluster, bundle, made, existing); err != nil {
+	if err := k.checkMatchesBundle(cluster, bundle, made, existing); err != nil {
 		return err
 	}
 

@@ -28,7 +28,7 @@ const (
 	actionKeep  = "KeepSecrets"
 )
 
-func (k *Keeper) recordMade(cluster *clusterv1.Cluster, secret *corev1.Secret, origin string) {
+func (k *Keeper) recordBundleCreated(cluster *clusterv1.Cluster, secret *corev1.Secret, origin string) {
 	if k.Made != nil {
 		k.Made()
 	}

@@ -35,7 +35,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 			return false, err
 		}
 
-		return true, lost(cluster, carries(cluster, carrier))
+		return true, lost(cluster, hasBootstrapData(cluster, carrier))
 	}
 
 	bundle, err := k.Read(secret)

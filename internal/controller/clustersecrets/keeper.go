@@ -133,7 +133,7 @@ func (k *Keeper) create(ctx context.Context, secret *corev1.Secret) (existing *c
 		err = CreateFault(ctx, k.client, secret, err)
 	}
 
-	return nil, told(secret, "create", err)
+	return nil, writeError(secret, "create", err)
 }
 
 func keyOf(cluster *clusterv1.Cluster, name string) client.ObjectKey {

@@ -22,15 +22,15 @@ import (
 // a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a move drops
 // it.
 func (k *Keeper) RefuseLost(ctx context.Context, cluster *clusterv1.Cluster) error {
-	_, err := k.foundInstead(ctx, cluster, k.refuseLost(ctx, cluster))
+	_, err := k.confirmLost(ctx, cluster, k.checkNotLost(ctx, cluster))
 
 	return err
 }
 
-// foundInstead confirms a lost-bundle error with a live read. It returns the Secret if it exists, and otherwise fault, which
+// confirmLost confirms a lost-bundle error with a live read. It returns the Secret if it exists, and otherwise fault, which
 // may be nil. A machine can appear before its bundle: their caches are independent, and another process may have created
 // both since the lookup.
-func (k *Keeper) foundInstead(ctx context.Context, cluster *clusterv1.Cluster, fault error) (*corev1.Secret, error) {
+func (k *Keeper) confirmLost(ctx context.Context, cluster *clusterv1.Cluster, fault error) (*corev1.Secret, error) {
 	if ReasonOf(fault) == "" {
 		return nil, fault
 	}
@@ -43,33 +43,33 @@ func (k *Keeper) foundInstead(ctx context.Context, cluster *clusterv1.Cluster, f
 	return nil, fault
 }
 
-// refuseLost is RefuseLost for a bundle that is known not to exist.
-func (k *Keeper) refuseLost(ctx context.Context, cluster *clusterv1.Cluster) error {
+// checkNotLost is RefuseLost for a bundle that is known not to exist.
+func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if Initialized(cluster) {
 		return lost(cluster, fmt.Sprintf("Cluster %s is initialized", cluster.Name))
 	}
 
-	return lostTo(ctx, cluster, k.carrier)
+	return lostIfUsed(ctx, cluster, k.carrier)
 }
 
-// refuseLostLive adds a live check to refuseLost, for use right before creating a bundle. The latest data Secret may not be
+// checkNotLostLive adds a live check to checkNotLost, for use right before creating a bundle. The latest data Secret may not be
 // cached yet.
-func (k *Keeper) refuseLostLive(ctx context.Context, cluster *clusterv1.Cluster) error {
-	if err := k.refuseLost(ctx, cluster); err != nil {
+func (k *Keeper) checkNotLostLive(ctx context.Context, cluster *clusterv1.Cluster) error {
+	if err := k.checkNotLost(ctx, cluster); err != nil {
 		return err
 	}
 
-	return lostTo(ctx, cluster, k.liveCarrier)
+	return lostIfUsed(ctx, cluster, k.liveDataSecretUser)
 }
 
-// lostTo returns a lost-bundle error if find names an object that uses the cluster's secrets.
-func lostTo(ctx context.Context, cluster *clusterv1.Cluster, find func(context.Context, *clusterv1.Cluster) (string, error)) error {
+// lostIfUsed returns a lost-bundle error if find names an object that uses the cluster's secrets.
+func lostIfUsed(ctx context.Context, cluster *clusterv1.Cluster, find func(context.Context, *clusterv1.Cluster) (string, error)) error {
 	carrier, err := find(ctx, cluster)
 	if carrier == "" || err != nil {
 		return err
 	}
 
-	return lost(cluster, carries(cluster, carrier))
+	return lost(cluster, hasBootstrapData(cluster, carrier))
 }
 
 // Initialized reports whether the control plane is initialized, after which the secrets must not be regenerated.
@@ -77,9 +77,9 @@ func Initialized(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// unlessNamed clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying regenerates
+// unlessCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying regenerates
 // nothing. The source Secret is required only while the copy is missing.
-func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, fault error) error {
+func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, fault error) error {
 	ref := userBundle(config)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
 		return fault
@@ -166,6 +166,6 @@ func lost(cluster *clusterv1.Cluster, because string) error {
 		secrets.BundleName(cluster.Name), because)}
 }
 
-func carries(cluster *clusterv1.Cluster, carrier string) string {
+func hasBootstrapData(cluster *clusterv1.Cluster, carrier string) string {
 	return fmt.Sprintf("%s of Cluster %s already has bootstrap data", carrier, cluster.Name)
 }

@@ -65,7 +65,7 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 		return apierrors.NewConflict(corev1.Resource("secrets"), secret.Name, fmt.Errorf("has been pinned to config contract %.6q in the meantime", theirs))
 	}
 
-	return refusal(secret, "set its owner and label", err)
+	return redactedWriteError(secret, "set its owner and label", err)
 }
 
 // owned returns the desired Secret, or nil if it is up to date.
@@ -117,9 +117,9 @@ func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	})
 }
 
-// refuseLeftovers rejects the Secrets of a deleted Cluster that await garbage collection, so that a new Cluster of the same
+// rejectLeftovers rejects the Secrets of a deleted Cluster that await garbage collection, so that a new Cluster of the same
 // name does not inherit them. It accepts those of a restored Cluster, whose machines already use them.
-func (k *Keeper) refuseLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
+func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
 	at := slices.IndexFunc(all, func(secret *corev1.Secret) bool { return isLeftover(secret, cluster) })
 	if at < 0 {
 		return nil
@@ -133,14 +133,14 @@ func (k *Keeper) refuseLeftovers(ctx context.Context, cluster *clusterv1.Cluster
 	return leftover(all[at], cluster)
 }
 
-// RefuseLeftover applies refuseLeftovers to a Secret returned by Find, which may be uncached.
+// RefuseLeftover applies rejectLeftovers to a Secret returned by Find, which may be uncached.
 func (k *Keeper) RefuseLeftover(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) error {
-	return k.refuseLeftovers(ctx, cluster, []*corev1.Secret{secret})
+	return k.rejectLeftovers(ctx, cluster, []*corev1.Secret{secret})
 }
 
-// refuseMachines rejects a bootstrap data Secret that occupies the name of a cluster Secret. This happens if a config of
+// rejectBootstrapData rejects a bootstrap data Secret that occupies the name of a cluster Secret. This happens if a config of
 // that name predates the Cluster.
-func refuseMachines(secret *corev1.Secret) error {
+func rejectBootstrapData(secret *corev1.Secret) error {
 	config := secrets.MachineOf(secret)
 	if config == "" {
 		return nil

@@ -34,21 +34,21 @@ func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secre
 		empty.Data[key] = placeholder
 	}
 
-	said := writer.Create(ctx, empty, client.DryRunAll)
-	if said == nil || secrets.AnswerOf(said) != secrets.AnswerOf(err) {
+	dryRunErr := writer.Create(ctx, empty, client.DryRunAll)
+	if dryRunErr == nil || secrets.AnswerOf(dryRunErr) != secrets.AnswerOf(err) {
 		return secrets.WithoutWords(err)
 	}
 
-	return said
+	return dryRunErr
 }
 
-// refusal wraps a Secret update error. It drops the API server's message, which may quote the Secret.
-func refusal(secret *corev1.Secret, verb string, err error) error {
-	return told(secret, verb, secrets.WithoutWords(err))
+// redactedWriteError wraps a Secret update error. It drops the API server's message, which may quote the Secret.
+func redactedWriteError(secret *corev1.Secret, verb string, err error) error {
+	return writeError(secret, verb, secrets.WithoutWords(err))
 }
 
-// told wraps an already sanitized error, as a *FaultError if the user may be able to fix it.
-func told(secret *corev1.Secret, verb string, err error) error {
+// writeError wraps an already sanitized error, as a *FaultError if the user may be able to fix it.
+func writeError(secret *corev1.Secret, verb string, err error) error {
 	if err == nil {
 		return nil
 	}

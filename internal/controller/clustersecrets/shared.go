@@ -15,13 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// refuseShared rejects a bundle that another Cluster in the namespace uses. Clusters with the same secrets share
+// rejectSharedBundle rejects a bundle that another Cluster in the namespace uses. Clusters with the same secrets share
 // administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated bundle.
 // No watch reports the other Cluster's deletion.
 //
 // others reads only uncached bundles, which may be new. Cached ones can number hundreds, and their IDs never change. Two
 // processes copying the same bundle at once would miss each other; leader election prevents that.
-func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
+func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle,
 ) error {
 	clusters := &clusterv1.ClusterList{}
@@ -48,7 +48,7 @@ func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clust
 			return err
 		}
 
-		if secret != nil && isOf(secret, bundle, k.clock) {
+		if secret != nil && holdsBundle(secret, bundle, k.clock) {
 			sharing = append(sharing, other.Name)
 		}
 	}
@@ -62,9 +62,9 @@ func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clust
 			"Cluster: give each Cluster its own bundle", config.Name, userBundle(config), slices.Min(sharing))}
 }
 
-// isOf reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in use. An
+// holdsBundle reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in use. An
 // unreadable bundle is reported on its own Cluster.
-func isOf(secret *corev1.Secret, bundle *secrets.Bundle, clock secrets.Clock) bool {
+func holdsBundle(secret *corev1.Secret, bundle *secrets.Bundle, clock secrets.Clock) bool {
 	theirs, err := secrets.Decode(secret.Data[secrets.BundleKey], clock)
 
 	return err == nil && theirs.Cluster != nil && theirs.Cluster.ID == bundle.Cluster.ID

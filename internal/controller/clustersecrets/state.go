@@ -63,7 +63,7 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 			return state, err
 		}
 
-		return state.with(k.refuseLost(ctx, cluster))
+		return state.with(k.checkNotLost(ctx, cluster))
 	}
 
 	state.Bundle = found[0]
@@ -78,7 +78,7 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 		return state.with(known.err)
 	}
 
-	return state.with(k.refuseLeftovers(ctx, cluster, found))
+	return state.with(k.rejectLeftovers(ctx, cluster, found))
 }
 
 // verifyAll checks a bundle Secret and the Secrets derived from it.
@@ -89,7 +89,7 @@ func (k *Keeper) verifyAll(cluster *clusterv1.Cluster, bundleSecret *corev1.Secr
 	}
 
 	for _, secret := range derived {
-		if err := k.agrees(cluster, bundle, inputs.ContentVersion(bundleSecret), secret); err != nil {
+		if err := k.checkMatchesBundle(cluster, bundle, inputs.ContentVersion(bundleSecret), secret); err != nil {
 			return err
 		}
 	}

@@ -78,7 +78,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 		changed = secrets.SettleRotation(wanted)
 	}
 
-	given, err := k.giveEndpoints(ctx, cluster, wanted)
+	given, err := k.setEndpoints(ctx, cluster, wanted)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -89,7 +89,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 
 	// The optimistic lock preserves concurrent writes, so only one of two renewals succeeds.
 	if err := k.client.Patch(ctx, wanted, objects.IfUnchanged(secret)); err != nil {
-		return time.Time{}, refusal(wanted, "renew", err)
+		return time.Time{}, redactedWriteError(wanted, "renew", err)
 	}
 
 	if review.Renew {
@@ -108,7 +108,7 @@ func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rot
 			secret.Name, secrets.TalosconfigKey, because))
 	}
 
-	data, err := secrets.RenewTalosconfig(secret.Data[secrets.TalosconfigKey], bundle, cluster.Name, talosconfigLife, k.clock.Now())
+	data, err := secrets.RenewTalosconfig(secret.Data[secrets.TalosconfigKey], bundle, cluster.Name, talosconfigLifetime, k.clock.Now())
 	if err == nil {
 		data, err = rotation.Trusting(data, cluster.Name)
 	}
@@ -124,9 +124,9 @@ func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rot
 	return nil
 }
 
-// giveEndpoints sets the endpoints of a talosconfig Secret and reports whether they changed. They are those of the TalosClusterConfig, or else
+// setEndpoints sets the endpoints of a talosconfig Secret and reports whether they changed. They are those of the TalosClusterConfig, or else
 // the addresses of the control-plane Machines.
-func (k *Keeper) giveEndpoints(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) (bool, error) {
+func (k *Keeper) setEndpoints(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) (bool, error) {
 	if secret.Name != secrets.TalosconfigName(cluster.Name) || ptr.Deref(secret.Immutable, false) {
 		return false, nil
 	}

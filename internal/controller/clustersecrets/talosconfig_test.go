@@ -27,7 +27,7 @@ func TestTalosconfigIsRenewedTwiceAYear(t *testing.T) {
 	next, err := d.keep()
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.writes).To(Equal(5), "the authorities, the service account key and the talosconfig")
-	d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLife/2), 5*time.Minute))
+	d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLifetime/2), 5*time.Minute))
 
 	d.writes = 0
 
@@ -103,7 +103,7 @@ func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	d.Expect(<-d.events.Events).To(ContainSubstring("certificate authority"))
 
 	// The nodes may still have the previous CA, if the bundle was restored from a backup. A later renewal keeps its talosconfig too.
-	d.clock.SetTime(birth.Add(talosconfigLife * 3 / 4))
+	d.clock.SetTime(birth.Add(talosconfigLifetime * 3 / 4))
 	_, err = d.keep()
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.writes).To(Equal(2))
@@ -120,7 +120,7 @@ func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
 	secret := d.secret("c-talosconfig")
 	secret.Immutable = new(true)
 	d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
-	d.clock.SetTime(birth.Add(talosconfigLife * 3 / 4))
+	d.clock.SetTime(birth.Add(talosconfigLifetime * 3 / 4))
 
 	d.writes = 0
 	_, err = d.keep()
@@ -138,7 +138,7 @@ func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
 	for range 3 {
 		next, err := d.keep()
 		d.Expect(err).NotTo(HaveOccurred())
-		d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLife/2), 5*time.Minute))
+		d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLifetime/2), 5*time.Minute))
 	}
 
 	d.Expect(d.writes).To(Equal(5), "nothing is regenerated")

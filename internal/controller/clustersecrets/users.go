@@ -42,15 +42,15 @@ func (k *Keeper) carrier(ctx context.Context, cluster *clusterv1.Cluster) (strin
 		return "", fmt.Errorf("list MachinePools: %w", err)
 	}
 
-	if carrier := carrierOf(cluster.Name, machines.Items, pools.Items); carrier != "" {
+	if carrier := firstUser(cluster.Name, machines.Items, pools.Items); carrier != "" {
 		return carrier, nil
 	}
 
-	return k.dataCarrier(ctx, cluster)
+	return k.dataSecretUser(ctx, cluster)
 }
 
-// dataCarrier names a TalosConfig of the cluster whose data Secret exists. It ignores status, which may have been lost.
-func (k *Keeper) dataCarrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+// dataSecretUser names a TalosConfig of the cluster whose data Secret exists. It ignores status, which may have been lost.
+func (k *Keeper) dataSecretUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := &corev1.SecretList{}
 
 	err := k.client.List(ctx, list, client.InNamespace(cluster.Namespace),
@@ -59,16 +59,16 @@ func (k *Keeper) dataCarrier(ctx context.Context, cluster *clusterv1.Cluster) (s
 		return "", fmt.Errorf("list Secrets: %w", err)
 	}
 
-	return firstThatIs(list, func(owner metav1.OwnerReference) (bool, error) {
+	return firstExistingOwner(list, func(owner metav1.OwnerReference) (bool, error) {
 		config, err := objects.Find[bootstrapv1.TalosConfig](ctx, k.client, cluster.Namespace, owner.Name)
 
 		return config != nil && config.UID == owner.UID, err
 	})
 }
 
-// liveCarrier is dataCarrier without the caches, which may lack a Secret just rendered from a since-deleted bundle. It reads
+// liveDataSecretUser is dataSecretUser without the caches, which may lack a Secret just rendered from a since-deleted bundle. It reads
 // only metadata.
-func (k *Keeper) liveCarrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+func (k *Keeper) liveDataSecretUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := metadataList(corev1.SchemeGroupVersion.WithKind(machineconfig.KindSecret))
 	if err := k.live.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
 		return "", &secrets.ReadError{Object: "Secrets", Err: err}
@@ -89,7 +89,7 @@ func (k *Keeper) liveCarrier(ctx context.Context, cluster *clusterv1.Cluster) (s
 		return found, nil
 	})
 
-	return firstThatIs(list, func(owner metav1.OwnerReference) (bool, error) {
+	return firstExistingOwner(list, func(owner metav1.OwnerReference) (bool, error) {
 		found, err := configs()
 
 		return found.Has(owner.UID), err
@@ -103,9 +103,9 @@ func metadataList(kind schema.GroupVersionKind) *metav1.PartialObjectMetadataLis
 	return list
 }
 
-// firstThatIs names the alphabetically first existing TalosConfig that controls a Secret in list. Secrets of deleted
+// firstExistingOwner names the alphabetically first existing TalosConfig that controls a Secret in list. Secrets of deleted
 // TalosConfigs await garbage collection and belong to no machine.
-func firstThatIs(list client.ObjectList, exists func(metav1.OwnerReference) (bool, error)) (string, error) {
+func firstExistingOwner(list client.ObjectList, exists func(metav1.OwnerReference) (bool, error)) (string, error) {
 	first := ""
 
 	err := meta.EachListItem(list, func(item runtime.Object) error {
@@ -144,17 +144,17 @@ func IsTalosConfig(ref metav1.OwnerReference) bool {
 	return group == bootstrapv1.GroupVersion.Group && ref.Kind == machineconfig.KindTalosConfig
 }
 
-func carrierOf(cluster string, machines []clusterv1.Machine, pools []clusterv1.MachinePool) string {
+func firstUser(cluster string, machines []clusterv1.Machine, pools []clusterv1.MachinePool) string {
 	var carriers []string
 
 	for i := range machines {
-		if machine := &machines[i]; machine.Spec.ClusterName == cluster && machineCarries(machine) {
+		if machine := &machines[i]; machine.Spec.ClusterName == cluster && machineUsesSecrets(machine) {
 			carriers = append(carriers, "Machine "+machine.Name)
 		}
 	}
 
 	for i := range pools {
-		if pool := &pools[i]; pool.Spec.ClusterName == cluster && poolCarries(pool) {
+		if pool := &pools[i]; pool.Spec.ClusterName == cluster && poolUsesSecrets(pool) {
 			carriers = append(carriers, "MachinePool "+pool.Name)
 		}
 	}
@@ -166,11 +166,11 @@ func carrierOf(cluster string, machines []clusterv1.Machine, pools []clusterv1.M
 	return slices.Min(carriers)
 }
 
-func machineCarries(machine *clusterv1.Machine) bool {
+func machineUsesSecrets(machine *clusterv1.Machine) bool {
 	return machine.Spec.Bootstrap.DataSecretName != nil || machine.Status.NodeRef.IsDefined()
 }
 
-func poolCarries(pool *clusterv1.MachinePool) bool {
+func poolUsesSecrets(pool *clusterv1.MachinePool) bool {
 	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
@@ -197,18 +197,18 @@ func CarrierOf(object client.Object) string {
 // and deletion.
 func CarrierChanged() predicate.Predicate {
 	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { return isCarrier(e.Object) },
-		UpdateFunc: func(e event.UpdateEvent) bool { return isCarrier(e.ObjectOld) != isCarrier(e.ObjectNew) },
-		DeleteFunc: func(e event.DeleteEvent) bool { return isCarrier(e.Object) },
+		CreateFunc: func(e event.CreateEvent) bool { return usesSecrets(e.Object) },
+		UpdateFunc: func(e event.UpdateEvent) bool { return usesSecrets(e.ObjectOld) != usesSecrets(e.ObjectNew) },
+		DeleteFunc: func(e event.DeleteEvent) bool { return usesSecrets(e.Object) },
 	}
 }
 
-func isCarrier(object client.Object) bool {
+func usesSecrets(object client.Object) bool {
 	switch object := object.(type) {
 	case *clusterv1.Machine:
-		return machineCarries(object)
+		return machineUsesSecrets(object)
 	case *clusterv1.MachinePool:
-		return poolCarries(object)
+		return poolUsesSecrets(object)
 	}
 
 	return CarrierOf(object) != ""

@@ -50,7 +50,7 @@ func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, carrierOf("c", test.machines, test.pools)); diff != "" {
+			if diff := cmp.Diff(test.want, firstUser("c", test.machines, test.pools)); diff != "" {
 				t.Error(diff)
 			}
 		})

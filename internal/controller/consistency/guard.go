@@ -21,8 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// pause is the requeue delay while the cache is stale.
-const pause = 100 * time.Millisecond
+// staleCacheDelay is the requeue delay while the cache is stale.
+const staleCacheDelay = 100 * time.Millisecond
 
 // Deferrer records a reconcile's writes and delays the next reconcile until they are cached.
 type Deferrer interface {
@@ -76,13 +76,13 @@ func (g *Guard) Deferrer(built Deferrer) Deferrer {
 
 // Reconcile calls the wrapped reconciler, or requeues if the object's recorded writes are not cached yet.
 func (g *Guard) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-	behind, err := g.behind(ctx, req.NamespacedName)
+	behind, err := g.hasUncachedWrites(ctx, req.NamespacedName)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
 
 	if behind {
-		return ctrl.Result{RequeueAfter: pause}, nil
+		return ctrl.Result{RequeueAfter: staleCacheDelay}, nil
 	}
 
 	return g.reconciler.Reconcile(ctx, req)
@@ -111,8 +111,8 @@ func (g *Guard) ClearConsistencyStore(key client.ObjectKey, _ types.UID) {
 	delete(g.written, key)
 }
 
-// behind reports whether any write recorded for the object is not cached yet.
-func (g *Guard) behind(ctx context.Context, key client.ObjectKey) (bool, error) {
+// hasUncachedWrites reports whether any write recorded for the object is not cached yet.
+func (g *Guard) hasUncachedWrites(ctx context.Context, key client.ObjectKey) (bool, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 

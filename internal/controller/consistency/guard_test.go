@@ -73,7 +73,7 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 					t.Errorf("error %v, want %v", err, test.fault)
 				}
 
-				if waits := result.RequeueAfter == pause; waits != test.behind {
+				if waits := result.RequeueAfter == staleCacheDelay; waits != test.behind {
 					t.Errorf("%+v; behind: %t", result, test.behind)
 				}
 

@@ -17,17 +17,17 @@ import (
 
 // Reader reads the inputs of machine configs. It may be used by many reconcilers at once.
 type Reader struct {
-	cache    client.Reader
-	live     client.Reader
-	metadata client.Reader
-	patches  *patchCache
-	looks    *looks
+	cache           client.Reader
+	live            client.Reader
+	metadata        client.Reader
+	patches         *patchCache
+	stalenessChecks *stalenessChecks
 }
 
 // NewReader returns a Reader. cache holds everything except user-provided Secrets and ConfigMaps. For those, metadata tracks
 // existence and versions, and live reads the values.
 func NewReader(cache, live, metadata client.Reader) *Reader {
-	return &Reader{cache: cache, live: live, metadata: metadata, patches: newPatchCache(), looks: newLooks()}
+	return &Reader{cache: cache, live: live, metadata: metadata, patches: newPatchCache(), stalenessChecks: newStalenessChecks()}
 }
 
 // Subject is the machine whose config is to be rendered.

@@ -26,7 +26,7 @@ import (
 // "". Caches are independent, so a Machine can appear before a patch created just ahead of it. Call Behind before rendering
 // a config that is never rendered again. It costs one metadata list per kind, shared by concurrent callers.
 func (r *Reader) Behind(ctx context.Context, namespace string) (string, error) {
-	return r.looks.after(namespace, func() (string, error) { return r.firstStale(ctx, namespace) })
+	return r.stalenessChecks.after(namespace, func() (string, error) { return r.firstStale(ctx, namespace) })
 }
 
 func (r *Reader) firstStale(ctx context.Context, namespace string) (string, error) {
@@ -38,7 +38,7 @@ func (r *Reader) firstStale(ctx context.Context, namespace string) (string, erro
 		{machineconfig.KindTalosStorage, &bootstrapv1.TalosStorageList{}},
 		{machineconfig.KindTalosConfigPatch, &bootstrapv1.TalosConfigPatchList{}},
 	} {
-		name, err := r.behind(ctx, namespace, each.kind, each.cached)
+		name, err := r.staleObject(ctx, namespace, each.kind, each.cached)
 		if err != nil {
 			return "", err
 		}
@@ -51,8 +51,8 @@ func (r *Reader) firstStale(ctx context.Context, namespace string) (string, erro
 	return "", nil
 }
 
-// behind names one stale object of a kind.
-func (r *Reader) behind(ctx context.Context, namespace, kind string, cached client.ObjectList) (string, error) {
+// staleObject names one stale object of a kind.
+func (r *Reader) staleObject(ctx context.Context, namespace, kind string, cached client.ObjectList) (string, error) {
 	live := &metav1.PartialObjectMetadataList{}
 	live.SetGroupVersionKind(bootstrapv1.GroupVersion.WithKind(kind + "List"))
 
@@ -108,28 +108,30 @@ func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetada
 	return slices.Min(names)
 }
 
-// maxLooks limits the namespaces tracked by looks. An eviction costs one extra check.
-const maxLooks = 1024
+// maxStalenessChecks limits the namespaces tracked by stalenessChecks. An eviction costs one extra check.
+const maxStalenessChecks = 1024
 
-// looks shares a staleness check among concurrent callers in a namespace.
-type looks struct {
+// stalenessChecks shares a staleness check among concurrent callers in a namespace.
+type stalenessChecks struct {
 	begun       atomic.Int64
-	byNamespace *lru.Cache[string, *look]
+	byNamespace *lru.Cache[string, *stalenessCheck]
 }
 
-// look is the latest check of a namespace.
-type look struct {
+// stalenessCheck is the latest check of a namespace.
+type stalenessCheck struct {
 	mu     sync.Mutex
 	number int64
 	found  string
 	err    error
 }
 
-func newLooks() *looks { return &looks{byNamespace: lru.New[string, *look](maxLooks)} }
+func newStalenessChecks() *stalenessChecks {
+	return &stalenessChecks{byNamespace: lru.New[string, *stalenessCheck](maxStalenessChecks)}
+}
 
 // after returns the result of a check that started after this call, reusing another caller's if possible.
-func (l *looks) after(namespace string, find func() (string, error)) (string, error) {
-	called, last := l.begun.Load(), l.byNamespace.GetOrAdd(namespace, &look{})
+func (l *stalenessChecks) after(namespace string, find func() (string, error)) (string, error) {
+	called, last := l.begun.Load(), l.byNamespace.GetOrAdd(namespace, &stalenessCheck{})
 
 	last.mu.Lock()
 	defer last.mu.Unlock()

@@ -98,16 +98,16 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	const many = 50
 
 	var (
-		g       = NewWithT(t)
-		looks   = newLooks()
-		count   atomic.Int64
-		entered = make(chan struct{})
-		leave   = make(chan struct{})
-		done    sync.WaitGroup
+		g               = NewWithT(t)
+		stalenessChecks = newStalenessChecks()
+		count           atomic.Int64
+		entered         = make(chan struct{})
+		leave           = make(chan struct{})
+		done            sync.WaitGroup
 	)
 
 	done.Go(func() {
-		_, _ = looks.after("ns", func() (string, error) {
+		_, _ = stalenessChecks.after("ns", func() (string, error) {
 			close(entered)
 			<-leave
 
@@ -123,7 +123,7 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 		done.Go(func() {
 			waiting <- struct{}{}
 
-			got, err := looks.after("ns", func() (string, error) {
+			got, err := stalenessChecks.after("ns", func() (string, error) {
 				count.Add(1)
 
 				return "new", nil
@@ -139,7 +139,7 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	}
 
 	// Reads are shared per namespace, so a caller for another namespace does not wait for the blocked read.
-	got, err := looks.after("other", func() (string, error) { return "other", nil })
+	got, err := stalenessChecks.after("other", func() (string, error) { return "other", nil })
 	g.Expect(got, err).To(Equal("other"))
 
 	close(leave)
@@ -163,13 +163,13 @@ func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 		"other callers timed out":     {fmt.Errorf("list: %w", context.DeadlineExceeded), "ours"},
 		"other callers were canceled": {context.Canceled, "ours"},
 	} {
-		looks := newLooks()
+		stalenessChecks := newStalenessChecks()
 
 		// Preset the result of another caller's read, as if that read had started and finished while this caller was waiting for its turn.
-		last := looks.byNamespace.GetOrAdd("ns", &look{})
+		last := stalenessChecks.byNamespace.GetOrAdd("ns", &stalenessCheck{})
 		last.number, last.found, last.err = 7, "theirs", test.err
 
-		if got, _ := looks.after("ns", func() (string, error) { return "ours", nil }); got != test.want {
+		if got, _ := stalenessChecks.after("ns", func() (string, error) { return "ours", nil }); got != test.want {
 			t.Errorf("%s: got %s", name, got)
 		}
 	}

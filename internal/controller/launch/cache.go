@@ -40,18 +40,18 @@ func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cac
 		return nil, fmt.Errorf("cache of the metadata of Secrets and ConfigMaps: %w", err)
 	}
 
-	if err := mgr.Add(unledCache{metadata}); err != nil {
+	if err := mgr.Add(standbyCache{metadata}); err != nil {
 		return nil, fmt.Errorf("cache of the metadata of Secrets and ConfigMaps: %w", err)
 	}
 
 	return metadata, nil
 }
 
-// unledCache runs without leader election, like the manager's cache, so that a new leader starts with a warm cache.
-type unledCache struct{ cache.Cache }
+// standbyCache runs without leader election, like the manager's cache, so that a new leader starts with a warm cache.
+type standbyCache struct{ cache.Cache }
 
 // NeedLeaderElection is false.
-func (unledCache) NeedLeaderElection() bool { return false }
+func (standbyCache) NeedLeaderElection() bool { return false }
 
 // within restricts a cache to namespace, unless it is empty. The cache then makes namespaced requests, so namespaced RBAC
 // permissions suffice. DefaultNamespaces would too, but Cluster API's controller cannot read the resource version of its

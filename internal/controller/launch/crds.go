@@ -18,26 +18,26 @@ import (
 )
 
 const (
-	// definitionsTimeout limits the wait for CRDs. Ichor's are installed with the manager and served within seconds. The
+	// crdTimeout limits the wait for CRDs. Ichor's are installed with the manager and served within seconds. The
 	// Deployments' startup probes allow more time than this.
-	definitionsTimeout  = time.Minute
-	definitionsInterval = 250 * time.Millisecond
+	crdTimeout      = time.Minute
+	crdPollInterval = 250 * time.Millisecond
 )
 
-// awaitDefinitions returns a RESTMapper provider that waits until the objects' CRDs are served. CRDs and Deployment are
+// waitForCRDs returns a RESTMapper provider that waits until the objects' CRDs are served. CRDs and Deployment are
 // installed together, so the manager may start first and would otherwise exit and restart with backoff.
-func awaitDefinitions(ctx context.Context, scheme *runtime.Scheme, objects []client.Object) func(*rest.Config, *http.Client) (meta.RESTMapper, error) {
+func waitForCRDs(ctx context.Context, scheme *runtime.Scheme, objects []client.Object) func(*rest.Config, *http.Client) (meta.RESTMapper, error) {
 	return func(config *rest.Config, httpClient *http.Client) (meta.RESTMapper, error) {
 		mapper, err := apiutil.NewDynamicRESTMapper(config, httpClient)
 		if err != nil {
 			return nil, err
 		}
 
-		ctx, cancel := context.WithTimeout(ctx, definitionsTimeout)
+		ctx, cancel := context.WithTimeout(ctx, crdTimeout)
 		defer cancel()
 
 		for _, object := range objects {
-			if err := awaitDefinition(ctx, mapper, scheme, object); err != nil {
+			if err := waitForCRD(ctx, mapper, scheme, object); err != nil {
 				return nil, err
 			}
 		}
@@ -46,15 +46,15 @@ func awaitDefinitions(ctx context.Context, scheme *runtime.Scheme, objects []cli
 	}
 }
 
-func awaitDefinition(ctx context.Context, mapper meta.RESTMapper, scheme *runtime.Scheme, object client.Object) error {
+func waitForCRD(ctx context.Context, mapper meta.RESTMapper, scheme *runtime.Scheme, object client.Object) error {
 	kind, err := apiutil.GVKForObject(object, scheme)
 	if err != nil {
 		return err
 	}
 
-	told := false
+	logged := false
 
-	err = wait.PollUntilContextCancel(ctx, definitionsInterval, true, func(context.Context) (bool, error) {
+	err = wait.PollUntilContextCancel(ctx, crdPollInterval, true, func(context.Context) (bool, error) {
 		switch _, err := mapper.RESTMapping(kind.GroupKind(), kind.Version); {
 		case err == nil:
 			return true, nil
@@ -62,10 +62,10 @@ func awaitDefinition(ctx context.Context, mapper meta.RESTMapper, scheme *runtim
 			return false, fmt.Errorf("discover API resources: %w", err)
 		}
 
-		if !told {
+		if !logged {
 			klog.Background().Info("Waiting for the API server to serve a CRD", "kind", kind.Kind, "groupVersion", kind.GroupVersion().String())
 
-			told = true
+			logged = true
 		}
 
 		return false, nil

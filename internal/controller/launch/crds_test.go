@@ -38,7 +38,7 @@ func TestStartupProbeOutlastsTheWaitForCRDs(t *testing.T) {
 			g.Expect(probe).To(HaveField("HTTPGet.Path", "/healthz"))
 
 			patience := time.Duration(probe.PeriodSeconds*probe.FailureThreshold) * time.Second
-			g.Expect(patience).To(BeNumerically(">=", definitionsTimeout+15*time.Second), "the manager's own start is in it")
+			g.Expect(patience).To(BeNumerically(">=", crdTimeout+15*time.Second), "the manager's own start is in it")
 		})
 	}
 }
@@ -65,7 +65,7 @@ func TestWaitForCRDsEndsOnForbiddenOrCancel(t *testing.T) {
 		httpClient, err := rest.HTTPClientFor(config)
 		g.Expect(err).NotTo(HaveOccurred())
 
-		_, err = awaitDefinitions(ctx, clientgoscheme.Scheme, []client.Object{&appsv1.Deployment{}})(config, httpClient)
+		_, err = waitForCRDs(ctx, clientgoscheme.Scheme, []client.Object{&appsv1.Deployment{}})(config, httpClient)
 
 		return err
 	}
@@ -81,14 +81,14 @@ func TestWaitForCRDsEndsOnForbiddenOrCancel(t *testing.T) {
 	t.Run("ended", func(t *testing.T) {
 		g := NewWithT(t)
 
-		ctx, cancel := context.WithTimeout(t.Context(), definitionsInterval)
+		ctx, cancel := context.WithTimeout(t.Context(), crdPollInterval)
 		defer cancel()
 
 		began := time.Now()
 		g.Expect(await(ctx, g, http.StatusOK, groups)).To(MatchError(ContainSubstring("Deployment of apps/v1 is not served; install")))
 
 		if tier.Long() {
-			g.Expect(time.Since(began)).To(BeNumerically("<", definitionsTimeout/2))
+			g.Expect(time.Since(began)).To(BeNumerically("<", crdTimeout/2))
 		}
 	})
 }

@@ -66,7 +66,7 @@ func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Opti
 		return nil, err
 	}
 
-	managerOptions.MapperProvider = awaitDefinitions(ctx, m.Scheme, slices.AppendSeq([]client.Object{m.Kind}, maps.Keys(m.Objects)))
+	managerOptions.MapperProvider = waitForCRDs(ctx, m.Scheme, slices.AppendSeq([]client.Object{m.Kind}, maps.Keys(m.Objects)))
 
 	for _, each := range change {
 		each(&managerOptions)

@@ -147,22 +147,22 @@ func (o *Options) addWebhookFlags(set *pflag.FlagSet) {
 
 // Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
-	faults := append(checkVerbosities(o.logs), AtLeast("concurrency", o.Concurrency, 1), AtLeast("sync-period", o.SyncPeriod, time.Second))
+	errs := append(checkVerbosities(o.logs), AtLeast("concurrency", o.Concurrency, 1), AtLeast("sync-period", o.SyncPeriod, time.Second))
 
 	if o.WebhookPort < 1 || o.WebhookPort > maxPort {
-		faults = append(faults, fmt.Errorf("--webhook-port is %d: set a port from 1 to %d", o.WebhookPort, maxPort))
+		errs = append(errs, fmt.Errorf("--webhook-port is %d: set a port from 1 to %d", o.WebhookPort, maxPort))
 	}
 
 	if o.KubeAPIQPS > 0 {
-		faults = append(faults, AtLeast("kube-api-burst", o.KubeAPIBurst, 1))
+		errs = append(errs, AtLeast("kube-api-burst", o.KubeAPIBurst, 1))
 	}
 
 	if o.LeaderElect && (o.LeaseDuration <= o.RenewDeadline || o.RenewDeadline <= o.Retry) {
-		faults = append(faults, fmt.Errorf("--leader-elect-lease-duration (%s) must be longer than --leader-elect-renew-deadline (%s), which must "+
+		errs = append(errs, fmt.Errorf("--leader-elect-lease-duration (%s) must be longer than --leader-elect-renew-deadline (%s), which must "+
 			"be longer than --leader-elect-retry-period (%s)", o.LeaseDuration, o.RenewDeadline, o.Retry))
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // AtLeast rejects a flag whose value is below the minimum.

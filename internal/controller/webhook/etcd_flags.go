@@ -19,8 +19,8 @@ import (
 // etcd37 is the first Talos minor with etcd 3.7, which removed some flags.
 const etcd37 = 14
 
-// lookBound is the timeout for best-effort reads of other objects.
-const lookBound = 2 * time.Second
+// listTimeout is the timeout for best-effort reads of other objects.
+const listTimeout = 2 * time.Second
 
 // NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. It is false for an empty or invalid
 // value.
@@ -38,7 +38,7 @@ func NeedsLaterEtcd(talosOrContract string) bool {
 // starting. It only warns, because the patches can be fixed later and affected machines get no config until then. Errors
 // listing the patches are ignored.
 func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field string, applies func(*bootstrapv1.TalosConfigPatch) bool) []string {
-	ctx, cancel := context.WithTimeout(ctx, lookBound)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 
 	patches := &bootstrapv1.TalosConfigPatchList{}

@@ -16,9 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-// broughtBy returns the errors that an update introduces: new ones and those in changed fields. An error in a document or
+// introducedBy returns the errors that an update introduces: new ones and those in changed fields. An error in a document or
 // list entry belongs to the whole entry, even if the entry moved.
-func broughtBy(before, after client.Object, old, found []validation.Fault) ([]validation.Fault, error) {
+func introducedBy(before, after client.Object, old, found []validation.Fault) ([]validation.Fault, error) {
 	if len(old) == 0 {
 		return found, nil
 	}
@@ -45,18 +45,18 @@ func broughtBy(before, after client.Object, old, found []validation.Fault) ([]va
 		known[identify(fault)] = append(known[identify(fault)], fault.Field)
 	}
 
-	var brought []validation.Fault
+	var introduced []validation.Fault
 
 	for _, fault := range found {
 		value := at(is, fault.Field)
 		unchanged := func(oldField string) bool { return equality.Semantic.DeepEqual(at(was, oldField), value) }
 
 		if !slices.ContainsFunc(known[identify(fault)], unchanged) {
-			brought = append(brought, fault)
+			introduced = append(introduced, fault)
 		}
 	}
 
-	return brought, nil
+	return introduced, nil
 }
 
 // listOf is the field without the index at its end: "spec.documents" of "spec.documents[3]".

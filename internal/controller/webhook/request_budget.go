@@ -27,31 +27,31 @@ const (
 // seconds for the response; a stalled client must not hold the budget that long.
 const readTimeout = 2 * time.Second
 
-// Room caps the total size of the admission requests that a manager processes concurrently.
-type Room struct {
+// RequestLimiter caps the total size of the admission requests that a manager processes concurrently.
+type RequestLimiter struct {
 	ordinary, large *semaphore.Weighted
 	readTimeout     time.Duration
 }
 
-// NewRoom returns a Room for the webhooks of one manager.
-func NewRoom() *Room {
-	return &Room{semaphore.NewWeighted(maxOrdinaryAtOnce), semaphore.NewWeighted(maxLargeAtOnce), readTimeout}
+// NewRequestLimiter returns a RequestLimiter for the webhooks of one manager.
+func NewRequestLimiter() *RequestLimiter {
+	return &RequestLimiter{semaphore.NewWeighted(maxOrdinaryAtOnce), semaphore.NewWeighted(maxLargeAtOnce), readTimeout}
 }
 
-// within makes each request wait for budget, or until it is canceled, before its body is read. The body must then arrive
+// limit makes each request wait for budget, or until it is canceled, before its body is read. The body must then arrive
 // within the read timeout.
-func (r *Room) within(next http.Handler) http.Handler {
+func (r *RequestLimiter) limit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
-		room, size := r.of(request)
+		limiter, size := r.of(request)
 
-		if err := room.Acquire(request.Context(), size); err != nil {
+		if err := limiter.Acquire(request.Context(), size); err != nil {
 			http.Error(out, "too many concurrent admission requests: try again", http.StatusServiceUnavailable)
 
 			return
 		}
-		defer room.Release(size)
+		defer limiter.Release(size)
 
-		if err := r.hurry(out, request); err != nil {
+		if err := r.setBodyDeadline(out, request); err != nil {
 			http.Error(out, "cannot set a read deadline for the request", http.StatusInternalServerError)
 
 			return
@@ -62,7 +62,7 @@ func (r *Room) within(next http.Handler) http.Handler {
 }
 
 // of returns the request's semaphore and weight. A request of unknown length takes the whole large budget.
-func (r *Room) of(request *http.Request) (*semaphore.Weighted, int64) {
+func (r *RequestLimiter) of(request *http.Request) (*semaphore.Weighted, int64) {
 	switch size := request.ContentLength; {
 	case size < 0 || size > maxLargeAtOnce:
 		return r.large, maxLargeAtOnce
@@ -73,9 +73,9 @@ func (r *Room) of(request *http.Request) (*semaphore.Weighted, int64) {
 	}
 }
 
-// hurry sets a deadline for reading the body only. The server clears it at the end of the body, when it starts watching for
+// setBodyDeadline sets a deadline for reading the body only. The server clears it at the end of the body, when it starts watching for
 // a disconnect, and at the end of the request.
-func (r *Room) hurry(out http.ResponseWriter, request *http.Request) error {
+func (r *RequestLimiter) setBodyDeadline(out http.ResponseWriter, request *http.Request) error {
 	if request.Body == nil || request.Body == http.NoBody {
 		return nil
 	}

@@ -24,8 +24,8 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	g.SetDefaultEventuallyTimeout(time.Minute)
 
 	entered, leave := make(chan int64, 4), make(chan struct{})
-	room := NewRoom()
-	handler := room.within(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+	limiter := NewRequestLimiter()
+	handler := limiter.limit(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 		entered <- request.ContentLength
 
 		if request.Header.Get("Wait") != "" {
@@ -63,9 +63,9 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 
 	// Wait until the request is queued. One byte of the budget is free, but acquiring it fails once a request is waiting.
 	g.Eventually(func() bool {
-		free := room.large.TryAcquire(1)
+		free := limiter.large.TryAcquire(1)
 		if free {
-			room.large.Release(1)
+			limiter.large.Release(1)
 		}
 
 		return free
@@ -106,12 +106,12 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
 
-			room := NewRoom()
-			g.Expect(room.readTimeout).To(And(Equal(readTimeout), BeNumerically("<=", 2*time.Second)), "a fraction of what the API server waits")
-			room.readTimeout = time.Second // enough for a mebibyte, even on a busy host
+			limiter := NewRequestLimiter()
+			g.Expect(limiter.readTimeout).To(And(Equal(readTimeout), BeNumerically("<=", 2*time.Second)), "a fraction of what the API server waits")
+			limiter.readTimeout = time.Second // enough for a mebibyte, even on a busy host
 
 			failed, entered := make(chan error, 1), make(chan struct{}, 1)
-			server := httptest.NewUnstartedServer(room.within(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
+			server := httptest.NewUnstartedServer(limiter.limit(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 				if request.Header.Get("Silent") != "" {
 					entered <- struct{}{}
 
@@ -126,7 +126,7 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 				select {
 				case <-request.Context().Done():
 					err = request.Context().Err()
-				case <-time.After(2 * room.readTimeout):
+				case <-time.After(2 * limiter.readTimeout):
 				}
 
 				_, _ = fmt.Fprintf(out, "%d %v", len(body), err)

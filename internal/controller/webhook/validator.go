@@ -26,11 +26,11 @@ import (
 
 // Validator is the webhook of one kind.
 type Validator[T client.Object] struct {
-	// Room is the request budget shared by the manager's webhooks.
-	Room *Room
+	// RequestLimiter is the request budget shared by the manager's webhooks.
+	RequestLimiter *RequestLimiter
 
-	// Look validates an object in isolation.
-	Look func(T) validation.Report
+	// Validate validates an object in isolation.
+	Validate func(T) validation.Report
 
 	// Spec returns the object's spec. Updates that leave it unchanged are not validated.
 	Spec func(T) any
@@ -38,9 +38,9 @@ type Validator[T client.Object] struct {
 	// Change validates a spec change. If nil, every change is allowed.
 	Change func(request admission.Request, before, after T) (field.ErrorList, []string)
 
-	// Around, if set, returns warnings that depend on other objects. before is nil on create. It must be fast and return
+	// Warnings, if set, returns warnings that depend on other objects. before is nil on create. It must be fast and return
 	// nothing if it cannot read them.
-	Around func(ctx context.Context, before, after T) []string
+	Warnings func(ctx context.Context, before, after T) []string
 
 	// Dependent finds errors that depend on other objects. It may be nil, and must return nothing if it cannot read them.
 	Dependent func(ctx context.Context, object T) []validation.Fault
@@ -67,7 +67,7 @@ func Register[T client.Object](mgr ctrl.Manager, object T, validator Validator[T
 		return base.WithValues(gvk.Kind, klog.KRef(request.Namespace, request.Name), "user", request.UserInfo.Username, "requestID", request.UID)
 	}
 
-	mgr.GetWebhookServer().Register(pathOf(gvk), validator.Room.within(webhook))
+	mgr.GetWebhookServer().Register(pathOf(gvk), validator.RequestLimiter.limit(webhook))
 
 	return nil
 }
@@ -92,14 +92,14 @@ func (v *Validator[T]) ValidateCreate(ctx context.Context, object T) (admission.
 
 	var nothing T
 
-	return append(capWarnings(report.Sentences()), v.around(ctx, nothing, object)...), v.invalid(object, errorsOf(report.Faults))
+	return append(capWarnings(report.Sentences()), v.crossObjectWarnings(ctx, nothing, object)...), v.invalid(object, errorsOf(report.Faults))
 }
 
 func (v *Validator[T]) check(ctx context.Context, object T) validation.Report {
-	report := v.Look(object)
+	report := v.Validate(object)
 
 	if v.Dependent != nil {
-		ctx, cancel := context.WithTimeout(ctx, lookBound)
+		ctx, cancel := context.WithTimeout(ctx, listTimeout)
 		defer cancel()
 
 		report.Faults = append(report.Faults, v.Dependent(ctx, object)...)
@@ -108,12 +108,12 @@ func (v *Validator[T]) check(ctx context.Context, object T) validation.Report {
 	return report
 }
 
-func (v *Validator[T]) around(ctx context.Context, before, after T) admission.Warnings {
-	if v.Around == nil {
+func (v *Validator[T]) crossObjectWarnings(ctx context.Context, before, after T) admission.Warnings {
+	if v.Warnings == nil {
 		return nil
 	}
 
-	return capWarnings(v.Around(ctx, before, after))
+	return capWarnings(v.Warnings(ctx, before, after))
 }
 
 // ValidateUpdate rejects forbidden changes and new errors. Like Kubernetes validation ratcheting, it tolerates existing
@@ -137,7 +137,7 @@ func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (adm
 	faults := report.Faults
 
 	if len(faults) > 0 {
-		if faults, err = broughtBy(before, after, v.check(ctx, before).Faults, faults); err != nil {
+		if faults, err = introducedBy(before, after, v.check(ctx, before).Faults, faults); err != nil {
 			return nil, err
 		}
 	}
@@ -150,7 +150,7 @@ func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (adm
 		warnings = append(warnings, capWarnings(suspicious)...)
 	}
 
-	warnings = append(warnings, v.around(ctx, before, after)...)
+	warnings = append(warnings, v.crossObjectWarnings(ctx, before, after)...)
 
 	return warnings, v.invalid(after, errs)
 }

@@ -152,7 +152,7 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 		rec.pop()
 
 		if err != nil {
-			return under(f.name, err)
+			return atField(f.name, err)
 		}
 	}
 

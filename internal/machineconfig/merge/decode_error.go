@@ -40,7 +40,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 
 		for _, f := range s.fields {
 			if err := firstScalarError(f.presence, p.fields[f.index].plan, secrets.child(p.fields[f.index].name)); err != nil {
-				return under(p.fields[f.index].name, err)
+				return atField(p.fields[f.index].name, err)
 			}
 		}
 
@@ -48,7 +48,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	case shapeMap:
 		for _, k := range s.keys {
 			if err := firstScalarError(k.presence, p.elem, secrets.element(k.key)); err != nil {
-				return under(k.key, err)
+				return atField(k.key, err)
 			}
 		}
 
@@ -56,7 +56,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	case shapeList:
 		for i, item := range s.items {
 			if err := firstScalarError(item, p.elem, secrets.element("")); err != nil {
-				return under(strconv.Itoa(i), err)
+				return atField(strconv.Itoa(i), err)
 			}
 		}
 

@@ -110,14 +110,14 @@ func (t *deletionTaker) walkMap(node *yaml.Node, path []string, inList bool, dep
 		key, value := node.Content[i], node.Content[i+1]
 
 		if key.Value == "$patch" {
-			return false, under("$patch", at(value, errors.New(`the only $patch is "delete"`)))
+			return false, atField("$patch", at(value, errors.New(`the only $patch is "delete"`)))
 		}
 
 		sub := append(slices.Clone(path), key.Value)
 
 		if isDelete(value) {
 			if inList {
-				return false, under(key.Value, at(value, errors.New("a field inside a list element cannot be deleted; "+
+				return false, atField(key.Value, at(value, errors.New("a field inside a list element cannot be deleted; "+
 					"delete the element, or use a deletion with a path")))
 			}
 
@@ -129,7 +129,7 @@ func (t *deletionTaker) walkMap(node *yaml.Node, path []string, inList bool, dep
 
 		gone, err := t.walk(value, sub, inList, depth+1)
 		if err != nil {
-			return false, under(key.Value, err)
+			return false, atField(key.Value, err)
 		}
 
 		if gone {
@@ -152,13 +152,13 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 
 		if isDelete(item) {
 			if inList {
-				return false, under(strconv.Itoa(i), at(item, errors.New("an element of a list inside a list element cannot be deleted; "+
+				return false, atField(strconv.Itoa(i), at(item, errors.New("an element of a list inside a list element cannot be deleted; "+
 					"use a deletion with a path")))
 			}
 
 			key, value, err := selectorOf(item)
 			if err != nil {
-				return false, under(strconv.Itoa(i), err)
+				return false, atField(strconv.Itoa(i), err)
 			}
 
 			t.out = append(t.out, Deletion{Tokens: slices.Clone(path), Key: key, Value: value, Line: item.Line})
@@ -168,7 +168,7 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 		}
 
 		if _, err := t.walk(item, append(slices.Clone(path), strconv.Itoa(i)), true, depth+1); err != nil {
-			return false, under(strconv.Itoa(i), err)
+			return false, atField(strconv.Itoa(i), err)
 		}
 
 		i++
@@ -191,7 +191,7 @@ func selectorOf(node *yaml.Node) (key, value string, err error) {
 		}
 
 		if v.Kind != yaml.ScalarNode {
-			return "", "", under(k.Value, at(v, fmt.Errorf("want a value that selects the element to delete, found %s", describeNode(v))))
+			return "", "", atField(k.Value, at(v, fmt.Errorf("want a value that selects the element to delete, found %s", describeNode(v))))
 		}
 
 		return k.Value, v.Value, nil

@@ -77,8 +77,8 @@ func (p *plan) below(token string) *plan {
 	return nil
 }
 
-// byField splits a list element selector such as "path=/etc/hosts". It returns an empty key for any other token.
-func byField(token string) (key, value string) {
+// splitFieldSelector splits a list element selector such as "path=/etc/hosts". It returns an empty key for any other token.
+func splitFieldSelector(token string) (key, value string) {
 	key, value, ok := strings.Cut(token, "=")
 	if !ok {
 		return "", ""
@@ -87,8 +87,8 @@ func byField(token string) (key, value string) {
 	return key, value
 }
 
-// numbered reports whether the list has a numeric merge key.
-func (r *listRule) numbered(element *plan) bool {
+// hasNumericKey reports whether the list has a numeric merge key.
+func (r *listRule) hasNumericKey(element *plan) bool {
 	return r != nil && slices.ContainsFunc(r.keys, func(key string) bool {
 		f := element.field(key)
 

@@ -67,8 +67,8 @@ func (e *fieldError) pointer() string {
 	return JoinPointer(tokens)
 }
 
-// under adds a parent token to the error's path.
-func under(token string, err error) error {
+// atField adds a parent token to the error's path.
+func atField(token string, err error) error {
 	if err == nil {
 		return nil
 	}

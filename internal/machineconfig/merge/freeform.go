@@ -49,7 +49,7 @@ func (m *merging) mergeObject(base, patch map[string]any) error {
 		m.rec.pop()
 
 		if err != nil {
-			return under(key, err)
+			return atField(key, err)
 		}
 	}
 

@@ -120,8 +120,8 @@ func (f *flattener) leaf(text string, secrets *secretNode) {
 	})
 }
 
-// under runs visit with one more token on the path.
-func (f *flattener) under(token string, visit func()) {
+// atField runs visit with one more token on the path.
+func (f *flattener) atField(token string, visit func()) {
 	length := len(f.path)
 	f.path = append(f.path, '/')
 	f.path = append(f.path, EscapePointer(token)...)
@@ -151,7 +151,7 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 		}
 
 		for _, key := range sortedKeys(v) {
-			f.under(key.String(), func() { f.value(v.MapIndex(key), p.elem, secrets.element(key.String())) })
+			f.atField(key.String(), func() { f.value(v.MapIndex(key), p.elem, secrets.element(key.String())) })
 		}
 	case shapeList:
 		if v.Len() == 0 {
@@ -161,7 +161,7 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 		}
 
 		for i := range v.Len() {
-			f.under(strconv.Itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element("")) })
+			f.atField(strconv.Itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element("")) })
 		}
 	case shapeFreeForm:
 		object, _ := reflect.TypeAssert[meta.Unstructured](v)
@@ -188,7 +188,7 @@ func (f *flattener) scalar(v reflect.Value, p *plan, secrets *secretNode) {
 	}
 
 	for i := range max(items, 1) {
-		f.under(strconv.Itoa(i), func() { f.leaf(text, secrets) })
+		f.atField(strconv.Itoa(i), func() { f.leaf(text, secrets) })
 	}
 }
 
@@ -203,7 +203,7 @@ func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode) {
 			continue
 		}
 
-		f.under(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name)) })
+		f.atField(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name)) })
 	}
 
 	if len(f.leaves) == before {
@@ -221,7 +221,7 @@ func (f *flattener) any(value any, secrets *secretNode) {
 		}
 
 		for _, key := range slices.Sorted(maps.Keys(value)) {
-			f.under(key, func() { f.any(value[key], secrets.element(key)) })
+			f.atField(key, func() { f.any(value[key], secrets.element(key)) })
 		}
 	case []any:
 		if len(value) == 0 {
@@ -231,7 +231,7 @@ func (f *flattener) any(value any, secrets *secretNode) {
 		}
 
 		for i, item := range value {
-			f.under(strconv.Itoa(i), func() { f.any(item, secrets.element("")) })
+			f.atField(strconv.Itoa(i), func() { f.any(item, secrets.element("")) })
 		}
 	default:
 		f.leaf(printAny(value), secrets)

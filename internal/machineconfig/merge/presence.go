@@ -130,13 +130,13 @@ func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error)
 		}
 
 		if _, twice := seen[key.Value]; twice {
-			return under(key.Value, at(key, fmt.Errorf("the key %q appears twice; remove one", key.Value)))
+			return atField(key.Value, at(key, fmt.Errorf("the key %q appears twice; remove one", key.Value)))
 		}
 
 		seen[key.Value] = struct{}{}
 
 		if err := visit(key, value); err != nil {
-			return under(key.Value, err)
+			return atField(key.Value, err)
 		}
 	}
 
@@ -255,7 +255,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 		}
 
 		if err != nil {
-			return nil, under(strconv.Itoa(i), err)
+			return nil, atField(strconv.Itoa(i), err)
 		}
 
 		s.items = append(s.items, is)
@@ -295,7 +295,7 @@ func (r *reader) checkFreeForm(node *yaml.Node) error {
 	case yaml.SequenceNode:
 		for i, item := range node.Content {
 			if err := r.checkFreeForm(item); err != nil {
-				return under(strconv.Itoa(i), err)
+				return atField(strconv.Itoa(i), err)
 			}
 		}
 	case yaml.ScalarNode:

@@ -21,11 +21,11 @@ func printer(t reflect.Type) func(reflect.Value) string {
 		return func(v reflect.Value) string { return time.Duration(v.Int()).String() }
 	case implements(t, yamlOutType):
 		return func(v reflect.Value) string {
-			return printAny(must(methods(v).(yaml.Marshaler).MarshalYAML())) //nolint:forcetypeassert // checked above
+			return printAny(orZero(addressable(v).(yaml.Marshaler).MarshalYAML())) //nolint:forcetypeassert // checked above
 		}
 	case implements(t, textMarshalerType):
 		return func(v reflect.Value) string {
-			return string(must(methods(v).(encoding.TextMarshaler).MarshalText())) //nolint:forcetypeassert // checked above
+			return string(orZero(addressable(v).(encoding.TextMarshaler).MarshalText())) //nolint:forcetypeassert // checked above
 		}
 	}
 
@@ -45,8 +45,8 @@ func printer(t reflect.Type) func(reflect.Value) string {
 	}
 }
 
-// must returns the zero value on error. Printing never fails; Encode reports the error.
-func must[T any](value T, err error) T {
+// orZero returns the zero value on error. Printing never fails; Encode reports the error.
+func orZero[T any](value T, err error) T {
 	if err != nil {
 		var zero T
 
@@ -56,8 +56,8 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// methods returns a pointer to v or to a copy of it, so that pointer methods are available.
-func methods(v reflect.Value) any {
+// addressable returns a pointer to v or to a copy of it, so that pointer methods are available.
+func addressable(v reflect.Value) any {
 	if v.CanAddr() {
 		return v.Addr().Interface()
 	}

@@ -15,7 +15,7 @@ import (
 // checkPath rejects paths that are invalid for the type, so that a typo is not mistaken for an already deleted target.
 func checkPath(p *plan, tokens []string, identity func(string) bool) error {
 	if len(tokens) > 0 && identity(tokens[0]) {
-		return under(tokens[0], errors.New("a field that identifies the document cannot be deleted; delete the document"))
+		return atField(tokens[0], errors.New("a field that identifies the document cannot be deleted; delete the document"))
 	}
 
 	return checkTokens(p, tokens)
@@ -30,14 +30,14 @@ func checkTokens(p *plan, tokens []string) error {
 	case shapeStruct:
 		f := p.field(tokens[0])
 		if f == nil {
-			return under(tokens[0], unknownField(p, tokens[0]))
+			return atField(tokens[0], unknownField(p, tokens[0]))
 		}
 
-		return under(tokens[0], checkTokens(f.plan, tokens[1:]))
+		return atField(tokens[0], checkTokens(f.plan, tokens[1:]))
 	case shapeMap, shapeList:
-		return under(tokens[0], checkTokens(p.elem, tokens[1:]))
+		return atField(tokens[0], checkTokens(p.elem, tokens[1:]))
 	default:
-		return under(tokens[0], errors.New("the path continues below a scalar"))
+		return atField(tokens[0], errors.New("the path continues below a scalar"))
 	}
 }
 
@@ -214,14 +214,14 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 	sp := p.elem.target()
 
 	if i, err := strconv.Atoi(token); err == nil && strconv.Itoa(i) == token {
-		if i >= 0 && i < list.Len() && !p.list.numbered(sp) {
+		if i >= 0 && i < list.Len() && !p.list.hasNumericKey(sp) {
 			return i
 		}
 
 		return -1
 	}
 
-	if key, value := byField(token); sp.field(key) != nil {
+	if key, value := splitFieldSelector(token); sp.field(key) != nil {
 		return selected(list, p, key, value)
 	}
 
@@ -281,7 +281,7 @@ func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 
 		key, value := r.key, r.value
 		if len(tokens) > 0 && isMap {
-			key, value = byField(tokens[0])
+			key, value = splitFieldSelector(tokens[0])
 		}
 
 		switch {

@@ -75,7 +75,7 @@ func (m *merging) mergeStruct(dst, src reflect.Value, p *plan, s *presence) erro
 		m.rec.pop()
 
 		if err != nil {
-			return under(f.name, err)
+			return atField(f.name, err)
 		}
 	}
 
@@ -98,7 +98,7 @@ func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *presence, replace
 
 		value := src.MapIndex(key)
 		if !value.IsValid() {
-			return under(ks.key, fmt.Errorf("the value was not read"))
+			return atField(ks.key, fmt.Errorf("the value was not read"))
 		}
 
 		m.rec.push(ks.key)
@@ -106,7 +106,7 @@ func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *presence, replace
 		m.rec.pop()
 
 		if err != nil {
-			return under(ks.key, err)
+			return atField(ks.key, err)
 		}
 	}
 
@@ -182,7 +182,7 @@ func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *presence, index
 		return nil
 	}
 
-	return under(strconv.Itoa(index), m.merge(dst, item, p.elem, s, false))
+	return atField(strconv.Itoa(index), m.merge(dst, item, p.elem, s, false))
 }
 
 func (s *presence) item(i int) *presence {

@@ -188,7 +188,7 @@ func (n *secretNode) addRedacted(t reflect.Type) (ok bool) {
 
 	secretDoc.Redact(Mask)
 
-	differ(filled.Elem(), redacted.Elem(), p, nil, func(path []string) { n.add(path) })
+	visitDifferences(filled.Elem(), redacted.Elem(), p, nil, func(path []string) { n.add(path) })
 
 	return true
 }
@@ -235,32 +235,32 @@ func fillScalar(v reflect.Value, p *plan) {
 	}
 }
 
-// differ visits the paths at which two populated documents differ.
-func differ(a, b reflect.Value, p *plan, path []string, visit func([]string)) {
+// visitDifferences visits the paths at which two populated documents differ.
+func visitDifferences(a, b reflect.Value, p *plan, path []string, visit func([]string)) {
 	switch p.shape {
 	case shapePointer:
 		if !a.IsNil() && !b.IsNil() {
-			differ(a.Elem(), b.Elem(), p.elem, path, visit)
+			visitDifferences(a.Elem(), b.Elem(), p.elem, path, visit)
 
 			return
 		}
 	case shapeStruct:
 		for i := range p.fields {
 			f := &p.fields[i]
-			differ(f.at(a), f.at(b), f.plan, append(path, f.name), visit)
+			visitDifferences(f.at(a), f.at(b), f.plan, append(path, f.name), visit)
 		}
 
 		return
 	case shapeList:
 		if a.Len() == 1 && b.Len() == 1 {
-			differ(a.Index(0), b.Index(0), p.elem, append(path, "*"), visit)
+			visitDifferences(a.Index(0), b.Index(0), p.elem, append(path, "*"), visit)
 
 			return
 		}
 	case shapeMap:
 		key := reflect.ValueOf(filling).Convert(p.typ.Key())
 		if va, vb := a.MapIndex(key), b.MapIndex(key); a.Len() == 1 && b.Len() == 1 && va.IsValid() && vb.IsValid() {
-			differ(va, vb, p.elem, append(path, "*"), visit)
+			visitDifferences(va, vb, p.elem, append(path, "*"), visit)
 
 			return
 		}

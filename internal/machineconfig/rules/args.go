@@ -80,13 +80,13 @@ var membershipFlags = []string{"force-new-cluster", "initial-cluster", "initial-
 func managedFlagError(flag string, inContainer bool) error {
 	switch {
 	case slices.Contains(tunableFlags, flag), flag == kernelDefaultsFlag && !inContainer:
-		return as(RiskyFlag, errors.New("overrides a value that Talos manages: remove it unless the override is intended"))
+		return withRule(RiskyFlag, errors.New("overrides a value that Talos manages: remove it unless the override is intended"))
 	case slices.Contains(dataFlags, flag):
-		return as(DataLoss, errors.New("can make etcd start without its existing data: remove it"))
+		return withRule(DataLoss, errors.New("can make etcd start without its existing data: remove it"))
 	case strings.HasPrefix(flag, "cluster-signing-"):
 		return errors.New("cannot be combined with cluster-signing-cert-file, which Talos sets, so the controller manager would not start: remove it")
 	case slices.Contains(membershipFlags, flag):
-		return as(DataLoss, errors.New("is managed by Talos, and changing it can split etcd into separate clusters: remove it"))
+		return withRule(DataLoss, errors.New("is managed by Talos, and changing it can split etcd into separate clusters: remove it"))
 	default:
 		return errOwnFlag
 	}
@@ -158,8 +158,8 @@ func (c component) argumentsIn(documents []config.Document) []arguments {
 	return all
 }
 
-// ownArgs finds flags that Talos manages, and non-canonical spellings that would evade the other checks.
-func ownArgs(merged *merge.Config, inContainer bool) []Finding {
+// managedFlags finds flags that Talos manages, and non-canonical spellings that would evade the other checks.
+func managedFlags(merged *merge.Config, inContainer bool) []Finding {
 	var findings []Finding
 
 	for _, each := range argumentsOf(merged.Documents()) {
@@ -168,10 +168,10 @@ func ownArgs(merged *merge.Config, inContainer bool) []Finding {
 
 			switch {
 			case err != nil:
-				err = as(each.misspelledRule(flag), err)
+				err = withRule(each.misspelledRule(flag), err)
 			case each.isUsual(flag) && (flag != kernelDefaultsFlag || !inContainer):
 			case slices.Contains(each.denied, flag):
-				err = as(ClusterSecret, errOwnFlag)
+				err = withRule(ClusterSecret, errOwnFlag)
 			case slices.Contains(each.flags, flag):
 				err = managedFlagError(flag, inContainer)
 			case each.cluster[flag] != "":
@@ -195,8 +195,8 @@ func isLoopback(text string) bool {
 	return err == nil && address.IsLoopback()
 }
 
-// openServer finds flags that bypass authorization, or make the API server or its objects inaccessible.
-func openServer(flag string, values []string) error {
+// checkAPIServerFlag finds flags that bypass authorization, or make the API server or its objects inaccessible.
+func checkAPIServerFlag(flag string, values []string) error {
 	if flag == "bind-address" && slices.ContainsFunc(values, isLoopback) {
 		return errors.New("binds the API server to loopback, where kubelets, other machines and load balancers cannot reach it: remove it")
 	}
@@ -228,7 +228,7 @@ func checkEtcdOverrides(values []string) (warning error) {
 		}
 
 		if resource != "/events" && resource != "coordination.k8s.io/leases" {
-			warning = as(RiskyFlag, errors.New("hides the existing objects of its resources, and stores new ones outside Ichor's snapshots: "+
+			warning = withRule(RiskyFlag, errors.New("hides the existing objects of its resources, and stores new ones outside Ichor's snapshots: "+
 				"use it only for /events and coordination.k8s.io/leases"))
 		}
 	}
@@ -236,9 +236,9 @@ func checkEtcdOverrides(values []string) (warning error) {
 	return warning
 }
 
-// tlsOfServer is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config also sets
+// tlsMinVersionFlag is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config also sets
 // it, even to the same value, Talos neither creates nor updates the API server.
-const tlsOfServer = "tls-min-version"
+const tlsMinVersionFlag = "tls-min-version"
 
 // serverArgs finds API server flags that only some Talos releases manage.
 func (m *Machine) serverArgs(documents []config.Document) []Finding {
@@ -248,9 +248,9 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 
 	var findings []Finding
 
-	for _, each := range apiServerProgram.argumentsIn(documents) {
-		if _, set := each.args[tlsOfServer]; set {
-			findings = append(findings, each.finding(tlsOfServer, errors.New("is managed by Talos since 1.14, and setting it stops Talos from configuring the API server: remove it")))
+	for _, each := range apiServerComponent.argumentsIn(documents) {
+		if _, set := each.args[tlsMinVersionFlag]; set {
+			findings = append(findings, each.finding(tlsMinVersionFlag, errors.New("is managed by Talos since 1.14, and setting it stops Talos from configuring the API server: remove it")))
 		}
 	}
 
@@ -311,7 +311,7 @@ const labelFlag = "node-labels"
 func labelFlags(documents []config.Document) []Finding {
 	var findings []Finding
 
-	for _, kubelet := range kubeletProgram.argumentsIn(documents) {
+	for _, kubelet := range kubeletComponent.argumentsIn(documents) {
 		for label := range strings.SplitSeq(strings.Join(kubelet.args.ToMap()[labelFlag], ","), ",") {
 			if key, _, _ := strings.Cut(label, "="); forbiddenToKubelet(key) {
 				findings = append(findings, kubelet.finding(labelFlag, fmt.Errorf("the kubelet does not start with the label %s: put it on the Machine if Cluster API syncs it "+

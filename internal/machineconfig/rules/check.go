@@ -56,7 +56,7 @@ type Machine struct {
 // Check returns all findings for a merged config, whatever their severity, and the warnings of Talos' own validation.
 func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings []string) {
 	findings = slices.Concat(tag(ClusterSecret, m.protected(merged)), undecodable(merged), tag(TalosVersion, m.unknownToTalos(merged)))
-	duplicates := doubleNames(merged.Documents())
+	duplicates := duplicateNames(merged.Documents())
 
 	provider, err := merged.Provider()
 
@@ -68,7 +68,7 @@ func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings
 		return append(findings, Finding{Err: err}), nil
 	}
 
-	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.nowhereToInstall(merged)), controlPlaneOnly(m.ControlPlane, merged))
+	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.missingInstallDisk(merged)), controlPlaneOnly(m.ControlPlane, merged))
 
 	if !m.ControlPlane {
 		findings = append(findings, legacyVIPs(merged.Documents())...)
@@ -112,10 +112,10 @@ func valueRules(merged *merge.Config, inContainer, onTalos bool) []Finding {
 	return slices.Concat(
 		tag(HostAddress, badHostname(merged)),
 		tag(MachineFile, badFiles(merged)),
-		tag(ComponentFlag, ownArgs(merged, inContainer)),
+		tag(ComponentFlag, managedFlags(merged, inContainer)),
 		tag(RestrictedLabel, labelFlags(documents)),
-		tag(ClusterSecret, ownMounts(documents)),
-		tag(InvalidValue, illFormed(documents, onTalos)),
+		tag(ClusterSecret, reservedMounts(documents)),
+		tag(InvalidValue, invalidValues(documents, onTalos)),
 		tag(IneffectiveValue, installExtensions(documents)),
 	)
 }
@@ -123,17 +123,17 @@ func valueRules(merged *merge.Config, inContainer, onTalos bool) []Finding {
 // configRules need the whole config, because another patch may complete or correct a setting.
 func (m *Machine) configRules(documents []config.Document) []Finding {
 	return slices.Concat(
-		tag(ConflictingForms, doubleManifests(documents), inTwoForms(documents)),
+		tag(ConflictingForms, manifestsInBothForms(documents), inTwoForms(documents)),
 		tag(NetworkLink, badHardwareAddresses(documents), badLinks(documents), bondChecks(documents)),
 		tag(UnusableVolume, missingVolumes(documents)),
-		tag(StaticPod, badResources(documents), foreignPods(documents)),
-		tag(PortConflict, m.portUses(documents)),
+		tag(StaticPod, badResources(documents), conflictingPods(documents)),
+		tag(PortConflict, m.portConflicts(documents)),
 		tag(InvalidValue, m.fromCluster(documents)),
-		tag(EtcdConfig, etcdTimes(documents), m.etcdArgs(documents)),
+		tag(EtcdConfig, invalidEtcdTiming(documents), m.etcdArgs(documents)),
 		tag(ComponentFlag, m.serverArgs(documents)),
 		tag(VolumeSize, tinyVolumes(documents)),
-		tag(EmptySelector, emptyChoices(documents), deadSelectors(documents)),
-		tag(ComponentConfig, m.wrongEmbedded(documents)),
+		tag(EmptySelector, emptySubnetFilters(documents), neverMatchingSelectors(documents)),
+		tag(ComponentConfig, m.invalidEmbeddedConfigs(documents)),
 		tag(RequiredDocument, m.missingDocuments(documents)),
 		tag(KubeletMount, harmfulMounts(documents)),
 		tag(UnpinnedProxy, m.unpinnedProxy(documents)),

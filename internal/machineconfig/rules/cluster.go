@@ -45,7 +45,7 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 			continue // a worker does not run it
 		}
 
-		if err := m.otherVersion(each); err != nil {
+		if err := m.checkImage(each); err != nil {
 			findings = append(findings, Finding{Document: each.id, Field: each.pointer, Err: err})
 		}
 	}
@@ -54,7 +54,7 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 }
 
 func fromClusterError(field string) error {
-	return as(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there and remove it here", field))
+	return withRule(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there and remove it here", field))
 }
 
 // networkSetting is a config value that derives from the Cluster's network settings.
@@ -88,14 +88,14 @@ func networksIn(documents []config.Document) []networkSetting {
 	return all
 }
 
-// programImage is a component's image. Kubernetes images must match the Machine's version.
-type programImage struct {
+// componentImage is a component's image. Kubernetes images must match the Machine's version.
+type componentImage struct {
 	address
 	image      string
 	kubernetes bool
 }
 
-func imagesIn(documents []config.Document) []programImage {
+func imagesIn(documents []config.Document) []componentImage {
 	all := legacyImages(documents)
 
 	for _, document := range documents {
@@ -103,33 +103,33 @@ func imagesIn(documents []config.Document) []programImage {
 
 		switch typed := document.(type) {
 		case *k8s.KubeletConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.KubeletImage, true})
+			all = append(all, componentImage{address{id, "/image"}, typed.KubeletImage, true})
 		case *k8s.KubeAPIServerConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.PodImage, true})
+			all = append(all, componentImage{address{id, "/image"}, typed.PodImage, true})
 		case *k8s.KubeControllerManagerConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
+			all = append(all, componentImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
 		case *k8s.KubeSchedulerConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
+			all = append(all, componentImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
 		case *k8s.KubeProxyConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.ProxyImage, typed.Enabled()})
+			all = append(all, componentImage{address{id, "/image"}, typed.ProxyImage, typed.Enabled()})
 		case *k8s.KubeCoreDNSConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/image"}, typed.PodImage, false})
+			all = append(all, componentImage{address{id, "/image"}, typed.PodImage, false})
 		case *runtime.UnattendedInstallConfigV1Alpha1:
-			all = append(all, programImage{address{id, "/installer/image"}, typed.Installer.Image, false})
+			all = append(all, componentImage{address{id, "/installer/image"}, typed.Installer.Image, false})
 		}
 	}
 
 	return all
 }
 
-func legacyImages(documents []config.Document) []programImage {
+func legacyImages(documents []config.Document) []componentImage {
 	machine, cluster := merge.Legacy(documents)
 	legacy := &v1alpha1.Config{MachineConfig: machine, ClusterConfig: cluster}
 
-	var all []programImage
+	var all []componentImage
 
 	add := func(pointer, image string, kubernetes bool) {
-		all = append(all, programImage{address{legacyID, pointer}, image, kubernetes})
+		all = append(all, componentImage{address{legacyID, pointer}, image, kubernetes})
 	}
 
 	if machine.MachineKubelet != nil {
@@ -162,9 +162,9 @@ func legacyImages(documents []config.Document) []programImage {
 
 var errImage = errors.New("is not a valid image reference, so the component would not start: write it as registry.example.com/folder/name:tag")
 
-// otherVersion rejects an invalid image reference or a Kubernetes version other than the Machine's. Tags that are not
+// checkImage rejects an invalid image reference or a Kubernetes version other than the Machine's. Tags that are not
 // versions are allowed.
-func (m *Machine) otherVersion(each programImage) error {
+func (m *Machine) checkImage(each componentImage) error {
 	if each.image == "" {
 		return nil
 	}
@@ -179,22 +179,22 @@ func (m *Machine) otherVersion(each programImage) error {
 		return nil
 	}
 
-	return as(KubernetesVersion, fmt.Errorf("has Kubernetes version %s, but the Machine specifies %s (spec.version): remove image, or use the tag of that version",
+	return withRule(KubernetesVersion, fmt.Errorf("has Kubernetes version %s, but the Machine specifies %s (spec.version): remove image, or use the tag of that version",
 		pinned, m.KubernetesVersion))
 }
 
 // mismatch returns the version in an image's tag, and whether it differs from the Machine's.
-func (m *Machine) mismatch(image programImage) (version.Kubernetes, bool) {
+func (m *Machine) mismatch(image componentImage) (version.Kubernetes, bool) {
 	pinned, ok := image.pinned()
 	want, err := version.ParseKubernetes(m.KubernetesVersion)
 
 	return pinned, ok && err == nil && pinned.String() != want.String()
 }
 
-func (i programImage) hasDigest() bool { return strings.Contains(i.image, "@") }
+func (i componentImage) hasDigest() bool { return strings.Contains(i.image, "@") }
 
 // pinned returns the Kubernetes version in the image tag, which may be followed by a digest.
-func (i programImage) pinned() (version.Kubernetes, bool) {
+func (i componentImage) pinned() (version.Kubernetes, bool) {
 	withoutDigest, _, _ := strings.Cut(i.image, "@")
 	reference, err := name.ParseReference(withoutDigest)
 	tag, tagged := reference.(name.Tag)

@@ -109,10 +109,10 @@ func nodeMask(documents []config.Document, pods netip.Prefix) (mask int, allocat
 	}
 
 	for _, flag := range []string{"node-cidr-mask-size", "node-cidr-mask-size-" + family} {
-		if size, err := strconv.Atoi(lastValue(documents, controllerManagerProgram, flag)); err == nil {
+		if size, err := strconv.Atoi(lastValue(documents, controllerManagerComponent, flag)); err == nil {
 			mask = size
 		}
 	}
 
-	return mask, !isFalse(documents, controllerManagerProgram, "allocate-node-cidrs")
+	return mask, !isFalse(documents, controllerManagerComponent, "allocate-node-cidrs")
 }

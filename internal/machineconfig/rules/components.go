@@ -11,7 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-var kubeletProgram = component{
+var kubeletComponent = component{
 	denied: []string{"bootstrap-kubeconfig", "cert-dir", "config", "kubeconfig"},
 	flags: []string{
 		"anonymous-auth", "authentication-token-webhook", "authorization-mode", "cgroup-root", "client-ca-file",
@@ -32,7 +32,7 @@ var kubeletProgram = component{
 	modern: argsIn(func(kubelet *k8s.KubeletConfigV1Alpha1) meta.Args { return kubelet.KubeletArgs }),
 }
 
-var etcdProgram = component{
+var etcdComponent = component{
 	denied: []string{
 		"auto-tls", "cert-file", "client-cert-auth", "data-dir", "key-file", "peer-auto-tls", "peer-cert-file", "peer-client-cert-auth",
 		"peer-key-file", "peer-trusted-ca-file", "trusted-ca-file",
@@ -46,7 +46,7 @@ var etcdProgram = component{
 		"initial-cluster-state", "initial-cluster-token", "listen-client-urls", "listen-peer-urls", "name",
 		"peer-client-cert-file", "peer-client-key-file", "version", "wal-dir",
 	},
-	open:          endangersEtcd,
+	open:          checkUnsafeEtcdFlag,
 	legacyPointer: "/cluster/etcd/extraArgs/",
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
 		return orEmpty(cluster.EtcdConfig).EtcdExtraArgs
@@ -54,10 +54,10 @@ var etcdProgram = component{
 	modern: func(config.Document) (meta.Args, bool) { return nil, false },
 }
 
-// reservedEtcdFlags are checked by ownArgs.
-var reservedEtcdFlags = slices.Concat(etcdProgram.denied, etcdProgram.flags)
+// reservedEtcdFlags are checked by managedFlags.
+var reservedEtcdFlags = slices.Concat(etcdComponent.denied, etcdComponent.flags)
 
-var apiServerProgram = component{
+var apiServerComponent = component{
 	denied: []string{
 		"client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
 		"kubelet-client-certificate", "kubelet-client-key", "proxy-client-cert-file", "proxy-client-key-file",
@@ -66,7 +66,7 @@ var apiServerProgram = component{
 	legacyDenied:  []string{"authorization-config"}, // machinery rejects it in the modern document
 	flags:         []string{"etcd-prefix", "secure-port"},
 	cluster:       map[string]string{"service-cluster-ip-range": serviceNetworks},
-	open:          openServer,
+	open:          checkAPIServerFlag,
 	legacyPointer: "/cluster/apiServer/extraArgs/",
 	known:         apiServerKnown,
 	removed:       apiServerRemoved,
@@ -76,7 +76,7 @@ var apiServerProgram = component{
 	modern: argsIn(func(server *k8s.KubeAPIServerConfigV1Alpha1) meta.Args { return server.PodArgs }),
 }
 
-var controllerManagerProgram = component{
+var controllerManagerComponent = component{
 	denied: []string{
 		"authentication-kubeconfig", "authorization-kubeconfig", "cluster-signing-cert-file", "cluster-signing-key-file",
 		"root-ca-file", "service-account-private-key-file",
@@ -99,9 +99,9 @@ var controllerManagerProgram = component{
 }
 
 var components = []component{
-	kubeletProgram,
-	apiServerProgram,
-	controllerManagerProgram,
+	kubeletComponent,
+	apiServerComponent,
+	controllerManagerComponent,
 	{
 		denied:        []string{"authentication-kubeconfig", "authorization-kubeconfig", "config", "kubeconfig"},
 		flags:         []string{"master"},
@@ -124,7 +124,7 @@ var components = []component{
 		},
 		modern: argsIn(func(proxy *k8s.KubeProxyConfigV1Alpha1) meta.Args { return proxy.ProxyExtraArgs }),
 	},
-	etcdProgram,
+	etcdComponent,
 }
 
 // argsIn returns a component.modern for the documents of type T.

@@ -18,9 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// noRoom finds partitions on a system disk that EPHEMERAL fills. Talos creates EPHEMERAL first, with all free space up to its maxSize,
+// noDiskSpace finds partitions on a system disk that EPHEMERAL fills. Talos creates EPHEMERAL first, with all free space up to its maxSize,
 // whatever the value of grow.
-func (m *Machine) noRoom(documents []config.Document) []Finding {
+func (m *Machine) noDiskSpace(documents []config.Document) []Finding {
 	if mode(m.Platform).InContainer() || !ephemeralFillsSystemDisk(documents) {
 		return nil
 	}

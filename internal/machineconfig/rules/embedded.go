@@ -25,11 +25,11 @@ type embedded struct {
 	document merge.ID
 	pointer  string
 	object   map[string]any
-	check    func(map[string]any) []mistake
+	check    func(map[string]any) []fieldProblem
 }
 
-// mistake is an error in an embedded config.
-type mistake struct {
+// fieldProblem is an error in an embedded config.
+type fieldProblem struct {
 	// field is a JSON Pointer within the config, or "" if unknown.
 	field string
 	err   error
@@ -38,8 +38,8 @@ type mistake struct {
 // podSecurity is the only admission plugin that Talos configures, and the only one that is validated here.
 const podSecurity = "PodSecurity"
 
-// wrongEmbedded finds embedded configs that their components would reject. It skips those that are unchanged from the base.
-func (m *Machine) wrongEmbedded(documents []config.Document) []Finding {
+// invalidEmbeddedConfigs finds embedded configs that their components would reject. It skips those that are unchanged from the base.
+func (m *Machine) invalidEmbeddedConfigs(documents []config.Document) []Finding {
 	present := embeddedIn(documents)
 	if len(present) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func (m *Machine) wrongEmbedded(documents []config.Document) []Finding {
 		}
 	}
 
-	return append(findings, doubleAuthorizers(documents)...)
+	return append(findings, duplicateAuthorizers(documents)...)
 }
 
 // embeddedIn lists the embedded configs that are checked.
@@ -75,7 +75,7 @@ func embeddedIn(documents []config.Document) []embedded {
 	var all []embedded
 
 	for _, document := range documents {
-		add := func(pointer string, object map[string]any, check func(map[string]any) []mistake) {
+		add := func(pointer string, object map[string]any, check func(map[string]any) []fieldProblem) {
 			if object != nil {
 				all = append(all, embedded{merge.IDOf(document), pointer, object, check})
 			}
@@ -108,7 +108,7 @@ func embeddedIn(documents []config.Document) []embedded {
 	return all
 }
 
-func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []mistake, add func(string, map[string]any, func(map[string]any) []mistake)) {
+func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []fieldProblem, add func(string, map[string]any, func(map[string]any) []fieldProblem)) {
 	machine, cluster := orEmpty(document.MachineConfig), orEmpty(document.ClusterConfig)
 	server := orEmpty(cluster.APIServerConfig)
 
@@ -129,43 +129,43 @@ func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []mistake
 }
 
 // decodeEmbedded decodes strictly, rejecting unknown fields and wrong types. Errors omit the values.
-func decodeEmbedded[T any](object map[string]any) (*T, []mistake) {
+func decodeEmbedded[T any](object map[string]any) (*T, []fieldProblem) {
 	data, err := json.Marshal(object)
 	if err != nil {
-		return nil, []mistake{{err: errors.New("has a map with non-string keys")}}
+		return nil, []fieldProblem{{err: errors.New("has a map with non-string keys")}}
 	}
 
 	into := new(T)
 
 	unknown, err := kjson.UnmarshalStrict(data, into)
 	if err != nil {
-		return nil, []mistake{wrongType(data, new(T), err)}
+		return nil, []fieldProblem{wrongType(data, new(T), err)}
 	}
 
-	var mistakes []mistake
+	var problems []fieldProblem
 
 	for _, each := range unknown {
-		wrong := mistake{err: errors.New("is an unknown field and would be rejected or ignored: correct or remove it")}
+		wrong := fieldProblem{err: errors.New("is an unknown field and would be rejected or ignored: correct or remove it")}
 
 		if at, ok := each.(kjson.FieldError); ok { //nolint:errorlint // the list's own elements, as its documentation says
 			wrong.field = merge.FieldPointer(at.FieldPath())
 		}
 
-		mistakes = append(mistakes, wrong)
+		problems = append(problems, wrong)
 	}
 
-	return into, mistakes
+	return into, problems
 }
 
 // wrongType identifies the field with a type mismatch, which the strict decoder's error does not expose.
-func wrongType(data []byte, into any, err error) mistake {
+func wrongType(data []byte, into any, err error) fieldProblem {
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(data, into)); ok {
 		kind, _, _ := strings.Cut(mismatch.Value, " ")
 
-		return mistake{err: fmt.Errorf("%s must be %s, not a value of type %s", mismatch.Field, typeWords(mismatch.Type), kind)}
+		return fieldProblem{err: fmt.Errorf("%s must be %s, not a value of type %s", mismatch.Field, typeWords(mismatch.Type), kind)}
 	}
 
-	return mistake{err: fmt.Errorf("has a value that cannot be read: %w", err)}
+	return fieldProblem{err: fmt.Errorf("has a value that cannot be read: %w", err)}
 }
 
 func typeWords(t reflect.Type) string {
@@ -185,9 +185,9 @@ func typeWords(t reflect.Type) string {
 	}
 }
 
-// mistakesOf converts Kubernetes validation errors. It omits the values, which may be long or secret.
-func mistakesOf(errs field.ErrorList) []mistake {
-	mistakes := make([]mistake, 0, len(errs))
+// problemsOf converts Kubernetes validation errors. It omits the values, which may be long or secret.
+func problemsOf(errs field.ErrorList) []fieldProblem {
+	problems := make([]fieldProblem, 0, len(errs))
 
 	for _, each := range errs {
 		words, detail := each.Type.String(), each.Detail
@@ -208,10 +208,10 @@ func mistakesOf(errs field.ErrorList) []mistake {
 			words += ": " + detail
 		}
 
-		mistakes = append(mistakes, mistake{merge.FieldPointer(each.Field), errors.New(lowerFirst(words))})
+		problems = append(problems, fieldProblem{merge.FieldPointer(each.Field), errors.New(lowerFirst(words))})
 	}
 
-	return mistakes
+	return problems
 }
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }

@@ -45,73 +45,73 @@ var serverConfigs = sync.OnceValue(func() *runtime.Scheme {
 })
 
 // checkKind validates the apiVersion and kind of an embedded config that Talos passes on unchanged.
-func checkKind(object map[string]any, kind string, apiVersions ...string) []mistake {
-	var mistakes []mistake
+func checkKind(object map[string]any, kind string, apiVersions ...string) []fieldProblem {
+	var problems []fieldProblem
 
 	if apiVersion, _ := object["apiVersion"].(string); !slices.Contains(apiVersions, apiVersion) {
-		mistakes = append(mistakes, mistake{"/apiVersion", fmt.Errorf("must be %s", apiVersions[0])})
+		problems = append(problems, fieldProblem{"/apiVersion", fmt.Errorf("must be %s", apiVersions[0])})
 	}
 
 	if object["kind"] != kind {
-		mistakes = append(mistakes, mistake{"/kind", fmt.Errorf("must be %s", kind)})
+		problems = append(problems, fieldProblem{"/kind", fmt.Errorf("must be %s", kind)})
 	}
 
-	return mistakes
+	return problems
 }
 
 // checkAuditPolicy runs the API server's startup validation and, like Talos, rejects unknown fields.
-func checkAuditPolicy(object map[string]any) []mistake {
-	mistakes := checkKind(object, "Policy", auditv1.SchemeGroupVersion.String())
+func checkAuditPolicy(object map[string]any) []fieldProblem {
+	problems := checkKind(object, "Policy", auditv1.SchemeGroupVersion.String())
 
 	policy, wrong := decodeEmbedded[auditv1.Policy](object)
-	if mistakes = append(mistakes, wrong...); policy == nil {
-		return mistakes
+	if problems = append(problems, wrong...); policy == nil {
+		return problems
 	}
 
 	if len(policy.Rules) == 0 {
-		mistakes = append(mistakes, mistake{"/rules", errors.New("must have a rule: the API server does not start with a policy that has none")})
+		problems = append(problems, fieldProblem{"/rules", errors.New("must have a rule: the API server does not start with a policy that has none")})
 	}
 
 	internal := &audit.Policy{}
 	if err := auditv1.Convert_v1_Policy_To_audit_Policy(policy, internal, nil); err != nil {
-		return append(mistakes, mistake{err: err})
+		return append(problems, fieldProblem{err: err})
 	}
 
-	return append(mistakes, mistakesOf(auditvalidation.ValidatePolicy(internal))...)
+	return append(problems, problemsOf(auditvalidation.ValidatePolicy(internal))...)
 }
 
 // checkPodSecurity runs the admission plugin's startup validation.
-func checkPodSecurity(object map[string]any) []mistake {
+func checkPodSecurity(object map[string]any) []fieldProblem {
 	const group = "pod-security.admission.config.k8s.io/"
 
-	mistakes := checkKind(object, "PodSecurityConfiguration", group+"v1", group+"v1beta1", group+"v1alpha1")
+	problems := checkKind(object, "PodSecurityConfiguration", group+"v1", group+"v1beta1", group+"v1alpha1")
 
 	configuration, wrong := decodeEmbedded[podsecurityv1.PodSecurityConfiguration](object)
-	if mistakes = append(mistakes, wrong...); configuration == nil {
-		return mistakes
+	if problems = append(problems, wrong...); configuration == nil {
+		return problems
 	}
 
 	podsecurityv1.SetDefaults_PodSecurityDefaults(&configuration.Defaults)
 
 	internal := &podsecurityapi.PodSecurityConfiguration{}
 	if err := podsecurityv1.Convert_v1_PodSecurityConfiguration_To_api_PodSecurityConfiguration(configuration, internal, nil); err != nil {
-		return append(mistakes, mistake{err: err})
+		return append(problems, fieldProblem{err: err})
 	}
 
-	return append(mistakes, mistakesOf(podsecurityvalidation.ValidatePodSecurityConfiguration(internal))...)
+	return append(problems, problemsOf(podsecurityvalidation.ValidatePodSecurityConfiguration(internal))...)
 }
 
 // authenticationCheck returns the API server's startup validation. It ignores apiVersion and kind, which Talos overwrites. A
 // JWT authenticator must not accept the cluster's service account tokens.
-func authenticationCheck(documents []config.Document) func(map[string]any) []mistake {
-	return func(object map[string]any) []mistake {
-		configuration, mistakes := decodeEmbedded[apiserverv1beta1.AuthenticationConfiguration](object)
+func authenticationCheck(documents []config.Document) func(map[string]any) []fieldProblem {
+	return func(object map[string]any) []fieldProblem {
+		configuration, problems := decodeEmbedded[apiserverv1beta1.AuthenticationConfiguration](object)
 		if configuration == nil {
-			return mistakes
+			return problems
 		}
 
 		if anonymous := configuration.Anonymous; anonymous != nil && anonymous.Enabled && len(anonymous.Conditions) == 0 {
-			mistakes = append(mistakes, mistake{"/anonymous", as(AnonymousAuth, errors.New("allows unauthenticated requests on every path: list individual paths, such as "+
+			problems = append(problems, fieldProblem{"/anonymous", withRule(AnonymousAuth, errors.New("allows unauthenticated requests on every path: list individual paths, such as "+
 				"conditions: [{path: /livez}], or set enabled to false"))})
 		}
 
@@ -119,7 +119,7 @@ func authenticationCheck(documents []config.Document) func(map[string]any) []mis
 
 		internal := &apiserver.AuthenticationConfiguration{}
 		if err := serverConfigs().Convert(configuration, internal, nil); err != nil {
-			return append(mistakes, mistake{err: err})
+			return append(problems, fieldProblem{err: err})
 		}
 
 		var compiler authenticationcel.Compiler
@@ -127,7 +127,7 @@ func authenticationCheck(documents []config.Document) func(map[string]any) []mis
 			compiler = claimCompiler()
 		}
 
-		return append(mistakes, mistakesOf(apiservervalidation.ValidateAuthenticationConfiguration(compiler, internal, ownIssuers(documents)))...)
+		return append(problems, problemsOf(apiservervalidation.ValidateAuthenticationConfiguration(compiler, internal, ownIssuers(documents)))...)
 	}
 }
 
@@ -150,20 +150,20 @@ func ownIssuers(documents []config.Document) []string {
 
 // checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which exists only on the
 // node.
-func checkAuthorizerWebhook(object map[string]any) []mistake {
-	webhook, mistakes := decodeEmbedded[apiserverv1.WebhookConfiguration](object)
+func checkAuthorizerWebhook(object map[string]any) []fieldProblem {
+	webhook, problems := decodeEmbedded[apiserverv1.WebhookConfiguration](object)
 	if webhook == nil {
-		return mistakes
+		return problems
 	}
 
 	if webhook.ConnectionInfo.Type == apiserver.AuthorizationWebhookConnectionInfoTypeInCluster {
-		mistakes = append(mistakes, mistake{"/connectionInfo/type", errors.New("is InClusterConfig, which the API server cannot use for its own requests: " +
+		problems = append(problems, fieldProblem{"/connectionInfo/type", errors.New("is InClusterConfig, which the API server cannot use for its own requests: " +
 			"use KubeConfigFile, and set kubeConfigFile to a file on the machine")})
 	}
 
 	if file := webhook.ConnectionInfo.KubeConfigFile; webhook.ConnectionInfo.Type == apiserver.AuthorizationWebhookConnectionInfoTypeKubeConfigFile {
 		if file == nil || !path.IsAbs(*file) {
-			mistakes = append(mistakes, mistake{"/connectionInfo/kubeConfigFile", errors.New("must be the absolute path of a file on the machine")})
+			problems = append(problems, fieldProblem{"/connectionInfo/kubeConfigFile", errors.New("must be the absolute path of a file on the machine")})
 		}
 
 		webhook.ConnectionInfo = apiserverv1.WebhookConnectionInfo{Type: apiserver.AuthorizationWebhookConnectionInfoTypeInCluster}
@@ -175,7 +175,7 @@ func checkAuthorizerWebhook(object map[string]any) []mistake {
 
 	internal := &apiserver.AuthorizationConfiguration{}
 	if err := serverConfigs().Convert(whole, internal, nil); err != nil {
-		return append(mistakes, mistake{err: err})
+		return append(problems, fieldProblem{err: err})
 	}
 
 	var compiler authorizationcel.Compiler
@@ -183,16 +183,16 @@ func checkAuthorizerWebhook(object map[string]any) []mistake {
 		compiler = matchCompiler()
 	}
 
-	return append(mistakes, mistakesOf(apiservervalidation.ValidateWebhookConfiguration(compiler, nil, internal.Authorizers[0].Webhook))...)
+	return append(problems, problemsOf(apiservervalidation.ValidateWebhookConfiguration(compiler, nil, internal.Authorizers[0].Webhook))...)
 }
 
-// doubleAuthorizers finds invalid authorizer names and duplicates of types that the API server allows only once. Talos adds
+// duplicateAuthorizers finds invalid authorizer names and duplicates of types that the API server allows only once. Talos adds
 // Node and RBAC only if they are missing.
-func doubleAuthorizers(documents []config.Document) []Finding {
+func duplicateAuthorizers(documents []config.Document) []Finding {
 	var findings []Finding
 
 	seen := map[string]string{}
-	look := func(document merge.ID, pointer, kind, name string) {
+	checkField := func(document merge.ID, pointer, kind, name string) {
 		if first, double := seen[kind]; double && kind != string(apiserver.TypeWebhook) {
 			findings = append(findings, findingf(document, pointer+"/type",
 				"an authorizer of type %s already exists, named %s, and the API server accepts only one: remove this one", kind, first))
@@ -207,11 +207,11 @@ func doubleAuthorizers(documents []config.Document) []Finding {
 
 	_, cluster := merge.Legacy(documents)
 	for i, authorizer := range orEmpty(cluster.APIServerConfig).AuthorizationConfigConfig {
-		look(legacyID, fmt.Sprintf("/cluster/apiServer/authorizationConfig/%d", i), authorizer.AuthorizerType, authorizer.AuthorizerName)
+		checkField(legacyID, fmt.Sprintf("/cluster/apiServer/authorizationConfig/%d", i), authorizer.AuthorizerType, authorizer.AuthorizerName)
 	}
 
 	for _, authorizer := range merge.FindAll[*k8s.KubeAuthorizerConfigV1Alpha1](documents) {
-		look(merge.IDOf(authorizer), "", authorizer.AuthorizerType, authorizer.MetaName)
+		checkField(merge.IDOf(authorizer), "", authorizer.AuthorizerType, authorizer.MetaName)
 	}
 
 	return findings

@@ -24,14 +24,14 @@ import (
 
 // kubeletRules reimplements the kubelet's machine-independent startup checks, which no Kubernetes library exports. Machinery
 // rejects the fields that Talos manages.
-var kubeletRules = []func(*kubeletv1beta1.KubeletConfiguration) []mistake{
+var kubeletRules = []func(*kubeletv1beta1.KubeletConfiguration) []fieldProblem{
 	kubeletPolicies, kubeletRanges, kubeletImages, kubeletEviction, kubeletReservations, kubeletDurations, kubeletNames, kubeletTaints,
 }
 
 // kubeletFlagRules lists cross-field rules with the kubelet flags that override their fields. A rule is skipped if one of
 // its flags is set, because the config alone is then inconclusive.
 var kubeletFlagRules = []struct {
-	rule  func(*kubeletv1beta1.KubeletConfiguration) []mistake
+	rule  func(*kubeletv1beta1.KubeletConfiguration) []fieldProblem
 	flags []string
 }{
 	{kubeletManagers, []string{
@@ -42,32 +42,32 @@ var kubeletFlagRules = []struct {
 }
 
 // kubeletCheck returns a validator for the kubelet config that takes the kubelet's flags into account.
-func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
-	return func(object map[string]any) []mistake {
-		configuration, mistakes := decodeEmbedded[kubeletv1beta1.KubeletConfiguration](object)
+func kubeletCheck(documents []config.Document) func(map[string]any) []fieldProblem {
+	return func(object map[string]any) []fieldProblem {
+		configuration, problems := decodeEmbedded[kubeletv1beta1.KubeletConfiguration](object)
 		if configuration == nil {
-			return mistakes
+			return problems
 		}
 
 		for _, rule := range kubeletRules {
-			mistakes = append(mistakes, rule(configuration)...)
+			problems = append(problems, rule(configuration)...)
 		}
 
 		isFlag := kubeletFlags(documents)
 
 		for _, each := range kubeletFlagRules {
 			if !slices.ContainsFunc(each.flags, isFlag) {
-				mistakes = append(mistakes, each.rule(configuration)...)
+				problems = append(problems, each.rule(configuration)...)
 			}
 		}
 
-		return append(mistakes, kubeletShutdown(configuration, func(field string) bool { _, set := object[field]; return set })...)
+		return append(problems, kubeletShutdown(configuration, func(field string) bool { _, set := object[field]; return set })...)
 	}
 }
 
 // kubeletFlags returns a predicate for the kubelet flags that are set in either layout.
 func kubeletFlags(documents []config.Document) func(string) bool {
-	all := kubeletProgram.argumentsIn(documents)
+	all := kubeletComponent.argumentsIn(documents)
 
 	return func(flag string) bool {
 		return slices.ContainsFunc(all, func(kubelet arguments) bool {
@@ -79,16 +79,16 @@ func kubeletFlags(documents []config.Document) func(string) bool {
 }
 
 // oneOf rejects a non-empty value that is not in allowed.
-func oneOf(field, value string, allowed ...string) []mistake {
+func oneOf(field, value string, allowed ...string) []fieldProblem {
 	if value == "" || slices.Contains(allowed, value) {
 		return nil
 	}
 
-	return []mistake{{field, fmt.Errorf("is %q: set one of %s", value, strings.Join(allowed, ", "))}}
+	return []fieldProblem{{field, fmt.Errorf("is %q: set one of %s", value, strings.Join(allowed, ", "))}}
 }
 
-func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	mistakes := slices.Concat(
+func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	problems := slices.Concat(
 		oneOf("/cpuManagerPolicy", c.CPUManagerPolicy, "none", "static"),
 		oneOf("/memoryManagerPolicy", c.MemoryManagerPolicy, "None", "Static"),
 		oneOf("/topologyManagerPolicy", c.TopologyManagerPolicy, "none", "best-effort", "restricted", "single-numa-node"),
@@ -102,35 +102,35 @@ func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	)
 
 	if c.RunOnce {
-		mistakes = append(mistakes, mistake{"/runOnce", errors.New("the kubelet no longer has this mode: remove it")})
+		problems = append(problems, fieldProblem{"/runOnce", errors.New("the kubelet no longer has this mode: remove it")})
 	}
 
 	if ptr.Deref(c.EnableSystemLogQuery, false) && !ptr.Deref(c.EnableSystemLogHandler, true) {
-		mistakes = append(mistakes, mistake{"/enableSystemLogQuery", errors.New("needs enableSystemLogHandler")})
+		problems = append(problems, fieldProblem{"/enableSystemLogQuery", errors.New("needs enableSystemLogHandler")})
 	}
 
-	return mistakes
+	return problems
 }
 
 // inRange rejects a non-nil value outside the inclusive range.
-func inRange[N int32 | int64](field string, value *N, least, most N) []mistake {
+func inRange[N int32 | int64](field string, value *N, least, most N) []fieldProblem {
 	if value == nil || *value >= least && *value <= most {
 		return nil
 	}
 
-	return []mistake{{field, fmt.Errorf("is %d: set a number from %d to %d", *value, least, most)}}
+	return []fieldProblem{{field, fmt.Errorf("is %d: set a number from %d to %d", *value, least, most)}}
 }
 
 // atLeast rejects a non-nil value below the minimum.
-func atLeast[N int32 | int64](field string, value *N, least N) []mistake {
+func atLeast[N int32 | int64](field string, value *N, least N) []fieldProblem {
 	if value == nil || *value >= least {
 		return nil
 	}
 
-	return []mistake{{field, fmt.Errorf("is %d: set %d or more", *value, least)}}
+	return []fieldProblem{{field, fmt.Errorf("is %d: set %d or more", *value, least)}}
 }
 
-func kubeletRanges(c *kubeletv1beta1.KubeletConfiguration) []mistake {
+func kubeletRanges(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 	return slices.Concat(
 		atLeast("/maxPods", &c.MaxPods, 0),
 		atLeast("/podsPerCore", &c.PodsPerCore, 0),
@@ -151,7 +151,7 @@ func kubeletRanges(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		inRange("/iptablesDropBit", c.IPTablesDropBit, 0, 31),
 		atLeast("/containerLogMaxFiles", c.ContainerLogMaxFiles, 2),
 		atLeast("/containerLogMaxWorkers", c.ContainerLogMaxWorkers, 1),
-		quantityMistake("/containerLogMaxSize", c.ContainerLogMaxSize),
+		checkQuantity("/containerLogMaxSize", c.ContainerLogMaxSize),
 	)
 }
 
@@ -161,8 +161,8 @@ const (
 	imageGCLowThreshold  = 80
 )
 
-func kubeletImages(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	mistakes := slices.Concat(
+func kubeletImages(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	problems := slices.Concat(
 		inRange("/imageGCHighThresholdPercent", c.ImageGCHighThresholdPercent, 0, 100),
 		inRange("/imageGCLowThresholdPercent", c.ImageGCLowThresholdPercent, 0, 100),
 		atLeast("/maxParallelImagePulls", c.MaxParallelImagePulls, 1),
@@ -175,19 +175,19 @@ func kubeletImages(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 			field = "/imageGCHighThresholdPercent"
 		}
 
-		mistakes = append(mistakes, mistake{field, fmt.Errorf(
+		problems = append(problems, fieldProblem{field, fmt.Errorf(
 			"imageGCLowThresholdPercent, which is %d, must be less than imageGCHighThresholdPercent, which is %d", low, high)})
 	}
 
 	if ptr.Deref(c.SerializeImagePulls, false) && ptr.Deref(c.MaxParallelImagePulls, 1) > 1 {
-		mistakes = append(mistakes, mistake{"/maxParallelImagePulls", errors.New("must be 1 while serializeImagePulls is true")})
+		problems = append(problems, fieldProblem{"/maxParallelImagePulls", errors.New("must be 1 while serializeImagePulls is true")})
 	}
 
 	if most := c.ImageMaximumGCAge.Duration; most > 0 && most <= c.ImageMinimumGCAge.Duration {
-		mistakes = append(mistakes, mistake{"/imageMaximumGCAge", errors.New("must be longer than imageMinimumGCAge")})
+		problems = append(problems, fieldProblem{"/imageMaximumGCAge", errors.New("must be longer than imageMinimumGCAge")})
 	}
 
-	return mistakes
+	return problems
 }
 
 var evictionSignals = []string{
@@ -195,25 +195,25 @@ var evictionSignals = []string{
 	"memory.available", "nodefs.available", "nodefs.inodesFree", "pid.available",
 }
 
-func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
-	look := func(field string, values map[string]string, check func(string) error) {
+	checkField := func(field string, values map[string]string, check func(string) error) {
 		for _, signal := range slices.Sorted(maps.Keys(values)) {
 			at := field + "/" + merge.EscapePointer(signal)
 
 			if !slices.Contains(evictionSignals, signal) {
-				mistakes = append(mistakes, mistake{at, fmt.Errorf("the kubelet has no such signal: use one of %s", strings.Join(evictionSignals, ", "))})
+				problems = append(problems, fieldProblem{at, fmt.Errorf("the kubelet has no such signal: use one of %s", strings.Join(evictionSignals, ", "))})
 			} else if err := check(values[signal]); err != nil {
-				mistakes = append(mistakes, mistake{at, err})
+				problems = append(problems, fieldProblem{at, err})
 			}
 		}
 	}
 
-	look("/evictionHard", c.EvictionHard, thresholdFault)
-	look("/evictionSoft", c.EvictionSoft, thresholdFault)
-	look("/evictionMinimumReclaim", c.EvictionMinimumReclaim, reclaimFault)
-	look("/evictionSoftGracePeriod", c.EvictionSoftGracePeriod, func(period string) error {
+	checkField("/evictionHard", c.EvictionHard, checkThreshold)
+	checkField("/evictionSoft", c.EvictionSoft, checkThreshold)
+	checkField("/evictionMinimumReclaim", c.EvictionMinimumReclaim, checkReclaim)
+	checkField("/evictionSoftGracePeriod", c.EvictionSoftGracePeriod, func(period string) error {
 		if parsed, err := time.ParseDuration(period); err != nil || parsed < 0 {
 			return fmt.Errorf("is %q: set a duration such as 90s", period)
 		}
@@ -223,17 +223,17 @@ func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 
 	for _, signal := range slices.Sorted(maps.Keys(c.EvictionSoft)) {
 		if _, ok := c.EvictionSoftGracePeriod[signal]; !ok && slices.Contains(evictionSignals, signal) {
-			mistakes = append(mistakes, mistake{
+			problems = append(problems, fieldProblem{
 				"/evictionSoft/" + merge.EscapePointer(signal), errors.New("needs an entry in evictionSoftGracePeriod, and the kubelet does not start without it"),
 			})
 		}
 	}
 
-	return mistakes
+	return problems
 }
 
-// thresholdFault checks a threshold: "500Mi" or "10%".
-func thresholdFault(value string) error {
+// checkThreshold checks a threshold: "500Mi" or "10%".
+func checkThreshold(value string) error {
 	if number, ok := strings.CutSuffix(value, "%"); ok {
 		if percent, err := strconv.ParseFloat(number, 32); err != nil || percent < 0 || percent > 100 {
 			return fmt.Errorf("is %q: set a percentage from 0%% to 100%%", value)
@@ -249,22 +249,22 @@ func thresholdFault(value string) error {
 	return nil
 }
 
-// reclaimFault validates a minimum reclaim amount, which may be zero.
-func reclaimFault(value string) error {
+// checkReclaim validates a minimum reclaim amount, which may be zero.
+func checkReclaim(value string) error {
 	if quantity, err := resource.ParseQuantity(value); err == nil && quantity.IsZero() {
 		return nil
 	}
 
-	return thresholdFault(value)
+	return checkThreshold(value)
 }
 
-func quantityMistake(field, value string) []mistake {
+func checkQuantity(field, value string) []fieldProblem {
 	if value == "" {
 		return nil
 	}
 
 	if quantity, err := resource.ParseQuantity(value); err != nil || quantity.Sign() < 0 {
-		return []mistake{{field, fmt.Errorf("is %q: set a quantity such as 500Mi", value)}}
+		return []fieldProblem{{field, fmt.Errorf("is %q: set a quantity such as 500Mi", value)}}
 	}
 
 	return nil
@@ -273,41 +273,41 @@ func quantityMistake(field, value string) []mistake {
 // reservable lists the resources that the kubelet can reserve.
 var reservable = []string{"cpu", "memory", "ephemeral-storage", "pid"}
 
-func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	for field, reserved := range map[string]map[string]string{"/systemReserved": c.SystemReserved, "/kubeReserved": c.KubeReserved} {
 		for _, name := range slices.Sorted(maps.Keys(reserved)) {
 			at := field + "/" + merge.EscapePointer(name)
 
 			if !slices.Contains(reservable, name) {
-				mistakes = append(mistakes, mistake{at, fmt.Errorf("the kubelet cannot reserve this: use %s", strings.Join(reservable, ", "))})
+				problems = append(problems, fieldProblem{at, fmt.Errorf("the kubelet cannot reserve this: use %s", strings.Join(reservable, ", "))})
 			} else if reserved[name] == "" {
-				mistakes = append(mistakes, mistake{at, errors.New("is empty: set a quantity such as 500Mi")})
+				problems = append(problems, fieldProblem{at, errors.New("is empty: set a quantity such as 500Mi")})
 			} else {
-				mistakes = append(mistakes, quantityMistake(at, reserved[name])...)
+				problems = append(problems, checkQuantity(at, reserved[name])...)
 			}
 		}
 	}
 
 	if cpus := c.ReservedSystemCPUs; cpus != "" {
 		if _, err := cpuset.Parse(cpus); err != nil {
-			mistakes = append(mistakes, mistake{"/reservedSystemCPUs", fmt.Errorf("is %q: set a list of CPUs such as 0-3,7", cpus)})
+			problems = append(problems, fieldProblem{"/reservedSystemCPUs", fmt.Errorf("is %q: set a list of CPUs such as 0-3,7", cpus)})
 		}
 
 		if c.SystemReservedCgroup != "" || c.KubeReservedCgroup != "" {
-			mistakes = append(mistakes, mistake{"/reservedSystemCPUs", errors.New("cannot be combined with systemReservedCgroup or kubeReservedCgroup")})
+			problems = append(problems, fieldProblem{"/reservedSystemCPUs", errors.New("cannot be combined with systemReservedCgroup or kubeReservedCgroup")})
 		}
 	}
 
-	slices.SortFunc(mistakes, func(a, b mistake) int { return strings.Compare(a.field, b.field) })
+	slices.SortFunc(problems, func(a, b fieldProblem) int { return strings.Compare(a.field, b.field) })
 
-	return append(mistakes, enforcement(c)...)
+	return append(problems, enforcement(c)...)
 }
 
 // enforcement validates enforceNodeAllocatable and the cgroups that it requires.
-func enforcement(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func enforcement(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	needs := map[string]string{
 		"pods": "", "none": "",
@@ -322,21 +322,21 @@ func enforcement(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 
 		switch {
 		case !known:
-			mistakes = append(mistakes, mistake{at, fmt.Errorf("is %q: set one of %s", value, strings.Join(slices.Sorted(maps.Keys(needs)), ", "))})
+			problems = append(problems, fieldProblem{at, fmt.Errorf("is %q: set one of %s", value, strings.Join(slices.Sorted(maps.Keys(needs)), ", "))})
 		case slices.Contains(c.EnforceNodeAllocatable[:i], value):
-			mistakes = append(mistakes, mistake{at, errors.New("is a duplicate")})
+			problems = append(problems, fieldProblem{at, errors.New("is a duplicate")})
 		case value == "none" && len(c.EnforceNodeAllocatable) > 1:
-			mistakes = append(mistakes, mistake{at, errors.New("none must be the only entry")})
+			problems = append(problems, fieldProblem{at, errors.New("none must be the only entry")})
 		case need != "" && !set[need]:
-			mistakes = append(mistakes, mistake{at, fmt.Errorf("needs %s, and the kubelet does not start without it", need)})
+			problems = append(problems, fieldProblem{at, fmt.Errorf("needs %s, and the kubelet does not start without it", need)})
 		}
 	}
 
-	return mistakes
+	return problems
 }
 
-func kubeletTaints(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletTaints(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	effects := []string{string(corev1.TaintEffectNoSchedule), string(corev1.TaintEffectPreferNoSchedule), string(corev1.TaintEffectNoExecute)}
 
@@ -344,17 +344,17 @@ func kubeletTaints(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		at := fmt.Sprintf("/registerWithTaints/%d", i)
 
 		if faults := validation.IsQualifiedName(taint.Key); len(faults) > 0 {
-			mistakes = append(mistakes, mistake{at + "/key", fmt.Errorf("is not a valid taint key: %s", strings.Join(faults, ", "))})
+			problems = append(problems, fieldProblem{at + "/key", fmt.Errorf("is not a valid taint key: %s", strings.Join(faults, ", "))})
 		}
 
 		if faults := validation.IsValidLabelValue(taint.Value); len(faults) > 0 {
-			mistakes = append(mistakes, mistake{at + "/value", fmt.Errorf("is not a valid taint value: %s", strings.Join(faults, ", "))})
+			problems = append(problems, fieldProblem{at + "/value", fmt.Errorf("is not a valid taint value: %s", strings.Join(faults, ", "))})
 		}
 
 		if !slices.Contains(effects, string(taint.Effect)) {
-			mistakes = append(mistakes, mistake{at + "/effect", fmt.Errorf("is %q: set one of %s", taint.Effect, strings.Join(effects, ", "))})
+			problems = append(problems, fieldProblem{at + "/effect", fmt.Errorf("is %q: set one of %s", taint.Effect, strings.Join(effects, ", "))})
 		}
 	}
 
-	return mistakes
+	return problems
 }

@@ -21,24 +21,24 @@ import (
 
 // kubeletShutdown validates the graceful shutdown periods. Talos defaults both, so setting only one can conflict with the
 // other's default.
-func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) bool) []mistake {
+func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) bool) []fieldProblem {
 	const wholeField, criticalField = "shutdownGracePeriod", "shutdownGracePeriodCriticalPods"
 
 	whole, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
 
-	var mistakes []mistake
+	var problems []fieldProblem
 
 	for _, each := range []struct {
 		field  string
 		period time.Duration
 	}{{wholeField, whole}, {criticalField, critical}} {
 		if each.period != 0 && each.period < time.Second {
-			mistakes = append(mistakes, mistake{"/" + each.field, errors.New("must be 0s, or at least 1s")})
+			problems = append(problems, fieldProblem{"/" + each.field, errors.New("must be 0s, or at least 1s")})
 		}
 	}
 
-	if len(mistakes) > 0 {
-		return mistakes
+	if len(problems) > 0 {
+		return problems
 	}
 
 	if !isSet(wholeField) {
@@ -55,31 +55,31 @@ func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) 
 			field = wholeField
 		}
 
-		mistakes = append(mistakes, mistake{"/" + field, fmt.Errorf(
+		problems = append(problems, fieldProblem{"/" + field, fmt.Errorf(
 			"%s, which is %s, must not be longer than %s, which is %s and includes it: set both (the Talos defaults are %s and %s)", criticalField, critical,
 			wholeField, whole, constants.KubeletShutdownGracePeriodCriticalPods, constants.KubeletShutdownGracePeriod)})
 	}
 
 	if len(c.ShutdownGracePeriodByPodPriority) > 0 && (whole > 0 || critical > 0) {
-		mistakes = append(mistakes, mistake{"/shutdownGracePeriodByPodPriority", fmt.Errorf(
+		problems = append(problems, fieldProblem{"/shutdownGracePeriodByPodPriority", fmt.Errorf(
 			"cannot be combined with %s and %s, which Talos sets by default: set both to 0s", wholeField, criticalField)})
 	}
 
-	return mistakes
+	return problems
 }
 
 // kubeletDurations checks durations and ratios against the kubelet's limits.
-func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	bounded := func(field string, value time.Duration, least, most time.Duration) {
 		if value < least || value > most {
-			mistakes = append(mistakes, mistake{field, fmt.Errorf("is %s: set a duration from %s to %s", value, least, most)})
+			problems = append(problems, fieldProblem{field, fmt.Errorf("is %s: set a duration from %s to %s", value, least, most)})
 		}
 	}
 
 	if interval := c.ContainerLogMonitorInterval; interval != nil && interval.Duration < 3*time.Second {
-		mistakes = append(mistakes, mistake{"/containerLogMonitorInterval", errors.New("must be 3s or more")})
+		problems = append(problems, fieldProblem{"/containerLogMonitorInterval", errors.New("must be 3s or more")})
 	}
 
 	if period := c.CPUCFSQuotaPeriod; period != nil {
@@ -95,54 +95,54 @@ func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		age   time.Duration
 	}{{"/imageMinimumGCAge", c.ImageMinimumGCAge.Duration}, {"/imageMaximumGCAge", c.ImageMaximumGCAge.Duration}} {
 		if each.age < 0 {
-			mistakes = append(mistakes, mistake{each.field, errors.New("must not be negative")})
+			problems = append(problems, fieldProblem{each.field, errors.New("must not be negative")})
 		}
 	}
 
 	if factor := c.MemoryThrottlingFactor; factor != nil && (*factor <= 0 || *factor > 1) {
-		mistakes = append(mistakes, mistake{"/memoryThrottlingFactor", errors.New("must be more than 0, and 1 at most")})
+		problems = append(problems, fieldProblem{"/memoryThrottlingFactor", errors.New("must be more than 0, and 1 at most")})
 	}
 
-	return mistakes
+	return problems
 }
 
 // kubeletNames validates the addresses, paths and names that the kubelet parses at startup.
-func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	for i, address := range c.ClusterDNS {
 		if !isIP(address) {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/clusterDNS/%d", i), errAddress})
+			problems = append(problems, fieldProblem{fmt.Sprintf("/clusterDNS/%d", i), errAddress})
 		}
 	}
 
 	for field, address := range map[string]string{"/address": c.Address, "/healthzBindAddress": c.HealthzBindAddress} {
 		if address != "" && !isIP(address) {
-			mistakes = append(mistakes, mistake{field, errAddress})
+			problems = append(problems, fieldProblem{field, errAddress})
 		}
 	}
 
 	if dir := c.PodLogsDir; dir != "" && (!path.IsAbs(dir) || path.Clean(dir) != dir) {
-		mistakes = append(mistakes, mistake{"/podLogsDir", errors.New("must be an absolute path without // and .., such as /var/log/pods")})
+		problems = append(problems, fieldProblem{"/podLogsDir", errors.New("must be an absolute path without // and .., such as /var/log/pods")})
 	}
 
 	for i, name := range c.TLSCipherSuites {
 		if !isCipher(name) {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/tlsCipherSuites/%d", i), fmt.Errorf(
+			problems = append(problems, fieldProblem{fmt.Sprintf("/tlsCipherSuites/%d", i), fmt.Errorf(
 				"is %q, which is not a known cipher suite: use names such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", name)})
 		}
 	}
 
 	for i, name := range c.AllowedUnsafeSysctls {
 		if !isNamespaced(name) {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/allowedUnsafeSysctls/%d", i), fmt.Errorf(
+			problems = append(problems, fieldProblem{fmt.Sprintf("/allowedUnsafeSysctls/%d", i), fmt.Errorf(
 				"is %q, which is not namespaced, so the kubelet would not start: use net.*, fs.mqueue.*, kernel.sem, kernel.shm* and kernel.msg*", name)})
 		}
 	}
 
-	slices.SortFunc(mistakes, func(a, b mistake) int { return strings.Compare(a.field, b.field) })
+	slices.SortFunc(problems, func(a, b fieldProblem) int { return strings.Compare(a.field, b.field) })
 
-	return mistakes
+	return problems
 }
 
 // isNamespaced reports whether a sysctl name or pattern is namespaced per pod.
@@ -177,35 +177,35 @@ func isCipher(name string) bool {
 }
 
 // kubeletManagers checks the startup requirements of the CPU and memory managers.
-func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	switch {
 	case c.CPUManagerPolicy == "static" && !reservesCPU(c):
-		mistakes = append(mistakes, mistake{"/cpuManagerPolicy", errors.New(
+		problems = append(problems, fieldProblem{"/cpuManagerPolicy", errors.New(
 			"is static, which requires reserved CPU: set cpu in kubeReserved or systemReserved, or reservedSystemCPUs")})
 	case (c.CPUManagerPolicy == "" || c.CPUManagerPolicy == "none") && len(c.CPUManagerPolicyOptions) > 0:
-		mistakes = append(mistakes, mistake{"/cpuManagerPolicyOptions", errors.New("needs cpuManagerPolicy static, and the kubelet does not start without it")})
+		problems = append(problems, fieldProblem{"/cpuManagerPolicyOptions", errors.New("needs cpuManagerPolicy static, and the kubelet does not start without it")})
 	}
 
-	return append(mistakes, reservedMemory(c)...)
+	return append(problems, reservedMemory(c)...)
 }
 
 // kubeletCgroups finds conflicts in cgroupsPerQOS and enforceNodeAllocatable.
-func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []mistake {
-	var mistakes []mistake
+func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
+	var problems []fieldProblem
 
 	if !ptr.Deref(c.CgroupsPerQOS, true) && !slices.Equal(c.EnforceNodeAllocatable, []string{"none"}) && (c.EnforceNodeAllocatable == nil || len(c.EnforceNodeAllocatable) > 0) {
-		mistakes = append(mistakes, mistake{"/cgroupsPerQOS", errors.New("can be false only with enforceNodeAllocatable: [none]")})
+		problems = append(problems, fieldProblem{"/cgroupsPerQOS", errors.New("can be false only with enforceNodeAllocatable: [none]")})
 	}
 
 	for _, sort := range []string{"system-reserved", "kube-reserved"} {
 		if slices.Contains(c.EnforceNodeAllocatable, sort) && slices.Contains(c.EnforceNodeAllocatable, sort+"-compressible") {
-			mistakes = append(mistakes, mistake{"/enforceNodeAllocatable", fmt.Errorf("has %s and %s-compressible: remove one", sort, sort)})
+			problems = append(problems, fieldProblem{"/enforceNodeAllocatable", fmt.Errorf("has %s and %s-compressible: remove one", sort, sort)})
 		}
 	}
 
-	return mistakes
+	return problems
 }
 
 // reservesCPU reports whether any CPU is reserved. Talos reserves some by default if systemReserved is empty.
@@ -223,15 +223,15 @@ func reservesCPU(c *kubeletv1beta1.KubeletConfiguration) bool {
 }
 
 // reservedMemory validates the NUMA node reservations, which must add up to the total reserved memory.
-func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
+func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 	const field = "/reservedMemory"
 
 	if c.MemoryManagerPolicy == "Static" && len(c.ReservedMemory) == 0 {
-		return []mistake{{"/memoryManagerPolicy", errors.New("is Static, which needs reservedMemory")}}
+		return []fieldProblem{{"/memoryManagerPolicy", errors.New("is Static, which needs reservedMemory")}}
 	}
 
 	var (
-		mistakes []mistake
+		problems []fieldProblem
 		sum      resource.Quantity
 	)
 
@@ -245,11 +245,11 @@ func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 
 			switch {
 			case name != corev1.ResourceMemory && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix):
-				mistakes = append(mistakes, mistake{at, errors.New("cannot be reserved: use memory or hugepages-<size>")})
+				problems = append(problems, fieldProblem{at, errors.New("cannot be reserved: use memory or hugepages-<size>")})
 			case limit.Sign() <= 0:
-				mistakes = append(mistakes, mistake{at, errors.New("must be greater than zero")})
+				problems = append(problems, fieldProblem{at, errors.New("must be greater than zero")})
 			case seen[key]:
-				mistakes = append(mistakes, mistake{at, fmt.Errorf("is reserved on NUMA node %d already", reserved.NumaNode)})
+				problems = append(problems, fieldProblem{at, fmt.Errorf("is reserved on NUMA node %d already", reserved.NumaNode)})
 			}
 
 			seen[key] = true
@@ -261,11 +261,11 @@ func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	}
 
 	want, known := memoryToReserve(c)
-	if c.MemoryManagerPolicy != "Static" || len(mistakes) > 0 || !known || sum.Cmp(want) == 0 {
-		return mistakes
+	if c.MemoryManagerPolicy != "Static" || len(problems) > 0 || !known || sum.Cmp(want) == 0 {
+		return problems
 	}
 
-	return []mistake{{field, fmt.Errorf("has %s of memory, and must have %s: as much as kubeReserved, systemReserved and evictionHard together", sum.String(), want.String())}}
+	return []fieldProblem{{field, fmt.Errorf("has %s of memory, and must have %s: as much as kubeReserved, systemReserved and evictionHard together", sum.String(), want.String())}}
 }
 
 // memoryToReserve returns the total reserved memory. It returns false if the total depends on a percentage or on Talos'

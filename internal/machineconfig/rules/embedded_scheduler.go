@@ -17,13 +17,13 @@ import (
 )
 
 // checkScheduler reimplements the scheduler's static startup checks, which no Kubernetes library exports.
-func checkScheduler(object map[string]any) []mistake {
-	configuration, mistakes := decodeEmbedded[schedulerv1.KubeSchedulerConfiguration](object)
+func checkScheduler(object map[string]any) []fieldProblem {
+	configuration, problems := decodeEmbedded[schedulerv1.KubeSchedulerConfiguration](object)
 	if configuration == nil {
-		return mistakes
+		return problems
 	}
 
-	mistakes = slices.Concat(mistakes,
+	problems = slices.Concat(problems,
 		inRange("/percentageOfNodesToScore", configuration.PercentageOfNodesToScore, 0, 100),
 		inRange("/parallelism", configuration.Parallelism, 1, 1<<20),
 		inRange("/podInitialBackoffSeconds", configuration.PodInitialBackoffSeconds, 1, 1<<20),
@@ -33,30 +33,30 @@ func checkScheduler(object map[string]any) []mistake {
 	)
 
 	if first, last := configuration.PodInitialBackoffSeconds, configuration.PodMaxBackoffSeconds; first != nil && last != nil && *last < *first {
-		mistakes = append(mistakes, mistake{"/podMaxBackoffSeconds", fmt.Errorf("is less than podInitialBackoffSeconds, which is %d", *first)})
+		problems = append(problems, fieldProblem{"/podMaxBackoffSeconds", fmt.Errorf("is less than podInitialBackoffSeconds, which is %d", *first)})
 	}
 
 	for i, extender := range configuration.Extenders {
 		if server, err := url.Parse(extender.URLPrefix); err != nil || server.Host == "" {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/extenders/%d/urlPrefix", i), errors.New("must be a URL, such as https://extender.example.com/scheduler")})
+			problems = append(problems, fieldProblem{fmt.Sprintf("/extenders/%d/urlPrefix", i), errors.New("must be a URL, such as https://extender.example.com/scheduler")})
 		}
 
 		if extender.PrioritizeVerb != "" && extender.Weight <= 0 {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/extenders/%d/weight", i), errors.New("must be 1 or more when prioritizeVerb is set")})
+			problems = append(problems, fieldProblem{fmt.Sprintf("/extenders/%d/weight", i), errors.New("must be 1 or more when prioritizeVerb is set")})
 		}
 	}
 
-	return mistakes
+	return problems
 }
 
-func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []mistake {
-	var mistakes []mistake
+func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []fieldProblem {
+	var problems []fieldProblem
 
 	names := map[string]bool{}
 
 	for i, profile := range profiles {
 		at := fmt.Sprintf("/profiles/%d", i)
-		mistakes = append(mistakes, inRange(at+"/percentageOfNodesToScore", profile.PercentageOfNodesToScore, 0, 100)...)
+		problems = append(problems, inRange(at+"/percentageOfNodesToScore", profile.PercentageOfNodesToScore, 0, 100)...)
 
 		name := "default-scheduler"
 
@@ -64,46 +64,46 @@ func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []mistake {
 		case profile.SchedulerName != nil && *profile.SchedulerName != "":
 			name = *profile.SchedulerName
 		case len(profiles) > 1:
-			mistakes = append(mistakes, mistake{at + "/schedulerName", errors.New("must be set when there are several profiles")})
+			problems = append(problems, fieldProblem{at + "/schedulerName", errors.New("must be set when there are several profiles")})
 
 			continue
 		}
 
 		if names[name] {
-			mistakes = append(mistakes, mistake{at + "/schedulerName", fmt.Errorf("is %s as in another profile: pods choose a profile by this name", name)})
+			problems = append(problems, fieldProblem{at + "/schedulerName", fmt.Errorf("is %s as in another profile: pods choose a profile by this name", name)})
 		}
 
 		names[name] = true
 	}
 
-	return mistakes
+	return problems
 }
 
 // leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults are mutually
 // consistent.
-func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) []mistake {
+func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) []fieldProblem {
 	lease, renew, retry := election.LeaseDuration.Duration, election.RenewDeadline.Duration, election.RetryPeriod.Duration
 
 	switch {
 	case lease < 0 || renew < 0 || retry < 0:
-		return []mistake{{"/leaderElection", errors.New("has a negative duration")}}
+		return []fieldProblem{{"/leaderElection", errors.New("has a negative duration")}}
 	case lease != 0 && renew != 0 && renew >= lease:
-		return []mistake{{"/leaderElection/renewDeadline", fmt.Errorf("must be shorter than leaseDuration, which is %s", lease)}}
+		return []fieldProblem{{"/leaderElection/renewDeadline", fmt.Errorf("must be shorter than leaseDuration, which is %s", lease)}}
 	case renew != 0 && retry != 0 && retry >= renew:
-		return []mistake{{"/leaderElection/retryPeriod", fmt.Errorf("must be shorter than renewDeadline, which is %s", renew)}}
+		return []fieldProblem{{"/leaderElection/retryPeriod", fmt.Errorf("must be shorter than renewDeadline, which is %s", renew)}}
 	default:
 		return nil
 	}
 }
 
 // checkProxy reimplements kube-proxy's static startup checks, which no Kubernetes library exports.
-func checkProxy(object map[string]any) []mistake {
-	configuration, mistakes := decodeEmbedded[kubeproxyv1alpha1.KubeProxyConfiguration](object)
+func checkProxy(object map[string]any) []fieldProblem {
+	configuration, problems := decodeEmbedded[kubeproxyv1alpha1.KubeProxyConfiguration](object)
 	if configuration == nil {
-		return mistakes
+		return problems
 	}
 
-	mistakes = slices.Concat(mistakes,
+	problems = slices.Concat(problems,
 		oneOf("/mode", string(configuration.Mode), "nftables", "iptables", "ipvs"),
 		oneOf("/detectLocalMode", string(configuration.DetectLocalMode), "ClusterCIDR", "NodeCIDR", "BridgeInterface", "InterfaceNamePrefix"),
 		inRange("/oomScoreAdj", configuration.OOMScoreAdj, -1000, 1000),
@@ -114,33 +114,33 @@ func checkProxy(object map[string]any) []mistake {
 	)
 
 	if address := configuration.BindAddress; address != "" && !isIP(address) {
-		mistakes = append(mistakes, mistake{"/bindAddress", errAddress})
+		problems = append(problems, fieldProblem{"/bindAddress", errAddress})
 	}
 
 	if configuration.ClusterCIDR != "" {
 		for part := range strings.SplitSeq(configuration.ClusterCIDR, ",") {
-			mistakes = append(mistakes, cidr("/clusterCIDR", part)...)
+			problems = append(problems, cidr("/clusterCIDR", part)...)
 		}
 	}
 
 	for i, each := range configuration.NodePortAddresses {
 		if each != "primary" {
-			mistakes = append(mistakes, cidr(fmt.Sprintf("/nodePortAddresses/%d", i), each)...)
+			problems = append(problems, cidr(fmt.Sprintf("/nodePortAddresses/%d", i), each)...)
 		}
 	}
 
-	return mistakes
+	return problems
 }
 
-func cidr(field, text string) []mistake {
+func cidr(field, text string) []fieldProblem {
 	if _, err := netip.ParsePrefix(text); err == nil {
 		return nil
 	}
 
-	return []mistake{{field, errors.New("is not a valid CIDR: write it as 10.244.0.0/16")}}
+	return []fieldProblem{{field, errors.New("is not a valid CIDR: write it as 10.244.0.0/16")}}
 }
 
-func listenAddress(field, text string) []mistake {
+func listenAddress(field, text string) []fieldProblem {
 	if text == "" {
 		return nil
 	}
@@ -149,5 +149,5 @@ func listenAddress(field, text string) []mistake {
 		return nil
 	}
 
-	return []mistake{{field, errors.New("must be an IP address and a port, such as 0.0.0.0:10249")}}
+	return []fieldProblem{{field, errors.New("must be an IP address and a port, such as 0.0.0.0:10249")}}
 }

@@ -130,7 +130,7 @@ func (m *Machine) lostNamedVIP(documents []config.Document) []Finding {
 
 // listenPort returns the API server's port and the field that sets it.
 func listenPort(documents []config.Document) (address, int) {
-	if at, values := flagOf(documents, apiServerProgram, "secure-port"); len(values) > 0 {
+	if at, values := flagOf(documents, apiServerComponent, "secure-port"); len(values) > 0 {
 		if port, err := strconv.Atoi(values[len(values)-1]); err == nil {
 			return at, port
 		}

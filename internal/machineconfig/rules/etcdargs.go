@@ -21,27 +21,27 @@ const (
 var errAdvertised = errors.New("would make every etcd member with this patch advertise the same address, so they could not reach each other: " +
 	"choose among each machine's own addresses with cluster.etcd.advertisedSubnets")
 
-// endangersEtcd rejects flags that can lose committed data, let a membership change break quorum, or stop etcd from starting
+// checkUnsafeEtcdFlag rejects flags that can lose committed data, let a membership change break quorum, or stop etcd from starting
 // on every Talos version.
-func endangersEtcd(flag string, values []string) error {
+func checkUnsafeEtcdFlag(flag string, values []string) error {
 	is := func(value string) bool { return slices.Contains(values, value) }
 
-	if slices.Contains(ownOfOldTalos, flag) {
+	if slices.Contains(managedBefore114, flag) {
 		return errOwnEtcdFlag
 	}
 
 	switch flag {
 	case noFsyncFlag:
 		if !is("false") {
-			return as(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
+			return withRule(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
 		}
 	case quorumCheckFlag:
 		if !is("true") {
-			return as(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
+			return withRule(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
 		}
 	case "pre-vote":
 		if !is("true") {
-			return as(RiskyFlag, errors.New("allows a partitioned member to disrupt the cluster when it reconnects: remove it"))
+			return withRule(RiskyFlag, errors.New("allows a partitioned member to disrupt the cluster when it reconnects: remove it"))
 		}
 	case "initial-advertise-peer-urls", "advertise-client-urls":
 		return errAdvertised
@@ -58,10 +58,10 @@ const (
 	etcdElectionMin = 5
 )
 
-// etcdTimes finds combinations of heartbeat interval and election timeout that stop etcd from starting.
-func etcdTimes(documents []config.Document) []Finding {
+// invalidEtcdTiming finds combinations of heartbeat interval and election timeout that stop etcd from starting.
+func invalidEtcdTiming(documents []config.Document) []Finding {
 	milliseconds := func(flag string, usual uint64) uint64 {
-		number, err := strconv.ParseUint(lastValue(documents, etcdProgram, flag), 10, 63)
+		number, err := strconv.ParseUint(lastValue(documents, etcdComponent, flag), 10, 63)
 		if err != nil {
 			return usual
 		}
@@ -86,15 +86,15 @@ func etcdTimes(documents []config.Document) []Finding {
 	}}
 }
 
-// rejectedEtcdFlag reports whether endangersEtcd rejects the flag whatever its value.
+// rejectedEtcdFlag reports whether checkUnsafeEtcdFlag rejects the flag whatever its value.
 func rejectedEtcdFlag(flag string, values []string) bool {
-	err := endangersEtcd(flag, values)
+	err := checkUnsafeEtcdFlag(flag, values)
 
 	return errors.Is(err, errOwnEtcdFlag) || errors.Is(err, errAdvertised)
 }
 
 func etcdArgsOf(documents []config.Document) map[string][]string {
-	return etcdProgram.legacy(merge.Legacy(documents)).ToMap()
+	return etcdComponent.legacy(merge.Legacy(documents)).ToMap()
 }
 
 // etcdImageOf returns the custom etcd image, or "".

@@ -175,8 +175,8 @@ var etcdExperimental = []string{
 	"warning-apply-duration", "warning-unary-request-duration",
 }
 
-// laterEtcdFlag returns migration advice and the value type for an experimental flag that etcd 3.7 removed.
-func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
+// experimentalFlagAdvice returns migration advice and the value type for an experimental flag that etcd 3.7 removed.
+func experimentalFlagAdvice(flag string) (advice string, takes etcdValue, known bool) {
 	if _, gate := etcdGateOf[flag]; gate {
 		return "remove it, because Talos manages etcd's feature gates since 1.14", etcdBoolean, true
 	}
@@ -191,11 +191,11 @@ func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
 // etcdArgs finds unknown etcd flags and invalid values.
 func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 	image := etcdImageOf(documents)
-	if err := m.strangeEtcd(image); err != nil {
+	if err := m.checkEtcdImage(image); err != nil {
 		return []Finding{{Document: legacyID, Field: "/cluster/etcd/image", Err: err}}
 	}
 
-	running, own := m.etcdVersion(image), m.ownEtcdFlags()
+	running, own := m.etcdVersion(image), m.managedEtcdFlags()
 	args := etcdArgsOf(documents)
 
 	var findings []Finding
@@ -206,35 +206,35 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 			continue
 		}
 
-		err := etcdFault(flag, args[flag], running)
+		err := checkEtcdFlag(flag, args[flag], running)
 
 		switch {
 		case slices.Contains(own, flag):
 			err = errOwnEtcdFlag
 		case flag == "feature-gates" && err == nil:
-			err = gateTwice(args)
+			err = checkGateNotSetByFlag(args)
 		// The compaction mode determines how the retention is parsed.
 		case flag == "auto-compaction-retention" && slices.Contains(args["auto-compaction-mode"], "revision") && slices.ContainsFunc(args[flag], isNoNumber):
 			err = errors.New("must be a number of revisions in revision mode, or etcd would not start")
 		}
 
 		if err != nil {
-			findings = append(findings, Finding{Document: legacyID, Field: etcdProgram.legacyPointer + flag, Err: err})
+			findings = append(findings, Finding{Document: legacyID, Field: etcdComponent.legacyPointer + flag, Err: err})
 		}
 	}
 
 	return findings
 }
 
-// etcdFault returns an error if etcd would not start with the flag. For an unknown etcd version, it checks only the values
+// checkEtcdFlag returns an error if etcd would not start with the flag. For an unknown etcd version, it checks only the values
 // of known flags.
-func etcdFault(flag string, values []string, running string) error {
+func checkEtcdFlag(flag string, values []string, running string) error {
 	takes, known := etcdFlags[flag]
 
 	if !known {
 		var advice string
 
-		advice, takes, known = laterEtcdFlag(flag)
+		advice, takes, known = experimentalFlagAdvice(flag)
 
 		switch {
 		case running == "":
@@ -267,7 +267,7 @@ func unknownEtcdFlag(flag, running string) error {
 
 // EtcdFlags returns all known etcd 3.6 flags, both allowed and reserved.
 func EtcdFlags() []string {
-	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), reservedEtcdFlags, slices.Collect(maps.Keys(etcdGateOf)), ownOfOldTalos)
+	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), reservedEtcdFlags, slices.Collect(maps.Keys(etcdGateOf)), managedBefore114)
 
 	for _, name := range slices.Concat(etcdExperimental, []string{"initial-advertise-peer-urls", "advertise-client-urls"}) {
 		if _, there := etcdFlags[name]; there {

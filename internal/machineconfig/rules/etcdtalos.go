@@ -24,31 +24,31 @@ const (
 // etcd flags that only some Talos releases manage. Talos does not start etcd if the config sets a managed flag, even to the
 // same value.
 var (
-	// ownOfOldTalos are managed by Talos 1.12 and 1.13. Talos 1.14 sets their replacements, and its etcd no longer supports
+	// managedBefore114 are managed by Talos 1.12 and 1.13. Talos 1.14 sets their replacements, and its etcd no longer supports
 	// them.
-	ownOfOldTalos = []string{
+	managedBefore114 = []string{
 		"experimental-compact-hash-check-enabled", "experimental-initial-corrupt-check", "experimental-watch-progress-notify-interval",
 	}
 
-	// ownOfNewTalos are managed by Talos 1.14 and later.
-	ownOfNewTalos = []string{"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"}
+	// managedSince114 are managed by Talos 1.14 and later.
+	managedSince114 = []string{"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"}
 )
 
 var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// ownEtcdFlags returns the version-specific flags that the machine's Talos manages. It omits ownOfOldTalos, which are always
+// managedEtcdFlags returns the version-specific flags that the machine's Talos manages. It omits managedBefore114, which are always
 // rejected.
-func (m *Machine) ownEtcdFlags() []string {
+func (m *Machine) managedEtcdFlags() []string {
 	if version.EtcdOf(m.Talos) != etcd37 {
 		return nil
 	}
 
-	return ownOfNewTalos
+	return managedSince114
 }
 
-// gateTwice rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The gate name matches
+// checkGateNotSetByFlag rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The gate name matches
 // anywhere in the value. Talos before 1.14 sets two gates through such flags.
-func gateTwice(args map[string][]string) error {
+func checkGateNotSetByFlag(args map[string][]string) error {
 	gates := strings.Join(args["feature-gates"], ",")
 
 	for _, flag := range slices.Sorted(maps.Keys(etcdGateOf)) {
@@ -57,7 +57,7 @@ func gateTwice(args map[string][]string) error {
 			continue
 		}
 
-		if slices.Contains(ownOfOldTalos, flag) {
+		if slices.Contains(managedBefore114, flag) {
 			return fmt.Errorf("names %s, which Talos sets itself with the flag %s, and etcd does not start with both: remove %s", gate, flag, gate)
 		}
 
@@ -102,8 +102,8 @@ func (m *Machine) etcdVersion(image string) string {
 	}
 }
 
-// strangeEtcd rejects an etcd image that would not start with the flags that the machine's Talos sets.
-func (m *Machine) strangeEtcd(image string) error {
+// checkEtcdImage rejects an etcd image that would not start with the flags that the machine's Talos sets.
+func (m *Machine) checkEtcdImage(image string) error {
 	minor, known := etcdMinor(image)
 
 	if !known {
@@ -119,26 +119,26 @@ func (m *Machine) etcdNotices(documents []config.Document) []Finding {
 		return nil
 	}
 
-	return goneFlags(documents)
+	return flagsRemovedInEtcd37(documents)
 }
 
-// goneFlags finds etcd 3.6 flags that stop etcd from starting on Talos 1.14.
-func goneFlags(documents []config.Document) []Finding {
+// flagsRemovedInEtcd37 finds etcd 3.6 flags that stop etcd from starting on Talos 1.14.
+func flagsRemovedInEtcd37(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, flag := range slices.Sorted(maps.Keys(etcdArgsOf(documents))) {
-		advice, _, gone := laterEtcdFlag(flag)
+		advice, _, gone := experimentalFlagAdvice(flag)
 
 		switch {
 		case gone:
 			advice = "was removed in etcd 3.7, so etcd would not start on Talos 1.14: " + advice
-		case slices.Contains(ownOfNewTalos, flag):
+		case slices.Contains(managedSince114, flag):
 			advice = "is managed by Talos since 1.14, and etcd will not start with it in the config: remove it before the upgrade"
 		default:
 			continue
 		}
 
-		findings = append(findings, Finding{Document: legacyID, Field: etcdProgram.legacyPointer + flag, Err: errors.New(advice)})
+		findings = append(findings, Finding{Document: legacyID, Field: etcdComponent.legacyPointer + flag, Err: errors.New(advice)})
 	}
 
 	return findings
@@ -151,5 +151,5 @@ func RemovedEtcdFlags(document config.Document) []Finding {
 		return nil
 	}
 
-	return tag(EtcdUpgrade, goneFlags(documents))
+	return tag(EtcdUpgrade, flagsRemovedInEtcd37(documents))
 }

@@ -33,19 +33,19 @@ type expressionField struct {
 	env     func() *cel.Env
 }
 
-// sound caches valid expressions, so that a patch's expressions are not parsed again for each machine. Validity depends only
+// validExpressions caches valid expressions, so that a patch's expressions are not parsed again for each machine. Validity depends only
 // on the text and the environment.
-var sound = lru.New(256)
+var validExpressions = lru.New(256)
 
-// soundExpression is the cache key. Environments are singletons, so they compare by pointer.
-type soundExpression struct {
+// expressionKey is the cache key. Environments are singletons, so they compare by pointer.
+type expressionKey struct {
 	env  *cel.Env
 	text string
 }
 
 func (f expressionField) check(text string) error {
-	key := soundExpression{f.env(), text}
-	if _, ok := sound.Get(key); ok {
+	key := expressionKey{f.env(), text}
+	if _, ok := validExpressions.Get(key); ok {
 		return nil
 	}
 
@@ -53,7 +53,7 @@ func (f expressionField) check(text string) error {
 		return err
 	}
 
-	sound.Add(key, nil)
+	validExpressions.Add(key, nil)
 
 	return nil
 }
@@ -100,7 +100,7 @@ func badExpressions(document config.Document, budget *int) []Finding {
 
 			if err := field.check(text); err != nil {
 				if errors.Is(err, expression.ErrNeverTrue) {
-					err = as(volumeRule(document, EmptySelector), err)
+					err = withRule(volumeRule(document, EmptySelector), err)
 				}
 
 				findings = append(findings, Finding{Document: merge.IDOf(document), Field: leaf.Pointer, Err: err})
@@ -111,8 +111,8 @@ func badExpressions(document config.Document, budget *int) []Finding {
 	return findings
 }
 
-// deadSelectors finds selectors in a merged config that can never match. Talos reports other expression errors.
-func deadSelectors(documents []config.Document) []Finding {
+// neverMatchingSelectors finds selectors in a merged config that can never match. Talos reports other expression errors.
+func neverMatchingSelectors(documents []config.Document) []Finding {
 	var dead []Finding
 
 	budget := ExpressionBudget

@@ -31,7 +31,7 @@ func badFiles(merged *merge.Config) []Finding {
 			at("op", fmt.Errorf("is %q: set create, append or overwrite", file.FileOp))
 		}
 
-		if err := foreignFile(file.FilePath); err != nil {
+		if err := checkFilePath(file.FilePath); err != nil {
 			at("path", err)
 
 			continue
@@ -46,13 +46,13 @@ func badFiles(merged *merge.Config) []Finding {
 	return findings
 }
 
-// foreignFile rejects paths that would replace the machine's config, its secrets or etcd's data, and paths that are not canonical.
-func foreignFile(name string) error {
-	owned, reserved := ownPath(name)
+// checkFilePath rejects paths that would replace the machine's config, its secrets or etcd's data, and paths that are not canonical.
+func checkFilePath(name string) error {
+	owned, reserved := reservedPath(name)
 
 	switch canonical := path.IsAbs(name) && path.Clean(name) == name; {
 	case reserved:
-		return as(ClusterSecret, fmt.Errorf("%q is reserved for Talos: no file can be written below %s", name, owned))
+		return withRule(ClusterSecret, fmt.Errorf("%q is reserved for Talos: no file can be written below %s", name, owned))
 	case !canonical:
 		return fmt.Errorf(`%q is not a clean absolute path: start it with / and remove ".", ".." and empty segments`, name)
 	default:

@@ -81,7 +81,7 @@ type ruleError struct {
 
 func (e *ruleError) Unwrap() error { return e.error }
 
-func as(rule ID, err error) error { return &ruleError{err, rule} }
+func withRule(rule ID, err error) error { return &ruleError{err, rule} }
 
 // tag assigns the rule to every finding that does not specify its own.
 func tag(rule ID, lists ...[]Finding) []Finding {

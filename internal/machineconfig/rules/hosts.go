@@ -40,11 +40,11 @@ func isHost(host string) bool {
 var (
 	errHost    = errors.New("is not a hostname or IP address: write it without scheme, port, path and spaces, such as ntp.example.com")
 	errAddress = errors.New("is not an IP address: write it as 10.0.0.1 or 2001:db8::1, without port and prefix length")
-	errAlias   = as(IneffectiveValue, errors.New("is not a valid hostname and would break the machine's /etc/hosts: write one name per entry, such as registry.example.com"))
-	errDomain  = as(IneffectiveValue, errors.New("is not a valid domain: write it as example.com"))
+	errAlias   = withRule(IneffectiveValue, errors.New("is not a valid hostname and would break the machine's /etc/hosts: write one name per entry, such as registry.example.com"))
+	errDomain  = withRule(IneffectiveValue, errors.New("is not a valid domain: write it as example.com"))
 	errSAN     = errors.New("is not a valid certificate SAN, so the machine would get no certificate: write a host name, *.example.com or an IP address, without scheme and port")
 	errPort    = errors.New("must be a host and port: write it as proxy.example.com:3128")
-	errHostKey = as(IneffectiveValue, errors.New("is not a registry host: write it as it appears in image references, such as docker.io or registry.example.com:5000, without scheme and path"))
+	errHostKey = withRule(IneffectiveValue, errors.New("is not a registry host: write it as it appears in image references, such as docker.io or registry.example.com:5000, without scheme and path"))
 )
 
 // hostValues finds invalid hosts, addresses and ports. Machinery treats most of them as plain strings.
@@ -94,7 +94,7 @@ func (s *valueChecker) kubernetesHosts(document config.Document) {
 	}
 }
 
-var errNamespace = as(IneffectiveValue, errors.New("is not a valid namespace name: use lowercase letters, digits and '-'"))
+var errNamespace = withRule(IneffectiveValue, errors.New("is not a valid namespace name: use lowercase letters, digits and '-'"))
 
 func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	machine, cluster := merge.Legacy([]config.Document{document})
@@ -160,13 +160,13 @@ func (s *valueChecker) hostPort(rule ID, pointer, text string) {
 
 	host, port, err := net.SplitHostPort(text)
 	if err != nil || !isHost(host) {
-		s.add(pointer, as(rule, errPort))
+		s.add(pointer, withRule(rule, errPort))
 
 		return
 	}
 
 	if number, err := strconv.Atoi(port); err != nil || number < 1 || number > 65535 {
-		s.add(pointer, as(rule, fmt.Errorf("has the port %q, which must be a number from 1 to 65535", port)))
+		s.add(pointer, withRule(rule, fmt.Errorf("has the port %q, which must be a number from 1 to 65535", port)))
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 func (m *Machine) InstallFindings(documents []config.Document) []Finding {
 	findings := slices.Concat(
 		tag(NoAddress, m.noAddress(documents)),
-		tag(NoRoom, m.noRoom(documents)),
+		tag(NoRoom, m.noDiskSpace(documents)),
 		tag(DuplicateHostname, m.sharedHostname(documents)),
 	)
 

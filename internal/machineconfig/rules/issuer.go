@@ -35,11 +35,11 @@ func tokenSettingsOf(documents []config.Document) tokenSettings {
 		}
 	}
 
-	if at, values := flagOf(documents, apiServerProgram, "service-account-issuer"); len(values) > 0 {
+	if at, values := flagOf(documents, apiServerComponent, "service-account-issuer"); len(values) > 0 {
 		settings.issuers, settings.issuersAt = values, at
 	}
 
-	if at, values := flagOf(documents, apiServerProgram, "api-audiences"); len(values) > 0 {
+	if at, values := flagOf(documents, apiServerComponent, "api-audiences"); len(values) > 0 {
 		settings.audiences, settings.audiencesAt = strings.Split(strings.Join(values, ","), ","), at
 	}
 

@@ -128,12 +128,12 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 	for i, partition := range disk.DiskPartitions {
 		pointer := fmt.Sprintf("%s/partitions/%d/mountpoint", at, i)
 
-		switch owned, own := overOwnPath(partition.DiskMountPoint); {
+		switch owned, own := overlapsReservedPath(partition.DiskMountPoint); {
 		case partition.DiskMountPoint == "":
 		case path.Clean(partition.DiskMountPoint) == constants.EtcdDataPath:
-			s.add(pointer, as(DataLoss, fmt.Errorf("%q would hide the data that etcd already has there: set it only on new machines", partition.DiskMountPoint)))
+			s.add(pointer, withRule(DataLoss, fmt.Errorf("%q would hide the data that etcd already has there: set it only on new machines", partition.DiskMountPoint)))
 		case own:
-			s.add(pointer, as(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, owned)))
+			s.add(pointer, withRule(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, owned)))
 		case !strings.HasPrefix(path.Clean(partition.DiskMountPoint), "/var/"):
 			s.add(pointer, fmt.Errorf("%q is not under /var, and Talos' file system is read-only elsewhere: such as /var/mnt/data", partition.DiskMountPoint))
 		}
@@ -142,7 +142,7 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 
 // variables finds invalid environment variable names.
 func (s *valueChecker) variables(document config.Document) {
-	look := func(pointer string, env map[string]string, right func(string) bool) {
+	checkField := func(pointer string, env map[string]string, right func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
 			if !right(name) {
 				s.add(pointer+"/"+merge.EscapePointer(name), errors.New("is not a valid environment variable name: use letters, digits and '_', and do not start with a digit"))
@@ -154,17 +154,17 @@ func (s *valueChecker) variables(document config.Document) {
 
 	switch typed := document.(type) {
 	case *k8s.KubeAPIServerConfigV1Alpha1:
-		look("/env", typed.PodEnv, ofPod)
+		checkField("/env", typed.PodEnv, ofPod)
 	case *k8s.KubeControllerManagerConfigV1Alpha1:
-		look("/env", typed.PodEnv, ofPod)
+		checkField("/env", typed.PodEnv, ofPod)
 	case *k8s.KubeSchedulerConfigV1Alpha1:
-		look("/env", typed.PodEnv, ofPod)
+		checkField("/env", typed.PodEnv, ofPod)
 	case *v1alpha1.Config:
 		machine, cluster := merge.Legacy([]config.Document{typed})
-		look("/machine/env", machine.MachineEnv, runtime.POSIX1EnvKeyRegex.MatchString)
-		look("/cluster/apiServer/env", orEmpty(cluster.APIServerConfig).EnvConfig, ofPod)
-		look("/cluster/controllerManager/env", orEmpty(cluster.ControllerManagerConfig).EnvConfig, ofPod)
-		look("/cluster/scheduler/env", orEmpty(cluster.SchedulerConfig).EnvConfig, ofPod)
+		checkField("/machine/env", machine.MachineEnv, runtime.POSIX1EnvKeyRegex.MatchString)
+		checkField("/cluster/apiServer/env", orEmpty(cluster.APIServerConfig).EnvConfig, ofPod)
+		checkField("/cluster/controllerManager/env", orEmpty(cluster.ControllerManagerConfig).EnvConfig, ofPod)
+		checkField("/cluster/scheduler/env", orEmpty(cluster.SchedulerConfig).EnvConfig, ofPod)
 	}
 }
 

@@ -46,7 +46,7 @@ func badLinks(documents []config.Document) []Finding {
 		plan.add(merge.IDOf(document), document)
 	}
 
-	return append(plan.findings, plan.circles()...)
+	return append(plan.findings, plan.cycles()...)
 }
 
 func (p *linkPlan) add(id merge.ID, document config.Document) {
@@ -114,8 +114,8 @@ func (p *linkPlan) tag(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
 	p.tags[key] = id
 }
 
-// circles reports each dependency cycle once.
-func (p *linkPlan) circles() []Finding {
+// cycles reports each dependency cycle once.
+func (p *linkPlan) cycles() []Finding {
 	var findings []Finding
 
 	done := map[string]bool{}
@@ -167,9 +167,9 @@ func (c *claims) claim(id merge.ID, pointer, sort, name string) {
 	c.taken[key] = id
 }
 
-// doubleNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links without
+// duplicateNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links without
 // naming the field, and accepts duplicate volumes, which would be mounted over each other.
-func doubleNames(documents []config.Document) []Finding {
+func duplicateNames(documents []config.Document) []Finding {
 	c := &claims{taken: map[string]merge.ID{}}
 
 	for _, document := range documents {

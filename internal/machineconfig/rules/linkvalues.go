@@ -92,11 +92,11 @@ func (s *valueChecker) onLinks(document config.Document) {
 // shortestHold is the minimum BGP hold time (RFC 4271).
 const shortestHold = 3 * time.Second
 
-func strangeInLink(r rune) bool { return r == '/' || unicode.IsSpace(r) || !unicode.IsPrint(r) }
+func isInvalidInLinkName(r rune) bool { return r == '/' || unicode.IsSpace(r) || !unicode.IsPrint(r) }
 
 // reference validates the name or alias of a link that exists or that another document creates.
 func (s *valueChecker) reference(pointer, link string) {
-	if strings.ContainsFunc(link, strangeInLink) {
+	if strings.ContainsFunc(link, isInvalidInLinkName) {
 		s.add(pointer, errors.New("is not a valid link name: use no spaces or '/', such as enp1s0"))
 	}
 }
@@ -109,7 +109,7 @@ func (s *valueChecker) references(pointer string, links []string) {
 
 // linkName validates the name of a link that Talos creates. Other links may be referenced by a longer alias.
 func (s *valueChecker) linkName(name string) {
-	if len(name) > longestLinkName || strings.Trim(name, ".") == "" && name != "" || strings.ContainsFunc(name, strangeInLink) || strings.Contains(name, ":") {
+	if len(name) > longestLinkName || strings.Trim(name, ".") == "" && name != "" || strings.ContainsFunc(name, isInvalidInLinkName) || strings.Contains(name, ":") {
 		s.add("/name", fmt.Errorf("is not a valid link name: the kernel accepts at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
 	}
 }
@@ -238,7 +238,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 		at := fmt.Sprintf("/peers/%d", i)
 
 		if first, double := peers[peer.WireguardPublicKey]; double && peer.WireguardPublicKey != "" {
-			s.add(at+"/publicKey", as(IneffectiveValue, fmt.Errorf("is the key of peer %d too, and WireGuard identifies peers by their keys: write one peer with all its allowedIPs", first)))
+			s.add(at+"/publicKey", withRule(IneffectiveValue, fmt.Errorf("is the key of peer %d too, and WireGuard identifies peers by their keys: write one peer with all its allowedIPs", first)))
 
 			continue
 		}
@@ -255,7 +255,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 			}
 
 			if first, double := networks[network.Masked()]; double && first != i {
-				s.add(fmt.Sprintf("%s/allowedIPs/%d", at, j), as(IneffectiveValue, fmt.Errorf("%s is also assigned to peer %d, but WireGuard routes it to only one peer: remove it from the other", network, first)))
+				s.add(fmt.Sprintf("%s/allowedIPs/%d", at, j), withRule(IneffectiveValue, fmt.Errorf("%s is also assigned to peer %d, but WireGuard routes it to only one peer: remove it from the other", network, first)))
 			}
 
 			networks[network.Masked()] = i

@@ -41,7 +41,7 @@ func badManifests(patch *merge.Patch) []Finding {
 	var findings []Finding
 
 	inlineManifests(patch, func(document merge.ID, pointer, content string) {
-		if err := manifestFault(content); err != nil {
+		if err := checkManifests(content); err != nil {
 			findings = append(findings, Finding{Document: document, Field: pointer, Err: err})
 		}
 	})
@@ -67,8 +67,8 @@ func badManifests(patch *merge.Patch) []Finding {
 	return findings
 }
 
-// doubledKeys finds duplicate keys in inline manifests. Talos uses the last value, which may be unintended.
-func doubledKeys(patch *merge.Patch) []Finding {
+// duplicateManifestKeys finds duplicate keys in inline manifests. Talos uses the last value, which may be unintended.
+func duplicateManifestKeys(patch *merge.Patch) []Finding {
 	var findings []Finding
 
 	inlineManifests(patch, func(document merge.ID, pointer, content string) {
@@ -86,7 +86,7 @@ func doubledKeys(patch *merge.Patch) []Finding {
 	return findings
 }
 
-func manifestFault(content string) error {
+func checkManifests(content string) error {
 	var fault error
 
 	err := eachManifest(content, func(manifest *yaml.Node) bool {
@@ -177,8 +177,8 @@ func manifestFields(manifest *yaml.Node, name string) []*yaml.Node {
 	return fields
 }
 
-// doubleManifests finds inline manifests with the same name in both layouts. Talos would apply only one.
-func doubleManifests(documents []config.Document) []Finding {
+// manifestsInBothForms finds inline manifests with the same name in both layouts. Talos would apply only one.
+func manifestsInBothForms(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 
 	legacy := map[string]int{}

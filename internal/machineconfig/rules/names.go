@@ -50,18 +50,18 @@ func nodeName(hostname string) string {
 func badHostname(merged *merge.Config) []Finding {
 	var findings []Finding
 
-	look := func(id merge.ID, pointer, name string) {
+	checkField := func(id merge.ID, pointer, name string) {
 		if name != "" && len(validation.IsDNS1123Subdomain(nodeName(name))) > 0 {
 			findings = append(findings, Finding{Document: id, Field: pointer, Err: errHostname})
 		}
 	}
 
 	if document, ok := merge.Find[*network.HostnameConfigV1Alpha1](merged.Documents()); ok {
-		look(merge.IDOf(document), "/hostname", document.ConfigHostname)
+		checkField(merge.IDOf(document), "/hostname", document.ConfigHostname)
 	}
 
 	machine, _ := merge.Legacy(merged.Documents())
-	look(legacyID, "/machine/network/hostname", orEmpty(machine.MachineNetwork).NetworkHostname)
+	checkField(legacyID, "/machine/network/hostname", orEmpty(machine.MachineNetwork).NetworkHostname)
 
 	return findings
 }

@@ -66,7 +66,7 @@ var kubeletSysctls = map[string]int{
 
 // protectedSysctls finds sysctls with which the kubelet exits at its next start. Talos turns that check off only in a container.
 func (m *Machine) protectedSysctls(documents []config.Document) []Finding {
-	if mode(m.Platform).InContainer() || isFalse(documents, kubeletProgram, "protect-kernel-defaults") {
+	if mode(m.Platform).InContainer() || isFalse(documents, kubeletComponent, "protect-kernel-defaults") {
 		return nil
 	}
 

@@ -25,7 +25,7 @@ func CheckContent(patch *merge.Patch, secrets []string, role bootstrapv1.Machine
 		tag(InlineManifest, badManifests(patch)),
 		tag(PossibleSecret, namedSecrets(patch, secrets)),
 		tag(AnonymousAuth, anonymousRequests(patch)),
-		tag(ConflictingForms, doubledKeys(patch)),
+		tag(ConflictingForms, duplicateManifestKeys(patch)),
 	)
 
 	for _, part := range patch.Documents() {
@@ -53,7 +53,7 @@ func CheckDeletion(id merge.ID, pointer string, documents []config.Document) []F
 // CheckDocument finds the problems in one patch document that no other patch can fix. It deducts the length of the document's CEL
 // expressions from budget, which starts at ExpressionBudget for each patch.
 func CheckDocument(document config.Document, budget *int) []Finding {
-	return alone(document, func(merged *merge.Config) []Finding {
+	return checkAlone(document, func(merged *merge.Config) []Finding {
 		var findings []Finding
 
 		for _, settings := range nodeSettingsOf(merged) {
@@ -72,7 +72,7 @@ func CheckDocument(document config.Document, budget *int) []Finding {
 
 // CheckForWorkers finds control-plane documents and labels that a worker's kubelet may not set.
 func CheckForWorkers(document config.Document) []Finding {
-	return alone(document, func(merged *merge.Config) []Finding {
+	return checkAlone(document, func(merged *merge.Config) []Finding {
 		findings := controlPlaneOnly(false, merged)
 		for _, settings := range nodeSettingsOf(merged) {
 			findings = append(findings, tag(RestrictedLabel, forbiddenLabels(settings))...)
@@ -84,7 +84,7 @@ func CheckForWorkers(document config.Document) []Finding {
 
 // CheckWorkerTaints checks the node taints in a patch document for workers that run the given Talos version.
 func CheckWorkerTaints(document config.Document, talos version.Talos) []Finding {
-	return alone(document, func(merged *merge.Config) []Finding {
+	return checkAlone(document, func(merged *merge.Config) []Finding {
 		var findings []Finding
 		for _, settings := range nodeSettingsOf(merged) {
 			findings = append(findings, workerTaints(settings, talos)...)
@@ -94,8 +94,8 @@ func CheckWorkerTaints(document config.Document, talos version.Talos) []Finding 
 	})
 }
 
-// alone runs a check on a config that consists of one document.
-func alone(document config.Document, check func(*merge.Config) []Finding) []Finding {
+// checkAlone runs a check on a config that consists of one document.
+func checkAlone(document config.Document, check func(*merge.Config) []Finding) []Finding {
 	provider, err := container.New(document)
 	if err != nil {
 		return nil

@@ -18,15 +18,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// ownPaths are reserved for Talos' state, machine and cluster PKI, etcd data and kubelet credentials.
-var ownPaths = []string{
+// reservedPaths are reserved for Talos' state, machine and cluster PKI, etcd data and kubelet credentials.
+var reservedPaths = []string{
 	constants.SystemPath, constants.EtcdDataPath, constants.KubeletPKIDir, constants.DefaultCertificatesDir,
 	constants.KubeletKubeconfig, constants.KubeletBootstrapKubeconfig,
 }
 
-// ownPath returns the reserved path that equals or contains name.
-func ownPath(name string) (string, bool) {
-	for _, owned := range ownPaths {
+// reservedPath returns the reserved path that equals or contains name.
+func reservedPath(name string) (string, bool) {
+	for _, owned := range reservedPaths {
 		if merge.Within(path.Clean("/"+name), owned) {
 			return owned, true
 		}
@@ -35,15 +35,15 @@ func ownPath(name string) (string, bool) {
 	return "", false
 }
 
-// overOwnPath returns a reserved path that overlaps name. A mount at name would expose or hide it.
-func overOwnPath(name string) (string, bool) {
-	if owned, ok := ownPath(name); ok {
+// overlapsReservedPath returns a reserved path that overlaps name. A mount at name would expose or hide it.
+func overlapsReservedPath(name string) (string, bool) {
+	if owned, ok := reservedPath(name); ok {
 		return owned, true
 	}
 
 	above := strings.TrimSuffix(path.Clean("/"+name), "/")
 
-	for _, owned := range ownPaths {
+	for _, owned := range reservedPaths {
 		if strings.HasPrefix(owned, above+"/") {
 			return owned, true
 		}
@@ -52,11 +52,11 @@ func overOwnPath(name string) (string, bool) {
 	return "", false
 }
 
-// ownMounts finds mounts that expose reserved paths to a component or shadow them inside it.
-func ownMounts(documents []config.Document) []Finding {
+// reservedMounts finds mounts that expose reserved paths to a component or shadow them inside it.
+func reservedMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
-	look := func(document merge.ID, pointer, name, words string, find func(string) (string, bool)) {
+	checkField := func(document merge.ID, pointer, name, words string, find func(string) (string, bool)) {
 		if owned, ok := find(name); name != "" && ok {
 			findings = append(findings, findingf(document, pointer,
 				"%q %s %s, which is reserved for Talos: mount a directory that does not overlap it, such as one below /var/mnt", name, words, owned))
@@ -67,26 +67,26 @@ func ownMounts(documents []config.Document) []Finding {
 
 	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
 		at := fmt.Sprintf("/machine/kubelet/extraMounts/%d", i)
-		look(legacyID, at+"/source", mount.Source, "gives the kubelet access to", overOwnPath)
-		look(legacyID, at+"/destination", mount.Destination, "would hide", overOwnPath)
+		checkField(legacyID, at+"/source", mount.Source, "gives the kubelet access to", overlapsReservedPath)
+		checkField(legacyID, at+"/destination", mount.Destination, "would hide", overlapsReservedPath)
 	}
 
 	for at, volume := range podVolumes(cluster) {
-		look(legacyID, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overOwnPath)
-		look(legacyID, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
+		checkField(legacyID, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overlapsReservedPath)
+		checkField(legacyID, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
 	}
 
 	for _, document := range merge.FindAll[*container.ContainerConfigV1Alpha1](documents) {
 		for i, mount := range document.MountsConfig {
 			at := fmt.Sprintf("/mounts/%d/hostPath/source", i)
-			look(merge.IDOf(document), at, orEmpty(mount.HostPathMount).MountSource, "gives the container access to", ownPath)
+			checkField(merge.IDOf(document), at, orEmpty(mount.HostPathMount).MountSource, "gives the container access to", reservedPath)
 		}
 	}
 
 	return findings
 }
 
-// overSystem is like overOwnPath, limited to the reserved path that control-plane pods mount at the same location.
+// overSystem is like overlapsReservedPath, limited to the reserved path that control-plane pods mount at the same location.
 func overSystem(name string) (string, bool) {
 	clean := path.Clean("/" + name)
 

@@ -134,7 +134,7 @@ func hasCredentialQuery(pointer, text string) bool {
 func isAuthorization(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
-	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || saysSecret(name))
+	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || suggestsSecret(name))
 }
 
 // isAddress reports whether the field holds an address or a list of addresses.
@@ -222,7 +222,7 @@ func namedSecrets(patch *merge.Patch, secrets []string) []Finding {
 					"store the file in a Secret and reference its key (contentFrom, contentsFrom: secretKeyRef), or convert it with --secrets-file"))
 			}
 
-			if name, ok := variable(leaf); ok && saysSecret(name) && !merge.WithinAny(leaf.Pointer, secrets) {
+			if name, ok := variable(leaf); ok && suggestsSecret(name) && !merge.WithinAny(leaf.Pointer, secrets) {
 				findings = append(findings, findingf(part.ID, leaf.Pointer,
 					"the variable %s appears to hold a secret, which can be read in the patch and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef)",
 					name))
@@ -239,7 +239,7 @@ func NamedSecrets(document config.Document) []string {
 
 	for _, leaf := range merge.LeavesOf(document) {
 		name, ok := variable(leaf)
-		if ok && saysSecret(name) && leaf.Value.Reveal() != "" && leaf.Value.Reveal() != name+"=" {
+		if ok && suggestsSecret(name) && leaf.Value.Reveal() != "" && leaf.Value.Reveal() != name+"=" {
 			found = append(found, leaf.Pointer)
 		}
 	}
@@ -273,8 +273,8 @@ var (
 	lastHarmlessWords = []string{"bypass", "compass"}
 )
 
-// saysSecret reports whether a name suggests a secret. It matches whole words and suffixes, so KEYBOARD does not match.
-func saysSecret(variable string) bool {
+// suggestsSecret reports whether a name suggests a secret. It matches whole words and suffixes, so KEYBOARD does not match.
+func suggestsSecret(variable string) bool {
 	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
 	})

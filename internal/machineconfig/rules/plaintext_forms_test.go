@@ -80,7 +80,7 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 		"": false, "___": false, "KEYBOARD": false, "MONKEY": false, "TLS_BYPASS": false, "COMPASS": false, "PASS_THROUGH": false,
 		"CREDENTIALS_FILE": false, "PASSENGER": false, "TOKENS": false, "http_proxy": false,
 	} {
-		if got := saysSecret(name); got != want {
+		if got := suggestsSecret(name); got != want {
 			t.Errorf("%s: got %t, want %t", name, got, want)
 		}
 	}

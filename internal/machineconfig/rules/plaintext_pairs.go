@@ -27,7 +27,7 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 		}
 
 		name := texts[item+"/name"]
-		if !saysSecret(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
+		if !suggestsSecret(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
 			continue
 		}
 
@@ -72,6 +72,6 @@ func HasCredentialLine(leaf merge.Leaf) bool {
 	}
 
 	return slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), func(match []string) bool {
-		return match[1] != "key" && saysSecret(match[1])
+		return match[1] != "key" && suggestsSecret(match[1])
 	})
 }

@@ -123,8 +123,8 @@ func quantities(from meta.Unstructured, wrong func(name string, err error)) map[
 	return read
 }
 
-// portUses finds a KubePrism port that another service on the machine uses. One of the two would not start.
-func (m *Machine) portUses(documents []config.Document) []Finding {
+// portConflicts finds a KubePrism port that another service on the machine uses. One of the two would not start.
+func (m *Machine) portConflicts(documents []config.Document) []Finding {
 	used := map[int]string{constants.ApidPort: "the Talos API", constants.KubeletPort: "the kubelet"}
 
 	if m.ControlPlane {
@@ -135,7 +135,7 @@ func (m *Machine) portUses(documents []config.Document) []Finding {
 
 	var findings []Finding
 
-	look := func(id merge.ID, pointer string, port int) {
+	checkField := func(id merge.ID, pointer string, port int) {
 		if user, taken := used[port]; taken {
 			findings = append(findings, findingf(id, pointer,
 				"%d is the port of %s on the machine: choose another, such as %d", port, user, constants.DefaultKubePrismPort))
@@ -144,11 +144,11 @@ func (m *Machine) portUses(documents []config.Document) []Finding {
 
 	machine, _ := merge.Legacy(documents)
 	if features := machine.MachineFeatures; features != nil && features.KubePrismSupport != nil && features.KubePrismSupport.Enabled() {
-		look(legacyID, "/machine/features/kubePrism/port", features.KubePrismSupport.ServerPort)
+		checkField(legacyID, "/machine/features/kubePrism/port", features.KubePrismSupport.ServerPort)
 	}
 
 	if prism, ok := merge.Find[*k8s.KubePrismConfigV1Alpha1](documents); ok {
-		look(merge.IDOf(prism), "/port", prism.PortConfig)
+		checkField(merge.IDOf(prism), "/port", prism.PortConfig)
 	}
 
 	return findings
@@ -165,15 +165,15 @@ func APIServerPort(documents []config.Document) int {
 	return cmp.Or(orEmpty(cluster.ControlPlane).LocalAPIServerPort, constants.DefaultControlPlanePort)
 }
 
-// ownPods lists the static pods that Talos manages.
-var ownPods = []string{"kube-system/kube-apiserver", "kube-system/kube-controller-manager", "kube-system/kube-scheduler"}
+// talosPods lists the static pods that Talos manages.
+var talosPods = []string{"kube-system/kube-apiserver", "kube-system/kube-controller-manager", "kube-system/kube-scheduler"}
 
-// foreignPods finds static pods named like one of ownPods. The kubelet runs only one pod per name.
-func foreignPods(documents []config.Document) []Finding {
+// conflictingPods finds static pods named like one of talosPods. The kubelet runs only one pod per name.
+func conflictingPods(documents []config.Document) []Finding {
 	var findings []Finding
 
-	look := func(id merge.ID, pointer string, pod map[string]any) {
-		if name := podName(pod); slices.Contains(ownPods, name) {
+	checkField := func(id merge.ID, pointer string, pod map[string]any) {
+		if name := podName(pod); slices.Contains(talosPods, name) {
 			findings = append(findings, findingf(id, pointer,
 				"has the name of Talos' own pod %s, and one of the two would not run: choose another name or namespace", name))
 		}
@@ -181,11 +181,11 @@ func foreignPods(documents []config.Document) []Finding {
 
 	machine, _ := merge.Legacy(documents)
 	for i, pod := range machine.MachinePods {
-		look(legacyID, fmt.Sprintf("/machine/pods/%d", i), pod.Object)
+		checkField(legacyID, fmt.Sprintf("/machine/pods/%d", i), pod.Object)
 	}
 
 	for _, static := range merge.FindAll[*k8s.KubeStaticPodConfigV1Alpha1](documents) {
-		look(merge.IDOf(static), "/pod", static.PodSpec.Object)
+		checkField(merge.IDOf(static), "/pod", static.PodSpec.Object)
 	}
 
 	return findings

@@ -126,9 +126,9 @@ func (l protectedLeaf) value(document *v1alpha1.Config) any {
 	return v.Interface()
 }
 
-// everywhere lists the protected leaves present in every contract, whose ancestors can never be deleted. Ancestors of other
+// protectedInEveryContract lists the protected leaves present in every contract, whose ancestors can never be deleted. Ancestors of other
 // protected leaves are checked per machine at render time.
-var everywhere = []string{"/machine/type", "/machine/token", "/machine/ca"}
+var protectedInEveryContract = []string{"/machine/type", "/machine/token", "/machine/ca"}
 
 // forbiddenDeletion rejects a deletion that is forbidden on every machine.
 func forbiddenDeletion(id merge.ID, pointer string) error {
@@ -136,7 +136,7 @@ func forbiddenDeletion(id merge.ID, pointer string) error {
 		return err
 	}
 
-	for _, leaf := range everywhere {
+	for _, leaf := range protectedInEveryContract {
 		if strings.HasPrefix(leaf, pointer+"/") {
 			return fmt.Errorf("has %s, which no patch may remove: delete the other fields one by one", leaf)
 		}

@@ -22,10 +22,10 @@ import (
 )
 
 var (
-	errPEM      = as(IneffectiveValue, errors.New("has no certificate: write it in PEM, with its BEGIN and END lines"))
-	errDevice   = as(IneffectiveValue, errors.New("is not a device path: use an absolute path, such as /dev/watchdog0"))
+	errPEM      = withRule(IneffectiveValue, errors.New("has no certificate: write it in PEM, with its BEGIN and END lines"))
+	errDevice   = withRule(IneffectiveValue, errors.New("is not a device path: use an absolute path, such as /dev/watchdog0"))
 	errClock    = errors.New("is not a clock device: use an absolute path, such as /dev/ptp0")
-	errVariable = as(IneffectiveValue, errors.New("is not a valid environment variable: write it as NAME=value"))
+	errVariable = withRule(IneffectiveValue, errors.New("is not a valid environment variable: write it as NAME=value"))
 	errMount    = errors.New("is not an absolute path: start it with /, such as /usr/local/etc/nut/upsmon.conf")
 )
 
@@ -44,7 +44,7 @@ func (s *valueChecker) textValues(document config.Document) {
 		s.extension(typed)
 	case *hardware.PCIDriverRebindConfigV1Alpha1:
 		if typed.MetaName != "" && !pciAddress.MatchString(typed.MetaName) {
-			s.add("/name", as(IneffectiveValue, errors.New("is not a PCI address: write it as lspci -D prints it, such as 0000:04:00.0")))
+			s.add("/name", withRule(IneffectiveValue, errors.New("is not a PCI address: write it as lspci -D prints it, such as 0000:04:00.0")))
 		}
 	case *runtime.WatchdogTimerV1Alpha1:
 		if typed.WatchdogDevice != "" && !isDevice(typed.WatchdogDevice) {
@@ -95,7 +95,7 @@ func (s *valueChecker) verification(pointer string, rule security.ImageVerificat
 
 	if key := rule.RulePublicKeyVerifier; key != nil && key.ConfigCertificate != "" {
 		if block, _ := pem.Decode([]byte(key.ConfigCertificate)); block == nil {
-			s.add(pointer+"/publicKey/certificate", as(InvalidValue, errPEM))
+			s.add(pointer+"/publicKey/certificate", withRule(InvalidValue, errPEM))
 		}
 	}
 }

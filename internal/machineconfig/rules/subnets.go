@@ -19,12 +19,12 @@ var errNoAddress = errors.New("matches no address, because the ! entries exclude
 // everything is the implicit address range of a list that has only exclusions.
 var everything = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
-// emptyChoices finds subnet filters that match no address. etcd or the kubelet would wait for one forever.
-func emptyChoices(documents []config.Document) []Finding {
+// emptySubnetFilters finds subnet filters that match no address. etcd or the kubelet would wait for one forever.
+func emptySubnetFilters(documents []config.Document) []Finding {
 	var findings []Finding
 
-	look := func(id merge.ID, field string, networks []string) {
-		if leavesNothing(networks) {
+	checkField := func(id merge.ID, field string, networks []string) {
+		if excludesEverything(networks) {
 			findings = append(findings, Finding{Document: id, Field: field, Err: errNoAddress})
 		}
 	}
@@ -33,19 +33,19 @@ func emptyChoices(documents []config.Document) []Finding {
 
 	nodeIP := orEmpty(orEmpty(machine.MachineKubelet).KubeletNodeIP)
 
-	look(legacyID, "/cluster/etcd/advertisedSubnets", orEmpty(cluster.EtcdConfig).EtcdAdvertisedSubnets)
-	look(legacyID, "/cluster/etcd/listenSubnets", orEmpty(cluster.EtcdConfig).EtcdListenSubnets)
-	look(legacyID, "/machine/kubelet/nodeIP/validSubnets", nodeIP.KubeletNodeIPValidSubnets)
+	checkField(legacyID, "/cluster/etcd/advertisedSubnets", orEmpty(cluster.EtcdConfig).EtcdAdvertisedSubnets)
+	checkField(legacyID, "/cluster/etcd/listenSubnets", orEmpty(cluster.EtcdConfig).EtcdListenSubnets)
+	checkField(legacyID, "/machine/kubelet/nodeIP/validSubnets", nodeIP.KubeletNodeIPValidSubnets)
 
 	if node, ok := merge.Find[*k8s.KubeNodeConfigV1Alpha1](documents); ok {
-		look(merge.IDOf(node), "/nodeIP/validSubnets", node.NodeIPConfig.NodeIPValidSubnets)
+		checkField(merge.IDOf(node), "/nodeIP/validSubnets", node.NodeIPConfig.NodeIPValidSubnets)
 	}
 
 	return findings
 }
 
-// leavesNothing reports whether the exclusions cover every included subnet. Talos rejects malformed entries itself.
-func leavesNothing(networks []string) bool {
+// excludesEverything reports whether the exclusions cover every included subnet. Talos rejects malformed entries itself.
+func excludesEverything(networks []string) bool {
 	var named, exceptions []netip.Prefix
 
 	for _, each := range networks {

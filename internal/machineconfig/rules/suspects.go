@@ -96,7 +96,7 @@ func isSuspect(leaf merge.Leaf, texts map[string]string) bool {
 	case parent == "extraArgs":
 		return secretFlag.MatchString(name) && !harmlessValue.MatchString(text)
 	case parent == "extraTags", strings.HasSuffix(strings.ToLower(parent), "headers"):
-		return saysSecret(name) || MayHoldCredential(text)
+		return suggestsSecret(name) || MayHoldCredential(text)
 	default:
 		return (isManifest || isArgument || isVariable || isPairValue) && MayHoldCredential(text)
 	}
@@ -112,7 +112,7 @@ func isPrivate(mode string) bool {
 }
 
 func isSecretFile(name, content string) bool {
-	return saysSecret(name) || unnamedCredential.MatchString(content) || assignsSecret(directive, content) || MayHoldCredential(content)
+	return suggestsSecret(name) || unnamedCredential.MatchString(content) || assignsSecret(directive, content) || MayHoldCredential(content)
 }
 
 // MayHoldCredential reports whether a text assigns a value to a name that suggests a secret, or has a login or a random-looking word.
@@ -132,7 +132,7 @@ func assignsSecret(form *regexp.Regexp, text string) bool {
 
 		ofScheduling := name == "key" || name == "topologyKey"
 
-		return !ofScheduling && (saysSecret(name) || loginName.MatchString(name)) && !harmlessValue.MatchString(value)
+		return !ofScheduling && (suggestsSecret(name) || loginName.MatchString(name)) && !harmlessValue.MatchString(value)
 	})
 }
 

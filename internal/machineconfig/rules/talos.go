@@ -117,8 +117,8 @@ func topFields(merged *merge.Config, id merge.ID) []string {
 	return fields
 }
 
-// nowhereToInstall finds a missing install disk if the platform needs one and the contract sets it in the legacy document.
-func (m *Machine) nowhereToInstall(merged *merge.Config) []Finding {
+// missingInstallDisk finds a missing install disk if the platform needs one and the contract sets it in the legacy document.
+func (m *Machine) missingInstallDisk(merged *merge.Config) []Finding {
 	_, hasDocument := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
 
 	if !mode(m.Platform).RequiresInstall() || m.Contract.Machinery().UnattendedInstallConfig() || hasDocument {

@@ -124,7 +124,7 @@ func leadingField(words string) string {
 // explained converts a Talos validation error to a Finding, adding the field and advice if known.
 func explained(document config.Document, err error) Finding {
 	field, advice := hintFor(document, err.Error())
-	found := Finding{Document: merge.IDOf(document), Field: field, Err: plainWords(err)}
+	found := Finding{Document: merge.IDOf(document), Field: field, Err: rewordParserError(err)}
 
 	if advice != "" {
 		found.Err = fmt.Errorf("%w: %s", found.Err, advice)
@@ -133,8 +133,8 @@ func explained(document config.Document, err error) Finding {
 	return found
 }
 
-// goWords maps Go parser errors to user-facing messages.
-var goWords = []struct {
+// parserErrorWordings maps Go parser errors to user-facing messages.
+var parserErrorWordings = []struct {
 	words *regexp.Regexp
 	plain string
 }{
@@ -144,11 +144,11 @@ var goWords = []struct {
 	{regexp.MustCompile(`illegal base64 data at input byte \d+`), `is not valid base64`},
 }
 
-// plainWords rewords Go parser errors for users.
-func plainWords(err error) error {
+// rewordParserError rewords Go parser errors for users.
+func rewordParserError(err error) error {
 	words := err.Error()
 
-	for _, row := range goWords {
+	for _, row := range parserErrorWordings {
 		if plain := row.words.ReplaceAllString(words, row.plain); plain != words {
 			return plainError{words: plain, err: err}
 		}

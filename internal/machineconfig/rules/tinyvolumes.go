@@ -24,7 +24,7 @@ const (
 func tinyVolumes(documents []config.Document) []Finding {
 	var findings []Finding
 
-	look := func(document config.Document, most block.Size, least uint64, encrypted bool, what string) {
+	checkField := func(document config.Document, most block.Size, least uint64, encrypted bool, what string) {
 		if encrypted {
 			least += luksHeader
 		}
@@ -43,11 +43,11 @@ func tinyVolumes(documents []config.Document) []Finding {
 		switch typed := document.(type) {
 		case *block.UserVolumeConfigV1Alpha1:
 			least, what := smallestOf(typed.FilesystemSpec.Type())
-			look(document, typed.ProvisioningSpec.ProvisioningMaxSize, least, len(typed.EncryptionSpec.EncryptionKeys) > 0, what)
+			checkField(document, typed.ProvisioningSpec.ProvisioningMaxSize, least, len(typed.EncryptionSpec.EncryptionKeys) > 0, what)
 		case *block.VolumeConfigV1Alpha1:
 			// An explicit minSize overrides Talos' default minimum.
 			if typed.MetaName == constants.EphemeralPartitionLabel && typed.ProvisioningSpec.ProvisioningMinSize.IsZero() {
-				look(document, typed.ProvisioningSpec.ProvisioningMaxSize, quirks.New("").PartitionSizes().EphemeralMinSize(), false, "a machine")
+				checkField(document, typed.ProvisioningSpec.ProvisioningMaxSize, quirks.New("").PartitionSizes().EphemeralMinSize(), false, "a machine")
 			}
 		}
 	}

@@ -47,13 +47,13 @@ const (
 
 // entries compares two maps.
 func (t *twoForms) entries(legacyPointer string, legacy map[string]string, id merge.ID, pointer string, modern map[string]string, name func(string) string) {
-	spelt := make(map[string]string, len(modern))
+	spellings := make(map[string]string, len(modern))
 	for key := range modern {
-		spelt[name(key)] = key
+		spellings[name(key)] = key
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(legacy)) {
-		if other, both := spelt[name(key)]; both && legacy[key] != modern[other] {
+		if other, both := spellings[name(key)]; both && legacy[key] != modern[other] {
 			t.conflict(legacyPointer+"/"+merge.EscapePointer(key), address{id, pointer + "/" + merge.EscapePointer(other)},
 				winsDocument, fmt.Sprintf("%s (%s)", id.Kind, strings.TrimPrefix(pointer, "/")))
 		}

@@ -27,8 +27,8 @@ func (m *Machine) UpgradeFindings(documents []config.Document) []Finding {
 }
 
 // runningImages returns the images of the Kubernetes components that the machine runs or deploys.
-func (m *Machine) runningImages(documents []config.Document) []programImage {
-	return slices.DeleteFunc(imagesIn(documents), func(image programImage) bool {
+func (m *Machine) runningImages(documents []config.Document) []componentImage {
+	return slices.DeleteFunc(imagesIn(documents), func(image componentImage) bool {
 		isKubelet := image.id.Kind == k8s.KubeletConfig || strings.HasPrefix(image.pointer, legacyKubelet.pointer)
 		runs := image.kubernetes && (m.ControlPlane || isKubelet)
 
@@ -37,7 +37,7 @@ func (m *Machine) runningImages(documents []config.Document) []programImage {
 }
 
 // versionOf assumes the Machine's version for an image whose tag is not a version.
-func (m *Machine) versionOf(image programImage) version.Kubernetes {
+func (m *Machine) versionOf(image componentImage) version.Kubernetes {
 	kubernetes, ok := image.pinned()
 	if !ok {
 		kubernetes, _ = version.ParseKubernetes(m.KubernetesVersion) // rendering has checked it
@@ -73,9 +73,9 @@ func (m *Machine) movedDuringUpgrade(documents []config.Document) []Finding {
 		return nil
 	}
 
-	onlyIn := func(these, others []config.Document) []programImage {
-		return slices.DeleteFunc(m.runningImages(these), func(image programImage) bool {
-			return slices.ContainsFunc(imagesIn(others), func(other programImage) bool { return other.address == image.address })
+	onlyIn := func(these, others []config.Document) []componentImage {
+		return slices.DeleteFunc(m.runningImages(these), func(image componentImage) bool {
+			return slices.ContainsFunc(imagesIn(others), func(other componentImage) bool { return other.address == image.address })
 		})
 	}
 

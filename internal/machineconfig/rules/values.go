@@ -20,10 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// illFormed finds values that machinery passes on unchecked and that the kernel, LUKS, udev, containerd, HTTP or DNS
+// invalidValues finds values that machinery passes on unchecked and that the kernel, LUKS, udev, containerd, HTTP or DNS
 // rejects. The node only logs an error or retries forever. Invalid TOML stops containerd, and therefore every pod, from
 // starting. onTalos enables checks that assume the file system of a booted Talos node rather than a container.
-func illFormed(documents []config.Document, onTalos bool) []Finding {
+func invalidValues(documents []config.Document, onTalos bool) []Finding {
 	found := &valueChecker{onTalos: onTalos}
 
 	found.rule = InvalidValue
@@ -95,25 +95,25 @@ func (s *valueChecker) legacy(documents []config.Document) {
 }
 
 var (
-	errSysctl = as(IneffectiveValue, errors.New("is not a valid sysctl name and would be skipped: use the sysctl notation, such as net.ipv4.ip_forward"))
-	errSysfs  = as(IneffectiveValue, errors.New("is not a valid sysfs name and would be skipped: write its path with dots, such as kernel.mm.ksm.run"))
+	errSysctl = withRule(IneffectiveValue, errors.New("is not a valid sysctl name and would be skipped: use the sysctl notation, such as net.ipv4.ip_forward"))
+	errSysfs  = withRule(IneffectiveValue, errors.New("is not a valid sysfs name and would be skipped: write its path with dots, such as kernel.mm.ksm.run"))
 )
 
 // parameters validates names under /proc/sys and /sys, and finds conflicting values for two spellings of one name.
 func (s *valueChecker) parameters(pointer string, parameters map[string]string, wrong error) {
-	spelt := map[string]string{}
+	spellings := map[string]string{}
 
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		at, one := pointer+"/"+merge.EscapePointer(name), kernelParameter(name)
 
-		switch other, twice := spelt[one]; {
+		switch other, twice := spellings[one]; {
 		case slices.ContainsFunc(strings.Split(one, "/"), notFile):
 			s.add(at, wrong)
 		case twice && parameters[other] != parameters[name]:
-			s.add(at, as(IneffectiveValue, fmt.Errorf("is the same parameter as %s, with another value: remove one of the two", other)))
+			s.add(at, withRule(IneffectiveValue, fmt.Errorf("is the same parameter as %s, with another value: remove one of the two", other)))
 		}
 
-		spelt[one] = name
+		spellings[one] = name
 	}
 }
 
@@ -127,7 +127,7 @@ var moduleName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]*$`)
 
 func (s *valueChecker) module(pointer, name string) {
 	if name != "" && !moduleName.MatchString(name) {
-		s.add(pointer, as(IneffectiveValue, errors.New("is not a valid kernel module name: write it as lsmod does, such as nvme_tcp, and list parameters separately")))
+		s.add(pointer, withRule(IneffectiveValue, errors.New("is not a valid kernel module name: write it as lsmod does, such as nvme_tcp, and list parameters separately")))
 	}
 }
 
@@ -138,7 +138,7 @@ func (s *valueChecker) udev(pointer string, rules []string) {
 
 		for _, line := range lines[:len(lines)-1] {
 			if !strings.HasSuffix(strings.TrimSpace(line), ",") {
-				s.add(fmt.Sprintf("%s/%d", pointer, i), as(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as a separate entry")))
+				s.add(fmt.Sprintf("%s/%d", pointer, i), withRule(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as a separate entry")))
 
 				break
 			}

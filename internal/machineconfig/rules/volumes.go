@@ -64,7 +64,7 @@ func (s *valueChecker) volumeValues(document config.Document) {
 	case *container.ContainerConfigV1Alpha1:
 		for i, mount := range typed.MountsConfig {
 			if mount.TmpfsMount != nil && mount.TmpfsMount.MountSize != "" && new(block.ByteSize).UnmarshalText([]byte(mount.TmpfsMount.MountSize)) != nil {
-				s.add(fmt.Sprintf("/mounts/%d/tmpfs/size", i), as(IneffectiveValue, errors.New("is not a valid size, so the container would not start: write it as 64MiB")))
+				s.add(fmt.Sprintf("/mounts/%d/tmpfs/size", i), withRule(IneffectiveValue, errors.New("is not a valid size, so the container would not start: write it as 64MiB")))
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (s *valueChecker) luks(pointer string, volume luks) {
 		}
 
 		if len(key.kinds) > 1 {
-			s.add(at, as(IneffectiveValue, fmt.Errorf("has %s, but Talos uses only one: give each its own key slot", strings.Join(key.kinds, " and "))))
+			s.add(at, withRule(IneffectiveValue, fmt.Errorf("has %s, but Talos uses only one: give each its own key slot", strings.Join(key.kinds, " and "))))
 		}
 
 		if key.kms != nil && !isKMS(*key.kms) {
