@@ -4,7 +4,6 @@ package setup
 
 import (
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -31,6 +30,3 @@ func cached() map[client.Object]cache.ByObject {
 func dataSecrets() cache.ByObject {
 	return launch.Secrets(launch.IsClusterSecret, bootstrapv1.RenderedInputsAnnotation, bootstrapv1.ConfigContractAnnotation)
 }
-
-// NewScheme returns a scheme with the kinds that the manager reads and writes.
-func NewScheme() *runtime.Scheme { return launch.NewScheme(bootstrapv1.AddToScheme) }

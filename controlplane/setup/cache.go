@@ -8,16 +8,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	capisecret "sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/disruption"
 )
@@ -69,9 +66,4 @@ func isOurs(cluster *clusterv1.Cluster) bool {
 	ref := cluster.Spec.ControlPlaneRef
 
 	return ref.APIGroup == controlplanev1.GroupVersion.Group && ref.Kind == "TalosControlPlane"
-}
-
-// NewScheme returns a scheme with the kinds that the manager reads and writes.
-func NewScheme() *runtime.Scheme {
-	return launch.NewScheme(apiextensionsv1.AddToScheme, bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme)
 }

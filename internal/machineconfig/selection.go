@@ -311,29 +311,3 @@ func comparePatches(a, b *Patch) int {
 		cmp.Compare(a.object.Name, b.object.Name),
 	)
 }
-
-// Talos is the part of a TalosClusterConfig's spec.talos that applies to one machine. Unset fields are empty.
-type Talos struct {
-	Version, BootVersion, SchematicID string
-	Installer                         bootstrapv1.InstallerSpec
-
-	// Schematic is nil unless SchematicID was computed from it.
-	Schematic *bootstrapv1.Schematic
-}
-
-// TalosFor returns the settings for a machine with the given labels. The config may be nil.
-func TalosFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) (Talos, error) {
-	s, err := settingsFor(config, machineLabels)
-
-	return s.Talos, err
-}
-
-// InstallerImage returns the Image Factory installer for the settings. It fails without a version or a platform.
-func (t Talos) InstallerImage() (string, error) {
-	return installerImage(bootstrapv1.InstallSpec{}, talosSettings{Talos: t})
-}
-
-// talosVersion is the Talos version that the config is validated for, or empty if none is specified.
-func (r *render) talosVersion() string {
-	return cmp.Or(r.in.Talos.String(), r.settings.BootVersion, r.settings.Version)
-}

@@ -3,9 +3,7 @@
 package nodeoperations
 
 import (
-	"cmp"
 	"context"
-	"sync"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -19,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -135,57 +132,4 @@ func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, wo
 	}
 
 	return d
-}
-
-// readControlPlane reads etcd, and queries the API server of each control-plane node.
-func (s *scope) readControlPlane(ctx context.Context, into *safetyReading, machines []clusterv1.Machine) {
-	into.controlPlanes = s.nodes.Observe(ctx)
-
-	var hosts []etcd.Host
-
-	for i := range machines {
-		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			// The TalosControlPlane reconciler reports an invalid annotation.
-			recorded, _ := rollout.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
-			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: into.controlPlanes[m.Name].Etcd})
-		}
-	}
-
-	into.etcd = etcd.Assess(hosts)
-	into.apiServers = nil
-
-	for i := range machines {
-		m := &machines[i]
-		node, controlPlane := into.controlPlanes[m.Name]
-
-		// A move drops the Node reference for a while.
-		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
-
-		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
-			into.apiServers = append(into.apiServers, health.APIServer{Machine: m.Name})
-		}
-	}
-
-	var queries sync.WaitGroup
-
-	for i, server := range into.apiServers {
-		queries.Go(func() { into.apiServers[i] = s.queryAPIServer(ctx, into.controlPlanes[server.Machine]) })
-	}
-
-	queries.Wait()
-}
-
-func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) health.APIServer {
-	pod, _ := node.StaticPod(health.CheckAPIServer)
-	server := health.APIServer{
-		Machine: node.Machine, PodReady: pod.Ready || node.KubeletCSRPending, NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
-	}
-
-	if node.Err != nil {
-		server.NotReady = server.NodeProblem
-	} else {
-		server.Responded, server.NotReady = workload.Readyz(ctx, s.Client, s.key, apiAddress(node))
-	}
-
-	return server
 }

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package setup
+
+import (
+	"k8s.io/apimachinery/pkg/runtime"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
+)
+
+// NewScheme returns a scheme with the kinds that the manager reads and writes.
+func NewScheme() *runtime.Scheme { return launch.NewScheme(bootstrapv1.AddToScheme) }

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+)
+
+// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted Machines one at a time, so
+// that the gates reflect one removal before the next.
+func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
+	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
+	wanted := len(gates) > 0 && !s.deleting()
+
+	var deletions []schedule.Deletion
+
+	for i := range v.all {
+		m := &v.all[i]
+		deleted := !m.DeletionTimestamp.IsZero()
+		provisioned := m.Spec.ProviderID != ""
+
+		if wanted && deleted && provisioned {
+			deletions = append(deletions, deletionOf(m, v.lease))
+		} else if err := s.setDeletionHook(ctx, m, controlplanev1.GatesHookAnnotation, wanted && !deleted); err != nil {
+			return err
+		}
+	}
+
+	return s.releaseDeletion(ctx, v, gates, deletions)
+}
+
+func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
+	return schedule.Deletion{
+		Machine: m.Name, Held: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
+		Leased:     lease.Entries[m.Name].Operation == disruption.Deletion,
+		NeedsLease: util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
+		Dead:       !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
+	}
+}
+
+func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, deletions []schedule.Deletion) error {
+	var rebooting string
+
+	for i := range v.Machines {
+		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboots() {
+			rebooting = max(rebooting, m.Name)
+		}
+	}
+
+	next, awaited := schedule.NextDeletion(deletions, rebooting)
+	if next == "" {
+		return nil
+	}
+
+	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
+	if awaited == "" {
+		blocker = s.checkGates(ctx, gates)
+	}
+
+	if !blocker.Blocks() {
+		return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+	}
+
+	v.heldDeletion = nodeops.Blocked(blocker.Reason, "Waiting to delete Machine %s: %s. To delete it anyway, remove its annotation %s",
+		next, blocker.Message, controlplanev1.GatesHookAnnotation)
+
+	return nil
+}
+
+// setDeletionHook adds or removes the annotation of a deletion hook.
+func (s *scope) setDeletionHook(ctx context.Context, machine *clusterv1.Machine, hook string, wanted bool) error {
+	if metav1.HasAnnotation(machine.ObjectMeta, hook) == wanted {
+		return nil
+	}
+
+	changed := machine.DeepCopy()
+	delete(changed.Annotations, hook)
+
+	if wanted {
+		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, hook, "")
+	}
+
+	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, client.MergeFromWithOptions(machine, client.MergeFromWithOptimisticLock{})))
+}
+
+// dropAfterRebootHooks releases the Machines of a Cluster that is being deleted, because no executor finishes their operations.
+func (s *scope) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
+	for i := range machines {
+		if err := s.setDeletionHook(ctx, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}

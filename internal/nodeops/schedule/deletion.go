@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Deletion is a Machine that is being deleted while gates hold deletions.
+type Deletion struct {
+	Machine string
+
+	// Held is true while it has the gates' deletion hook, and Leased if it has a lease entry.
+	Held, Leased bool
+
+	// NeedsLease is true if its deletion waits for a lease entry, because it has an etcd member or storage hooks.
+	NeedsLease bool
+
+	// Dead is true if its Node is not ready.
+	Dead bool
+}
+
+// NextDeletion returns the held Machine to release once the gates are open. If awaited is set, that Machine must finish first, so that
+// the gates reflect one disruption before the next. A dead Machine awaits none, because the others may be waiting for its removal.
+func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
+	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
+		return cmp.Or(trueFirst(a.Held, b.Held), trueFirst(a.Dead, b.Dead), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
+	})
+
+	if len(deletions) == 0 || !deletions[0].Held {
+		return "", ""
+	}
+
+	first := deletions[0]
+	if first.Dead {
+		return first.Machine, ""
+	}
+
+	for _, other := range deletions {
+		if waitsForFirst := first.Leased && other.NeedsLease && !other.Leased; !other.Held && !waitsForFirst {
+			return first.Machine, other.Machine
+		}
+	}
+
+	return first.Machine, rebooting
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import "time"
+
+// Timing holds the delays of operations. None of them ever permits a disruption.
+type Timing struct {
+	// Settle is how long a node must stay healthy with a live change that restarts no control-plane component.
+	Settle time.Duration
+
+	// Stability is how long a control-plane node must stay healthy, without a restart, after any other change or a reboot.
+	Stability time.Duration
+
+	// Grace is how long a recorded call may take to reach the node.
+	Grace time.Duration
+
+	// TryTimeout is when Talos undoes an unconfirmed change that restarts nothing. RestartTimeout applies to all others.
+	TryTimeout, RestartTimeout time.Duration
+
+	// Backoff is the delay before postponed work is retried.
+	Backoff time.Duration
+
+	// Watch is how long a config rollout can be taken back after its last operation.
+	Watch time.Duration
+
+	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three times as long.
+	Tolerance time.Duration
+}
+
+// DefaultTiming returns the delays for real machines. The kubelet fetches static pods every 20 seconds, and an API server can take a
+// minute to stop and start.
+func DefaultTiming() Timing {
+	return Timing{
+		Settle:         10 * time.Second,
+		Stability:      30 * time.Second,
+		Grace:          20 * time.Second,
+		TryTimeout:     time.Minute,
+		RestartTimeout: 5 * time.Minute,
+		Backoff:        5 * time.Minute,
+		Watch:          5 * time.Minute,
+		Tolerance:      10 * time.Second,
+	}
+}
+
+// RecoveryTime is how long a node may need to show the effect of a config that was put back.
+func (t Timing) RecoveryTime(work Work) time.Duration {
+	if work.Light() || work.Impact == ImpactNetwork {
+		return t.TryTimeout
+	}
+
+	return t.RestartTimeout
+}

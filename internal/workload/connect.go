@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/workload/restconfig"
+)
+
+// Connect returns an uncached client for a workload cluster. If clients has no connection, it builds one from the kubeconfig Secret:
+// the ClusterCache excludes other providers' control planes, and waits 30 seconds between attempts to reconnect.
+func Connect(ctx context.Context, management client.Reader, clients Clients, cluster client.ObjectKey) (client.Client, error) {
+	if c, err := clients.GetUncachedClient(ctx, cluster); err == nil {
+		return c, nil
+	}
+
+	return connectDirectly(ctx, management, cluster)
+}
+
+func connectDirectly(ctx context.Context, management client.Reader, cluster client.ObjectKey) (client.Client, error) {
+	config, err := restConfig(ctx, management, cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	config.QPS = -1 // Requests are sequential, and the default limit would slow down paged lists.
+
+	c, err := client.New(config, client.Options{})
+	if err != nil {
+		return nil, fmt.Errorf("kubeconfig of cluster %s: it cannot be used", cluster.Name) // The error may quote it.
+	}
+
+	return c, nil
+}
+
+func restConfig(ctx context.Context, reader client.Reader, cluster client.ObjectKey) (*rest.Config, error) {
+	config, err := restconfig.Read(ctx, reader, cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	config.Timeout = timeout
+
+	return config, nil
+}
