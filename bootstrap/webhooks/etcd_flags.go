@@ -31,15 +31,9 @@ func (a crossObjectChecks) clusterConfig(ctx context.Context, before, after *boo
 
 	return webhook.GoneEtcdFlags(ctx, a.reader, after.Namespace, field, func(patch *bootstrapv1.TalosConfigPatch) bool {
 		return slices.ContainsFunc(clusters.Items, func(cluster clusterv1.Cluster) bool {
-			return targets(after.Spec.ClusterTargeting, &cluster) && targets(patch.Spec.ClusterTargeting, &cluster)
+			return targeting.Matches(after.Spec.ClusterTargeting, cluster.Namespace, &cluster) && targeting.Matches(patch.Spec.ClusterTargeting, cluster.Namespace, &cluster)
 		})
 	})
-}
-
-func targets(target bootstrapv1.ClusterTargeting, cluster *clusterv1.Cluster) bool {
-	ok, err := targeting.Cluster(target, cluster.Namespace, cluster)
-
-	return ok && err == nil
 }
 
 // fieldSelectingEtcd37 returns the field that selects a Talos version or contract with etcd 3.7, or "" if none does.

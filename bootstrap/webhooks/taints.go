@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/validation"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -33,7 +34,7 @@ func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.
 
 	for i := range clusters.Items {
 		cluster := &clusters.Items[i]
-		if ptr.Deref(cluster.Spec.Paused, false) || !targets(patch.Spec.ClusterTargeting, cluster) {
+		if ptr.Deref(cluster.Spec.Paused, false) || !targeting.Matches(patch.Spec.ClusterTargeting, cluster.Namespace, cluster) {
 			continue
 		}
 

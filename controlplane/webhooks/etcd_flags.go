@@ -49,9 +49,7 @@ func (a crossObjectChecks) controlPlane(ctx context.Context, before, after *cont
 		referred := slices.ContainsFunc(now.PatchRefs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.Name })
 
 		return referred || slices.ContainsFunc(own, func(cluster clusterv1.Cluster) bool {
-			ok, err := targeting.Cluster(patch.Spec.ClusterTargeting, patch.Namespace, &cluster)
-
-			return ok && err == nil
+			return targeting.Matches(patch.Spec.ClusterTargeting, patch.Namespace, &cluster)
 		})
 	})
 }

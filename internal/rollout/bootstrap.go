@@ -148,7 +148,7 @@ func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 	}
 
 	if c := meta.FindStatusCondition(m.Conditions, controlplanev1.MachineAPIServerPodHealthyCondition); c != nil && c.Status != metav1.ConditionTrue {
-		message = withCause(message, strings.Join(strings.Fields(c.Message), " "))
+		message = prose.WithCause(message, strings.Join(strings.Fields(c.Message), " "))
 	}
 
 	return wait(controlplanev1.PlanWaitingForAPIServerReason,
@@ -373,7 +373,7 @@ func (m *Machine) notProvisioned() string {
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
 	} {
 		if c := meta.FindStatusCondition(m.Conditions, each.condition); c != nil && c.Status == metav1.ConditionFalse {
-			return withCause(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
+			return prose.WithCause(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
 		}
 	}
 

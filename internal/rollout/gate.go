@@ -12,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // gate is a precondition of an action. m is the Machine to delete, or nil for a creation.
@@ -289,14 +290,14 @@ func (m *Machine) requiredConditions() []string {
 // healthy Machine.
 func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
-		return withCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
+		return prose.WithCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
 	}
 
 	failing := slices.DeleteFunc(slices.Clone(needs), m.isConditionTrue)
 
 	switch {
 	case p.isStarting(m) && !m.ComponentsStarting:
-		return withCause(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
+		return prose.WithCause(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
 	case len(failing) == 0:
 		return ""
 	case p.isStarting(m):
@@ -310,7 +311,7 @@ func (p *planner) healthProblem(m *Machine, needs []string) string {
 		return fmt.Sprintf("Machine %s does not report %s", m.Name, name)
 	}
 
-	return withCause(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
+	return prose.WithCause(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
 }
 
 // causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and Talos is not ready
@@ -390,14 +391,6 @@ func (p *planner) notJoined(m *Machine) string {
 	}
 
 	return ""
-}
-
-func withCause(what, why string) string {
-	if why == "" {
-		return what
-	}
-
-	return what + ": " + why
 }
 
 // isConditionTrue reports whether the condition is true.

@@ -32,6 +32,13 @@ func Cluster(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 	return target.ClusterName != "" && target.ClusterName == cluster.Name && cluster.Namespace == objectNamespace, nil
 }
 
+// Matches is Cluster without the error, for callers that do not report invalid targeting.
+func Matches(target bootstrapv1.ClusterTargeting, objectNamespace string, cluster *clusterv1.Cluster) bool {
+	matches, _ := Cluster(target, objectNamespace, cluster)
+
+	return matches
+}
+
 // Machine reports whether an object targets a machine with these labels, assuming that it targets the machine's Cluster. The
 // labels are those of the Machine, or of a MachinePool's machine template. A nil or empty machineSelector matches every
 // machine.

@@ -84,12 +84,8 @@ func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	}
 
 	supported, err := supports(talos, kubernetes.Number())
-	if err != nil {
+	if err != nil || supported {
 		return err
-	}
-
-	if supported {
-		return nil
 	}
 
 	oldest, newest, err := kubernetesRange(talos)

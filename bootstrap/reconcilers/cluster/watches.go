@@ -101,9 +101,7 @@ func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Reques
 // forClusterConfig maps a TalosClusterConfig to the Clusters that it targets.
 func (r *Reconciler) forClusterConfig(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]client.ObjectKey, error) {
 	return objects.Keys(ctx, r.Client, &clusterv1.ClusterList{}, config.Namespace, func(cluster *clusterv1.Cluster) bool {
-		targeted, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, cluster)
-
-		return targeted && err == nil // The TalosClusterConfig reports an invalid selector.
+		return targeting.Matches(config.Spec.ClusterTargeting, config.Namespace, cluster)
 	})
 }
 

@@ -3,6 +3,7 @@
 package talosclusterconfig
 
 import (
+	"cmp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -49,10 +50,7 @@ func bundleCondition(seen observation, found evaluation) (condition metav1.Condi
 		}
 
 		faults.Add("Cluster "+finding.cluster, finding.message)
-
-		if reason == "" {
-			reason = finding.reason
-		}
+		reason = cmp.Or(reason, finding.reason)
 	}
 
 	switch {

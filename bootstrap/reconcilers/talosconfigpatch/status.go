@@ -116,7 +116,7 @@ func unselected(patch *bootstrapv1.TalosConfigPatch, clusters []clusterv1.Cluste
 	var targeted []string
 
 	for i := range clusters {
-		if ok, err := targeting.Cluster(spec.ClusterTargeting, patch.Namespace, &clusters[i]); ok && err == nil {
+		if targeting.Matches(spec.ClusterTargeting, patch.Namespace, &clusters[i]) {
 			targeted = append(targeted, clusters[i].Name)
 		}
 	}

@@ -3,6 +3,7 @@
 package talosconfigpatch
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -174,9 +175,7 @@ func (s *survey) recordReadFailure(applied []*findings, why error) {
 	s.unread = true
 
 	for _, found := range applied {
-		if found.unread == nil {
-			found.unread = why
-		}
+		found.unread = cmp.Or(found.unread, why)
 	}
 }
 

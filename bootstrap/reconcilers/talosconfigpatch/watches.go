@@ -118,7 +118,7 @@ func pinChanged() predicate.Predicate {
 			return own && object.GetName() == secrets.BundleName(cluster)
 		}),
 		predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-			return e.ObjectOld.GetAnnotations()[secrets.ConfigContractAnnotation] != e.ObjectNew.GetAnnotations()[secrets.ConfigContractAnnotation]
+			return annotationChanged(e, secrets.ConfigContractAnnotation)
 		}},
 	)
 }

@@ -39,7 +39,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval)
 
 	edited := predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{})
-	byLabel := handler.EnqueueRequestsFromMapFunc(labeledCluster)
+	byLabel := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 
 	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
@@ -78,15 +78,6 @@ func withoutOperation(annotations map[string]string) map[string]string {
 	}
 
 	return rest
-}
-
-func labeledCluster(_ context.Context, object client.Object) []reconcile.Request {
-	name := object.GetLabels()[clusterv1.ClusterNameLabel]
-	if name == "" {
-		return nil
-	}
-
-	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}}
 }
 
 // watchLonghorn reconciles a Cluster with pending deletions when its storage changes. Without a cache, the poll interval applies.

@@ -33,6 +33,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -105,7 +106,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
 	specChanged := builder.WithPredicates(predicate.Or[client.Object](
 		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
-	ownCluster := handler.EnqueueRequestsFromMapFunc(clusterOf)
+	ownCluster := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 	namespace := handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
 
 	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
@@ -170,15 +171,6 @@ func sameNode(a, b *clusterv1.Machine) bool {
 
 func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
 	return ptr.Deref(machine.Status.NodeInfo, corev1.NodeSystemInfo{})
-}
-
-func clusterOf(_ context.Context, object client.Object) []reconcile.Request {
-	name := object.GetLabels()[clusterv1.ClusterNameLabel]
-	if name == "" {
-		return nil
-	}
-
-	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}}
 }
 
 func (r *Reconciler) clustersInNamespace(_ context.Context, object client.Object) []reconcile.Request {

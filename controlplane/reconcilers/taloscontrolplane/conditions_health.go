@@ -114,7 +114,7 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 			case c == nil || c.Status == metav1.ConditionUnknown:
 				silent = append(silent, "Machine "+machine.Name)
 			case c.Status == metav1.ConditionFalse:
-				unhealthy = append(unhealthy, withCause("Machine "+machine.Name, c.Message))
+				unhealthy = append(unhealthy, prose.WithCause("Machine "+machine.Name, c.Message))
 			}
 		}
 	}

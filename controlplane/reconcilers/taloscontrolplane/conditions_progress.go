@@ -119,7 +119,7 @@ func remediatingCondition(machines []*clusterv1.Machine, decision rollout.Decisi
 				message = note.Message
 			}
 
-			waiting = append(waiting, withCause("Machine "+machine.Name, message))
+			waiting = append(waiting, prose.WithCause("Machine "+machine.Name, message))
 		} else {
 			unhealthy = append(unhealthy, "Machine "+machine.Name)
 		}

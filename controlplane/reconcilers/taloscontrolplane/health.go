@@ -186,7 +186,7 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 	case there && pod.Ready:
 		return trueCondition(condition, controlplanev1.MachineComponentRunningReason, "")
 	case there:
-		return falseCondition(condition, controlplanev1.MachineComponentNotReadyReason, withCause(component+" is not ready", pod.Problem))
+		return falseCondition(condition, controlplanev1.MachineComponentNotReadyReason, prose.WithCause(component+" is not ready", pod.Problem))
 	case node.KubeletCSRPending:
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason,
 			"Talos cannot read static pod status until the kubelet's serving certificate is approved (rotate-server-certificates): "+
@@ -213,7 +213,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !followsVotingLeader(node, members):
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, capitalize(members.Problem))
 	case at < 0:
-		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, withCause("The machine has no etcd member", node.Etcd.Problem))
+		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, prose.WithCause("The machine has no etcd member", node.Etcd.Problem))
 	case own[at].Name == "":
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice))
 	case own[at].Learner:
@@ -268,14 +268,6 @@ func falseCondition(condition, reason, message string) metav1.Condition {
 
 func unknownCondition(condition, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: condition, Status: metav1.ConditionUnknown, Reason: reason, Message: message}
-}
-
-func withCause(what, why string) string {
-	if why == "" {
-		return what
-	}
-
-	return what + ": " + why
 }
 
 // capitalize makes the first character uppercase.

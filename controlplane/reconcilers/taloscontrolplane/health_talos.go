@@ -97,12 +97,12 @@ func unmetChecks(node talos.Node, othersReady, servicesReported bool) (problems 
 		}
 
 		if each.Name == nodeReadyCheck && !othersReady {
-			note = withCause("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
+			note = prose.WithCause("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
 
 			continue
 		}
 
-		problems = append(problems, withCause(each.Name, each.Reason))
+		problems = append(problems, prose.WithCause(each.Name, each.Reason))
 	}
 
 	return problems, note

@@ -201,7 +201,7 @@ func setPlan(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision, p
 	}
 
 	if problem != "" && !strings.Contains(plan.Message, problem) {
-		plan.Message = withCause(plan.Message, problem)
+		plan.Message = prose.WithCause(plan.Message, problem)
 	}
 
 	plan.Message = prose.ShortenTo(plan.Message, maxMessage)

@@ -108,9 +108,7 @@ func refersTo(subject *inventory.Subject, patch *bootstrapv1.TalosConfigPatch) b
 
 func (fs *Findings) targetsCluster(target bootstrapv1.ClusterTargeting, namespace string) bool {
 	return slices.ContainsFunc(fs.set.Clusters, func(cluster *clusterv1.Cluster) bool {
-		ok, err := targeting.Cluster(target, namespace, cluster)
-
-		return ok && err == nil
+		return targeting.Matches(target, namespace, cluster)
 	})
 }
 

@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"go/types"
 	"math"
 )
@@ -113,9 +114,7 @@ func (b *builder) namedScalar(name, source string, row ScalarRow, at string) *Sc
 		row.MaxLength = b.rows.tables.Bounds.MaxLength
 	}
 
-	if row.MaxItems == 0 {
-		row.MaxItems = b.rows.tables.Bounds.MaxItems
-	}
+	row.MaxItems = cmp.Or(row.MaxItems, b.rows.tables.Bounds.MaxItems)
 
 	s := &Scalar{Name: name, Source: source, ScalarRow: row}
 

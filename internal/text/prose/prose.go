@@ -77,6 +77,15 @@ func JoinNonEmpty(separator string, parts ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return part == "" }), separator)
 }
 
+// WithCause appends the cause to a message, if there is one.
+func WithCause(what, why string) string {
+	if why == "" {
+		return what
+	}
+
+	return what + ": " + why
+}
+
 func sorted(parts []string) []string { return slices.Sorted(slices.Values(parts)) }
 
 func list(parts []string, separator, more string) string {
