@@ -14,11 +14,9 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
-	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -119,12 +117,4 @@ func (f *Failing) Passed(object types.UID) {
 	defer f.mu.Unlock()
 
 	f.objects.Remove(object)
-}
-
-// Retried is a reconciler whose backoff is capped.
-type Retried = retry.Capped
-
-// Retry wraps a reconciler so that failures are retried within a minute. The controller must watch its Source.
-func Retry(reconciler reconcile.Reconciler) *Retried {
-	return retry.Within(time.Minute, reconciler)
 }

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
@@ -74,20 +73,5 @@ func (c *Capped) requeue(req ctrl.Request, delay time.Duration) {
 		byPriority.AddWithOpts(priorityqueue.AddOpts{After: delay, Priority: new(handler.LowPriority)}, req)
 	} else {
 		(*q).AddAfter(req, delay)
-	}
-}
-
-// ConflictDelay gives the cache time to catch up after a write conflict.
-const ConflictDelay = 100 * time.Millisecond
-
-// OnConflict turns a write conflict into a quiet requeue. It drops the result of any other error, which the work queue retries.
-func OnConflict(result ctrl.Result, err error) (ctrl.Result, error) {
-	switch {
-	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: ConflictDelay}, nil
-	case err != nil:
-		return ctrl.Result{}, err
-	default:
-		return result, nil
 	}
 }
