@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -143,15 +144,11 @@ type conditionLabels struct {
 type tally map[conditionLabels]int
 
 func (t tally) add(kind string, reported []metav1.Condition) {
-	ready := false
-
 	for _, condition := range reported {
 		t[conditionLabels{kind, condition.Type, condition.Status, condition.Reason}]++
-
-		ready = ready || condition.Type == clusterv1.ReadyCondition
 	}
 
-	if !ready {
+	if meta.FindStatusCondition(reported, clusterv1.ReadyCondition) == nil {
 		t[conditionLabels{kind, clusterv1.ReadyCondition, metav1.ConditionUnknown, notYetReported}]++
 	}
 }

@@ -152,7 +152,10 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 		tunable.SetConnectionCreationRetryInterval(options.ClusterCacheRetryInterval)
 	}
 
-	return withLonghornCache(mgr, clusters)
+	// All controllers that use the connections share one cache of Longhorn's objects.
+	cache := longhorn.NewCache(longhornCacheIdle)
+
+	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
 }
 
 // addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the connections to
@@ -176,13 +179,6 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 
 // longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.
 const longhornCacheIdle = 10 * time.Minute
-
-// withLonghornCache gives all controllers that use the connections one cache of Longhorn's objects.
-func withLonghornCache(mgr ctrl.Manager, clusters clustercache.ClusterCache) (clustercache.ClusterCache, error) {
-	cache := longhorn.NewCache(longhornCacheIdle)
-
-	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
-}
 
 func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache, options *Options) error {
 	deletions := &evacuation.Reconciler{

@@ -210,12 +210,11 @@ func (c contradictions) constant(expr ast.Expr) (any, bool) {
 		return nil, false
 	}
 
-	if value, seen := c.constants[text]; seen {
-		return value, value != nil
+	value, seen := c.constants[text]
+	if !seen {
+		value = c.evaluate(text)
+		c.constants[text] = value
 	}
-
-	value := c.evaluate(text)
-	c.constants[text] = value
 
 	return value, value != nil
 }

@@ -127,7 +127,7 @@ func parse(text string, env *cel.Env, typed func(string, *cel.Env) (talos.Expres
 			return talos.Expression{}, shorten(err)
 		}
 
-		if nesting(parsed.NativeRep().Expr()) > maxNesting {
+		if nesting(ast.NavigateAST(parsed.NativeRep())) > maxNesting {
 			return talos.Expression{}, fmt.Errorf("more than %d of all, exists, filter and map are nested: simplify the expression", maxNesting)
 		}
 	}
@@ -150,39 +150,14 @@ func shorten(err error) error {
 }
 
 // nesting returns the maximum comprehension depth. The parser limits the depth of the tree.
-func nesting(expr ast.Expr) int {
+func nesting(expr ast.NavigableExpr) int {
 	deepest := 0
-	below := func(exprs ...ast.Expr) {
-		for _, each := range exprs {
-			deepest = max(deepest, nesting(each))
-		}
+	for _, child := range expr.Children() {
+		deepest = max(deepest, nesting(child))
 	}
 
-	switch expr.Kind() {
-	case ast.CallKind:
-		call := expr.AsCall()
-		if call.IsMemberFunction() {
-			below(call.Target())
-		}
-
-		below(call.Args()...)
-	case ast.ComprehensionKind:
-		comprehension := expr.AsComprehension()
-		below(comprehension.IterRange(), comprehension.AccuInit(), comprehension.LoopCondition(), comprehension.LoopStep(), comprehension.Result())
+	if expr.Kind() == ast.ComprehensionKind {
 		deepest++
-	case ast.ListKind:
-		below(expr.AsList().Elements()...)
-	case ast.MapKind:
-		for _, entry := range expr.AsMap().Entries() {
-			below(entry.AsMapEntry().Key(), entry.AsMapEntry().Value())
-		}
-	case ast.SelectKind:
-		below(expr.AsSelect().Operand())
-	case ast.StructKind:
-		for _, field := range expr.AsStruct().Fields() {
-			below(field.AsStructField().Value())
-		}
-	case ast.UnspecifiedExprKind, ast.IdentKind, ast.LiteralKind:
 	}
 
 	return deepest

@@ -137,11 +137,8 @@ func (b Binding) reclaim() BindingDecision {
 
 func reclaimable(host *infrastructurev1.TalosHost) bool {
 	record, err := RecordOf(host)
-	if err != nil {
-		return false
-	}
 
-	return record.Phase == infrastructurev1.HostAvailable && host.DeletionTimestamp.IsZero() && !Paused(host)
+	return err == nil && record.Phase == infrastructurev1.HostAvailable && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
 // candidates returns the free hosts that the Machine may claim. A Machine that already has a host label accepts only that host.

@@ -36,11 +36,8 @@ func Prepare(storage *bootstrapv1.TalosStorage, contract version.Contract) (Prep
 	}
 
 	preparation, err := prepare(&storage.Spec, contract)
-	if err != nil {
-		return Preparation{}, named(storage.Name, err)
-	}
 
-	return preparation, nil
+	return preparation, named(storage.Name, err)
 }
 
 func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {

@@ -343,7 +343,8 @@ func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict)
 			verdict.Progress += max(0, v.rebuildProgress())
 		}
 
-		verdict.add(v.identify(result))
+		result.Name, result.Namespace, result.PVC = v.Name, v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName
+		verdict.add(result)
 	}
 
 	return verdict

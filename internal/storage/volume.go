@@ -166,21 +166,15 @@ func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error
 	for i, key := range from.Keys {
 		field := fmt.Sprintf("encryption.keys[%d].", i)
 
-		made, err := encryptionKey(field, key)
-		if err != nil {
+		switch made, err := encryptionKey(field, key); {
+		case err != nil:
 			errs = append(errs, err)
-
-			continue
-		}
-
-		if slots[*key.Slot] {
+		case slots[*key.Slot]:
 			errs = append(errs, volumeError(field+"slot", "%d is used twice", *key.Slot))
-
-			continue
+		default:
+			slots[*key.Slot] = true
+			spec.EncryptionKeys = append(spec.EncryptionKeys, made)
 		}
-
-		slots[*key.Slot] = true
-		spec.EncryptionKeys = append(spec.EncryptionKeys, made)
 	}
 
 	return spec, errors.Join(errs...)

@@ -3,6 +3,7 @@
 package version
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -49,12 +50,9 @@ func ParseContract(s string) (Contract, error) {
 			s, oldestContract(), Newest(), Newest())
 	}
 
-	major, errMajor := strconv.Atoi(match[1])
-	minor, errMinor := strconv.Atoi(match[2])
-
-	if err := errors.Join(errMajor, errMinor); err != nil {
-		return Contract{}, fmt.Errorf("config contract %q: %w", s, err)
-	}
+	// The pattern admits at most three digits.
+	major, _ := strconv.Atoi(match[1])
+	minor, _ := strconv.Atoi(match[2])
 
 	if major != talosMajor || minor < oldestContractMinor || minor > newestMinor {
 		return Contract{}, fmt.Errorf("config contract %q: not known to this release; must be from %s to %s", s, oldestContract(), Newest())
@@ -128,11 +126,7 @@ func (c Contract) AtLeast(minor int) bool {
 
 // Less reports whether the contract is older than the other.
 func (c Contract) Less(other Contract) bool {
-	if c.major != other.major {
-		return c.major < other.major
-	}
-
-	return c.minor < other.minor
+	return cmp.Or(cmp.Compare(c.major, other.major), cmp.Compare(c.minor, other.minor)) < 0
 }
 
 // CheckContract returns an error if the Talos release cannot read the contract. Talos reads its own and older contracts.

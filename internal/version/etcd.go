@@ -10,7 +10,7 @@ func EtcdOf(talos Talos) string {
 	switch {
 	case talos.IsZero():
 		return ""
-	case talos.Contract().Less(Contract{major: talosMajor, minor: 14}):
+	case !talos.Contract().AtLeast(14):
 		return "3.6"
 	default:
 		return "3.7"

@@ -98,7 +98,7 @@ func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 
 // kubernetesRange returns the oldest and newest Kubernetes minor versions that the Talos release supports.
 func kubernetesRange(talos Talos) (oldest, newest int, err error) {
-	oldest = -1
+	var minors []int
 
 	for minor := range maxProbedKubernetesMinor {
 		supported, err := supports(talos, fmt.Sprintf("1.%d.0", minor))
@@ -106,22 +106,16 @@ func kubernetesRange(talos Talos) (oldest, newest int, err error) {
 			return 0, 0, err
 		}
 
-		if !supported {
-			continue
+		if supported {
+			minors = append(minors, minor)
 		}
-
-		if oldest < 0 {
-			oldest = minor
-		}
-
-		newest = minor
 	}
 
-	if oldest < 0 {
+	if len(minors) == 0 {
 		return 0, 0, fmt.Errorf("talos version %s: machinery's tables name no Kubernetes for it", talos)
 	}
 
-	return oldest, newest, nil
+	return slices.Min(minors), slices.Max(minors), nil
 }
 
 // NewestKubernetes returns the newest Kubernetes minor release that the Talos release supports, according to machinery.

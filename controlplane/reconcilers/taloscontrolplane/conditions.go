@@ -32,9 +32,9 @@ func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decis
 		scalingDownCondition(seen, decision),
 		remediatingCondition(machines, decision),
 		deletingCondition(tcp, decision),
-		aggregate(ctx, machines, clusterv1.MachineReadyCondition, metav1.Condition{Type: controlplanev1.MachinesReadyCondition},
+		aggregate(ctx, machines, clusterv1.MachineReadyCondition, controlplanev1.MachinesReadyCondition,
 			controlplanev1.MachinesNotReadyReason, controlplanev1.MachinesReadyUnknownReason, controlplanev1.MachinesReadyReason),
-		aggregate(ctx, withUpToDateCondition(machines), clusterv1.MachineUpToDateCondition, metav1.Condition{Type: controlplanev1.MachinesUpToDateCondition},
+		aggregate(ctx, withUpToDateCondition(machines), clusterv1.MachineUpToDateCondition, controlplanev1.MachinesUpToDateCondition,
 			controlplanev1.MachinesNotUpToDateReason, controlplanev1.MachinesUpToDateUnknownReason, controlplanev1.MachinesUpToDateReason),
 	} {
 		setCondition(tcp, condition, maxMessage)
@@ -104,18 +104,18 @@ func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
 }
 
 // aggregate merges a condition across Machines, as Cluster API does.
-func aggregate(ctx context.Context, machines []*clusterv1.Machine, of string, into metav1.Condition, bad, doubtful, good string) metav1.Condition {
+func aggregate(ctx context.Context, machines []*clusterv1.Machine, of, into, bad, doubtful, good string) metav1.Condition {
 	if len(machines) == 0 {
-		return trueCondition(into.Type, controlplanev1.NoReplicasReason, "")
+		return trueCondition(into, controlplanev1.NoReplicasReason, "")
 	}
 
-	made, err := conditions.NewAggregateCondition(machines, of, conditions.TargetConditionType(into.Type), conditions.CustomMergeStrategy{
+	made, err := conditions.NewAggregateCondition(machines, of, conditions.TargetConditionType(into), conditions.CustomMergeStrategy{
 		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(bad, doubtful, good))),
 	})
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", of)
 
-		return unknownCondition(into.Type, doubtful, "Failed to aggregate the Machines' conditions")
+		return unknownCondition(into, doubtful, "Failed to aggregate the Machines' conditions")
 	}
 
 	return *made

@@ -18,7 +18,7 @@ import (
 // is needed to detect the first API server.
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision rollout.Decision) error {
 	if !acts(decision.Action) {
-		return r.settleCounted(ctx, seen)
+		return r.settle(ctx, seen)
 	}
 
 	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", rollout.Name(decision.Action), "reason", decision.Reason)
@@ -32,7 +32,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 
 	// A persistent failure must not block kubeconfig renewal or a new drain timeout.
 	if err != nil && !apierrors.IsConflict(err) && ctx.Err() == nil {
-		if other := r.settleCounted(ctx, seen); !apierrors.IsConflict(other) {
+		if other := r.settle(ctx, seen); !apierrors.IsConflict(other) {
 			err = errors.Join(err, other)
 		}
 	}
@@ -40,17 +40,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 	return err
 }
 
-// settleCounted calls settle and counts its failures.
-func (r *Reconciler) settleCounted(ctx context.Context, seen *observation) error {
-	err := r.settle(ctx, seen)
-	if err != nil && !apierrors.IsConflict(err) {
-		countAction(actionSettle, err)
-	}
-
-	return err
-}
-
-// settle performs the maintenance that is safe at any time.
+// settle performs the maintenance that is safe at any time, and counts its failures.
 func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || !seen.controlPlane.DeletionTimestamp.IsZero() {
 		return nil
@@ -58,7 +48,12 @@ func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 
 	seen.kubeconfigErr, seen.kubeconfigChecked = r.ensureKubeconfig(ctx, seen), true
 
-	return errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
+	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
+	if err != nil && !apierrors.IsConflict(err) {
+		countAction(actionSettle, err)
+	}
+
+	return err
 }
 
 //nolint:gocyclo // One case for each action.

@@ -168,9 +168,7 @@ func (r *Reconciler) isNameInUse(ctx context.Context, seen *observation, name st
 		return false, nil
 	}
 
-	kind := seen.template.GroupVersionKind()
-	kind.Kind = strings.TrimSuffix(kind.Kind, clusterv1.TemplateSuffix)
-
+	kind := seen.infrastructureKind()
 	infrastructure := &metav1.PartialObjectMetadata{}
 	infrastructure.SetGroupVersionKind(kind)
 

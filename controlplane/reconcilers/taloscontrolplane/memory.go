@@ -3,6 +3,7 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -70,7 +71,7 @@ type view struct {
 	// of identifies the probe's parameters, such as the addresses.
 	of string
 
-	// at is the last probe; heard is the last response, or else the first probe.
+	// at is the last probe; lastResponse is the last response, or else the first probe.
 	at, lastResponse time.Time
 }
 
@@ -152,12 +153,7 @@ func (p *plane) trackOrphans(orphans []etcd.MemberID, now time.Time) {
 	seen := make(map[etcd.MemberID]time.Time, len(orphans))
 
 	for _, id := range orphans {
-		since, known := p.orphans[id]
-		if !known {
-			since = now
-		}
-
-		seen[id] = since
+		seen[id] = cmp.Or(p.orphans[id], now)
 	}
 
 	p.orphans = seen

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -111,15 +110,11 @@ type machine struct {
 
 func (r *Reconciler) cluster(ctx context.Context, tcp *controlplanev1.TalosControlPlane) (*clusterv1.Cluster, error) {
 	cluster, err := util.GetOwnerCluster(ctx, r.Client, tcp.ObjectMeta)
-
-	switch {
-	case err == nil:
-		return cluster, nil
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	default:
-		return nil, fmt.Errorf("cluster of TalosControlPlane %s: %w", tcp.Name, err)
+	if err != nil {
+		return nil, client.IgnoreNotFound(fmt.Errorf("cluster of TalosControlPlane %s: %w", tcp.Name, err))
 	}
+
+	return cluster, nil
 }
 
 // clusterName returns the name of the control plane's Cluster, even after its deletion.

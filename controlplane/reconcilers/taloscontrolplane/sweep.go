@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,22 +50,17 @@ func (r *Reconciler) infrastructureMachines(ctx context.Context, seen *observati
 		return nil, nil
 	}
 
-	kind := seen.template.GroupVersionKind()
-	kind.Kind = strings.TrimSuffix(kind.Kind, clusterv1.TemplateSuffix) + "List"
-
+	kind := seen.infrastructureKind()
 	list := &metav1.PartialObjectMetadataList{}
-	list.SetGroupVersionKind(kind)
+	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 
-	single := kind
-	single.Kind = strings.TrimSuffix(kind.Kind, "List")
-
-	err := seen.readKind(ctx, single.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
+	err := seen.readKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", kind.Kind, err)
+		return nil, fmt.Errorf("list %sList: %w", kind.Kind, err)
 	}
 
 	for i := range list.Items {
-		list.Items[i].SetGroupVersionKind(single)
+		list.Items[i].SetGroupVersionKind(kind)
 	}
 
 	return list.Items, nil

@@ -5,6 +5,7 @@ package taloscontrolplane
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -136,13 +137,16 @@ func (r *Reconciler) observeTemplate(ctx context.Context, seen *observation) err
 
 	if template == nil {
 		seen.missing = fmt.Sprintf("%s %s does not exist (spec.machineTemplate.spec.infrastructureRef)", ref.Kind, ref.Name)
-
-		return nil
 	}
 
 	seen.template = template
 
 	return nil
+}
+
+// infrastructureKind returns the kind of the objects that are made from the template, which must exist.
+func (o *observation) infrastructureKind() schema.GroupVersionKind {
+	return schema.FromAPIVersionAndKind(o.template.APIVersion, strings.TrimSuffix(o.template.Kind, clusterv1.TemplateSuffix))
 }
 
 // ownTemplate makes the Cluster an owner of the template, so that clusterctl move includes it.

@@ -42,12 +42,7 @@ func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *b
 		return nil, err
 	}
 
-	pin := ""
-	if contract := clusterPin(config); !contract.IsZero() {
-		pin = contract.String()
-	}
-
-	return bundle, k.ensure(ctx, cluster, secret, bundle, pin)
+	return bundle, k.ensure(ctx, cluster, secret, bundle, clusterPin(config).String())
 }
 
 // Stands returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing a

@@ -3,6 +3,7 @@
 package clustersecrets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,16 +101,11 @@ func (k *Keeper) checkBeforeCreation(ctx context.Context, read reader, cluster *
 		return []error{err}
 	}
 
-	contract := clusterPin(config)
-	if contract.IsZero() {
-		contract = version.Newest()
-	}
-
 	if userBundle(config) == "" {
 		return []error{k.checkSupplied(cluster, supplied)}
 	}
 
-	_, _, err = k.copyUserBundle(ctx, read, k.find, cluster, config, contract, supplied)
+	_, _, err = k.copyUserBundle(ctx, read, k.find, cluster, config, cmp.Or(clusterPin(config), version.Newest()), supplied)
 
 	return []error{err}
 }

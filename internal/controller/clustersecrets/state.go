@@ -47,13 +47,12 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 			return state, err
 		}
 
-		if secret == nil {
-			versions = append(versions, inputs.Version{})
-
-			continue
+		var version inputs.Version
+		if secret != nil {
+			found, version = append(found, secret), inputs.ContentVersion(secret)
 		}
 
-		found, versions = append(found, secret), append(versions, inputs.ContentVersion(secret))
+		versions = append(versions, version)
 	}
 
 	if versions[0] == (inputs.Version{}) {

@@ -125,6 +125,12 @@ func (a arguments) finding(flag string, err error) Finding {
 	return Finding{Document: a.document, Field: a.pointer + merge.EscapePointer(flag), Err: err}
 }
 
+func (a arguments) has(flag string) bool {
+	_, set := a.args[flag]
+
+	return set
+}
+
 // isUsual reports whether a reserved flag has the value that Talos sets.
 func (a arguments) isUsual(flag string) bool {
 	usual, ok := a.usual[flag]
@@ -249,7 +255,7 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, each := range apiServerComponent.argumentsIn(documents) {
-		if _, set := each.args[tlsMinVersionFlag]; set {
+		if each.has(tlsMinVersionFlag) {
 			findings = append(findings, each.finding(tlsMinVersionFlag, errors.New("is managed by Talos since 1.14, and setting it stops Talos from configuring the API server: remove it")))
 		}
 	}
@@ -265,12 +271,7 @@ func anonymousRequests(patch *merge.Patch) []Finding {
 	var findings []Finding
 
 	for _, part := range patch.Documents() {
-		legacy, ok := part.Document.(*v1alpha1.Config)
-		if !ok {
-			continue
-		}
-
-		values := orEmpty(orEmpty(legacy.ClusterConfig).APIServerConfig).ExtraArgsConfig.ToMap()[flag]
+		values := apiServerComponent.legacy(merge.Legacy([]config.Document{part.Document})).ToMap()[flag]
 		if slices.ContainsFunc(values, func(value string) bool { return value != "false" }) {
 			findings = append(findings, findingf(part.ID, "/cluster/apiServer/extraArgs/"+flag, "allows unauthenticated requests, with the RBAC permissions of "+
 				"system:anonymous and system:unauthenticated: set it to false unless a health check needs it; since config contract v1.14, a "+

@@ -53,7 +53,9 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []fieldProbl
 			problems = append(problems, rule(configuration)...)
 		}
 
-		isFlag := kubeletFlags(documents)
+		isFlag := func(flag string) bool {
+			return slices.ContainsFunc(kubeletComponent.argumentsIn(documents), func(kubelet arguments) bool { return kubelet.has(flag) })
+		}
 
 		for _, each := range kubeletFlagRules {
 			if !slices.ContainsFunc(each.flags, isFlag) {
@@ -62,19 +64,6 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []fieldProbl
 		}
 
 		return append(problems, kubeletShutdown(configuration, func(field string) bool { _, set := object[field]; return set })...)
-	}
-}
-
-// kubeletFlags returns a predicate for the kubelet flags that are set in either layout.
-func kubeletFlags(documents []config.Document) func(string) bool {
-	all := kubeletComponent.argumentsIn(documents)
-
-	return func(flag string) bool {
-		return slices.ContainsFunc(all, func(kubelet arguments) bool {
-			_, set := kubelet.args[flag]
-
-			return set
-		})
 	}
 }
 

@@ -90,13 +90,12 @@ func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 		bounded("/crashLoopBackOff/maxContainerRestartPeriod", period.Duration, time.Second, 300*time.Second)
 	}
 
-	for _, each := range []struct {
-		field string
-		age   time.Duration
-	}{{"/imageMinimumGCAge", c.ImageMinimumGCAge.Duration}, {"/imageMaximumGCAge", c.ImageMaximumGCAge.Duration}} {
-		if each.age < 0 {
-			problems = append(problems, fieldProblem{each.field, errors.New("must not be negative")})
-		}
+	if c.ImageMinimumGCAge.Duration < 0 {
+		problems = append(problems, fieldProblem{"/imageMinimumGCAge", errors.New("must not be negative")})
+	}
+
+	if c.ImageMaximumGCAge.Duration < 0 {
+		problems = append(problems, fieldProblem{"/imageMaximumGCAge", errors.New("must not be negative")})
 	}
 
 	if factor := c.MemoryThrottlingFactor; factor != nil && (*factor <= 0 || *factor > 1) {

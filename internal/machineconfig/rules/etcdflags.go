@@ -51,25 +51,20 @@ func etcdOneOf(words ...string) etcdValue {
 // areOrigins reports whether value is "*" or a list of CORS origins. etcd parses origins like addresses, so each needs a
 // port.
 func areOrigins(value string) bool {
-	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), isNoOrigin)
+	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), func(origin string) bool { return !isOrigin(origin) })
 }
 
-func isNoOrigin(origin string) bool {
+func isOrigin(origin string) bool {
 	parsed, err := url.Parse(strings.TrimSpace(origin))
 	if err != nil {
-		return true
-	}
-
-	switch parsed.Scheme {
-	case "unix", "unixs":
 		return false
-	case "http", "https":
-		_, _, err = net.SplitHostPort(parsed.Host)
-
-		return err != nil || parsed.Path != ""
-	default:
-		return true
 	}
+
+	_, _, portErr := net.SplitHostPort(parsed.Host)
+	isSocket := parsed.Scheme == "unix" || parsed.Scheme == "unixs"
+	isWeb := parsed.Scheme == "http" || parsed.Scheme == "https"
+
+	return isSocket || isWeb && portErr == nil && parsed.Path == ""
 }
 
 var etcdLogLevels = []string{"debug", "info", "warn", "error", "panic", "fatal"}
@@ -195,13 +190,13 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 		return []Finding{{Document: legacyID, Field: "/cluster/etcd/image", Err: err}}
 	}
 
-	running, own := m.etcdVersion(image), m.managedEtcdFlags()
+	running, since114 := m.etcdVersion(image), m.Talos.Contract().AtLeast(14)
 	args := etcdArgsOf(documents)
 
 	var findings []Finding
 
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
-		// Other rules report these flags.
+		// Other rules report these flags, including managedBefore114.
 		if !flagName.MatchString(flag) || slices.Contains(reservedEtcdFlags, flag) || rejectedEtcdFlag(flag, args[flag]) {
 			continue
 		}
@@ -209,7 +204,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 		err := checkEtcdFlag(flag, args[flag], running)
 
 		switch {
-		case slices.Contains(own, flag):
+		case since114 && slices.Contains(managedSince114, flag):
 			err = errOwnEtcdFlag
 		case flag == "feature-gates" && err == nil:
 			err = checkGateNotSetByFlag(args)

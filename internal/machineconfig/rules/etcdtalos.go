@@ -36,16 +36,6 @@ var (
 
 var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// managedEtcdFlags returns the version-specific flags that the machine's Talos manages. It omits managedBefore114, which are always
-// rejected.
-func (m *Machine) managedEtcdFlags() []string {
-	if version.EtcdOf(m.Talos) != etcd37 {
-		return nil
-	}
-
-	return managedSince114
-}
-
 // checkGateNotSetByFlag rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The gate name matches
 // anywhere in the value. Talos before 1.14 sets two gates through such flags.
 func checkGateNotSetByFlag(args map[string][]string) error {

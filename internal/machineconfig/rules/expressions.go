@@ -5,6 +5,7 @@ package rules
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/google/cel-go/cel"
@@ -113,17 +114,12 @@ func badExpressions(document config.Document, budget *int) []Finding {
 
 // neverMatchingSelectors finds selectors in a merged config that can never match. Talos reports other expression errors.
 func neverMatchingSelectors(documents []config.Document) []Finding {
-	var dead []Finding
+	var findings []Finding
 
 	budget := ExpressionBudget
-
 	for _, document := range documents {
-		for _, found := range badExpressions(document, &budget) {
-			if errors.Is(found.Err, expression.ErrNeverTrue) {
-				dead = append(dead, found)
-			}
-		}
+		findings = append(findings, badExpressions(document, &budget)...)
 	}
 
-	return dead
+	return slices.DeleteFunc(findings, func(found Finding) bool { return !errors.Is(found.Err, expression.ErrNeverTrue) })
 }

@@ -265,11 +265,7 @@ func isSet(settings map[string]any, pointer string) bool {
 	var value any = settings
 
 	for token := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
-		parent, ok := value.(map[string]any)
-		if !ok {
-			return false
-		}
-
+		parent, _ := value.(map[string]any)
 		value = parent[token]
 	}
 

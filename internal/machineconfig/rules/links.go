@@ -80,10 +80,6 @@ func (p *linkPlan) remember(link, pointer string, members []string) {
 	}
 }
 
-func (p *linkPlan) fault(id merge.ID, pointer string, err error) {
-	p.findings = append(p.findings, Finding{Document: id, Field: pointer, Err: err})
-}
-
 // within assigns members to a master link. The kernel allows one master per link.
 func (p *linkPlan) within(link string, id merge.ID, pointer string, members []string) {
 	for i, member := range members {
@@ -91,9 +87,9 @@ func (p *linkPlan) within(link string, id merge.ID, pointer string, members []st
 
 		switch master, taken := p.masters[member]; {
 		case taken && master.id == id:
-			p.fault(id, at.pointer, fmt.Errorf("%s is in this list twice: remove one", member))
+			p.findings = append(p.findings, findingf(id, at.pointer, "%s is in this list twice: remove one", member))
 		case taken:
-			p.fault(id, at.pointer, fmt.Errorf("%s is in %s (%s) too, but a link can have only one master: remove it from one of the two", member, master.id, master.pointer))
+			p.findings = append(p.findings, findingf(id, at.pointer, "%s is in %s (%s) too, but a link can have only one master: remove it from one of the two", member, master.id, master.pointer))
 		default:
 			p.masters[member] = at
 			p.needs[link] = append(p.needs[link], need{member, at})
@@ -106,7 +102,7 @@ func (p *linkPlan) tag(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
 
 	key := fmt.Sprintf("%s %s %d", vlan.ParentLinkConfig, vlan.VLANMode().ValueOrZero(), vlan.VLANIDConfig)
 	if other, double := p.tags[key]; double && vlan.ParentLinkConfig != "" {
-		p.fault(id, "/vlanID", fmt.Errorf("%s has the same VLAN ID on %s, but it must be unique per link: choose another, or remove one of the two", other, vlan.ParentLinkConfig))
+		p.findings = append(p.findings, findingf(id, "/vlanID", "%s has the same VLAN ID on %s, but it must be unique per link: choose another, or remove one of the two", other, vlan.ParentLinkConfig))
 
 		return
 	}
@@ -148,45 +144,37 @@ func (p *linkPlan) cycles() []Finding {
 	return findings
 }
 
-// claims tracks names that must be unique across document kinds.
-type claims struct {
-	taken    map[string]merge.ID
-	findings []Finding
-}
-
-func (c *claims) claim(id merge.ID, pointer, sort, name string) {
-	key := sort + " " + name
-
-	if other, double := c.taken[key]; double && name != "" {
-		c.findings = append(c.findings, findingf(id, pointer,
-			"%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort))
-
-		return
-	}
-
-	c.taken[key] = id
-}
-
 // duplicateNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links without
 // naming the field, and accepts duplicate volumes, which would be mounted over each other.
 func duplicateNames(documents []config.Document) []Finding {
-	c := &claims{taken: map[string]merge.ID{}}
+	var findings []Finding
+
+	taken := map[string]merge.ID{}
+	claim := func(id merge.ID, pointer, sort, name string) {
+		key := sort + " " + name
+		if other, double := taken[key]; double && name != "" {
+			findings = append(findings, findingf(id, pointer,
+				"%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort))
+		} else {
+			taken[key] = id
+		}
+	}
 
 	for _, document := range documents {
 		id := merge.IDOf(document)
 
 		switch typed := document.(type) {
 		case *network.VethConfigV1Alpha1:
-			c.claim(id, "/name", "link", typed.MetaName)
-			c.claim(id, "/peer/name", "link", typed.VethPeer.VethPeerName)
+			claim(id, "/name", "link", typed.MetaName)
+			claim(id, "/peer/name", "link", typed.VethPeer.VethPeerName)
 		case config.NetworkCommonLinkConfig:
-			c.claim(id, "/name", "link", typed.Name())
+			claim(id, "/name", "link", typed.Name())
 		case *network.Layer2VIPConfigV1Alpha1, *network.HCloudVIPConfigV1Alpha1:
-			c.claim(id, "/name", "virtual address", id.Name)
+			claim(id, "/name", "virtual address", id.Name)
 		case *block.UserVolumeConfigV1Alpha1, *block.ExistingVolumeConfigV1Alpha1, *block.ExternalVolumeConfigV1Alpha1:
-			c.claim(id, "/name", "volume below /var/mnt", id.Name)
+			claim(id, "/name", "volume below /var/mnt", id.Name)
 		}
 	}
 
-	return c.findings
+	return findings
 }

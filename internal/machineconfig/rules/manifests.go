@@ -47,14 +47,10 @@ func badManifests(patch *merge.Patch) []Finding {
 	})
 
 	for _, part := range patch.Documents() {
-		typed, ok := part.Document.(*v1alpha1.Config)
-		if !ok || typed.ClusterConfig == nil {
-			continue
-		}
-
+		_, cluster := merge.Legacy([]config.Document{part.Document})
 		names := map[string]bool{}
 
-		for i, manifest := range typed.ClusterConfig.ClusterInlineManifests {
+		for i, manifest := range cluster.ClusterInlineManifests {
 			if names[manifest.InlineManifestName] {
 				findings = append(findings, findingf(part.ID, fmt.Sprintf("/cluster/inlineManifests/%d/name", i),
 					"is the name of another manifest in this list too, which would be lost: choose another"))
@@ -90,10 +86,8 @@ func checkManifests(content string) error {
 	var fault error
 
 	err := eachManifest(content, func(manifest *yaml.Node) bool {
-		for _, name := range []string{"apiVersion", "kind"} {
-			if field := manifestField(manifest, name); field == nil || field.ShortTag() != "!!str" || field.Value == "" {
-				fault = errNoManifest
-			}
+		if !hasText(manifest, "apiVersion") || !hasText(manifest, "kind") {
+			fault = errNoManifest
 		}
 
 		return fault == nil
@@ -139,14 +133,16 @@ func isEmpty(document *yaml.Node) bool {
 	return document.ShortTag() == "!!null" || document.Kind == yaml.MappingNode && len(document.Content) == 0
 }
 
-// manifestField returns a field's value, or nil. As in Talos, the last duplicate wins.
-func manifestField(manifest *yaml.Node, name string) *yaml.Node {
+// hasText reports whether a field is a non-empty string. As in Talos, the last duplicate wins.
+func hasText(manifest *yaml.Node, name string) bool {
 	fields := manifestFields(manifest, name)
 	if len(fields) == 0 {
-		return nil
+		return false
 	}
 
-	return fields[len(fields)-1]
+	last := fields[len(fields)-1]
+
+	return last.ShortTag() == "!!str" && last.Value != ""
 }
 
 // manifestFields returns every value of a field, including duplicates.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
@@ -30,16 +29,7 @@ func extraMounts(documents []config.Document, visit func(pointer, source, destin
 // its own path, as Longhorn's guide does, is safe unless longhornDirectory is also bound. EPHEMERAL then shadows the volume
 // for the whole node.
 func hiddenVolumes(documents []config.Document) []Finding {
-	volumes := map[string]string{}
-
-	for _, document := range documents {
-		switch document.Kind() {
-		case block.UserVolumeConfigKind, block.ExistingVolumeConfigKind, block.ExternalVolumeConfigKind:
-			id := merge.IDOf(document)
-			volumes[id.Name] = id.String()
-		}
-	}
-
+	volumes := mountedVolumes(documents)
 	ephemeral := false
 
 	extraMounts(documents, func(_, source, destination string) {

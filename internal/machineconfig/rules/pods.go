@@ -26,13 +26,8 @@ type podResources struct {
 	pointer          string
 	requests, limits meta.Unstructured
 
-	// usual holds Talos' default requests.
+	// usual holds Talos' default requests, which it applies regardless of the configured limits.
 	usual map[string]string
-}
-
-// usual builds the default requests of a static pod, which Talos applies regardless of the configured limits.
-func usual(cpu, memory string) map[string]string {
-	return map[string]string{"cpu": cpu, "memory": memory}
 }
 
 func resourcesIn(documents []config.Document) []podResources {
@@ -44,7 +39,9 @@ func resourcesIn(documents []config.Document) []podResources {
 		}
 	}
 
-	server, manager, scheduler := usual("200m", "512Mi"), usual("50m", "256Mi"), usual("10m", "64Mi")
+	server := map[string]string{"cpu": "200m", "memory": "512Mi"}
+	manager := map[string]string{"cpu": "50m", "memory": "256Mi"}
+	scheduler := map[string]string{"cpu": "10m", "memory": "64Mi"}
 
 	_, cluster := merge.Legacy(documents)
 	legacy("apiServer", orEmpty(cluster.APIServerConfig).ResourcesConfig, server)

@@ -103,27 +103,14 @@ func indexOf(t reflect.Type, names []string) ([]int, bool) {
 
 // value returns the leaf's value in the legacy document, which may be nil. A field with an unset parent counts as unset.
 func (l protectedLeaf) value(document *v1alpha1.Config) any {
-	v, t := reflect.ValueOf(document), reflect.TypeFor[v1alpha1.Config]()
+	root := reflect.ValueOf(orEmpty(document)).Elem()
 
-	for _, i := range l.index {
-		for v.IsValid() && v.Kind() == reflect.Pointer {
-			v = v.Elem()
-		}
-
-		for t.Kind() == reflect.Pointer {
-			t = t.Elem()
-		}
-
-		if t = t.Field(i).Type; v.IsValid() {
-			v = v.Field(i)
-		}
+	field, err := root.FieldByIndexErr(l.index)
+	if err != nil { // a parent is nil
+		field = reflect.Zero(root.Type().FieldByIndex(l.index).Type)
 	}
 
-	if !v.IsValid() {
-		v = reflect.Zero(t)
-	}
-
-	return v.Interface()
+	return field.Interface()
 }
 
 // protectedInEveryContract lists the protected leaves present in every contract, whose ancestors can never be deleted. Ancestors of other

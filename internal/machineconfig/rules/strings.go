@@ -64,7 +64,7 @@ func (s *valueChecker) extension(service *extensions.ServiceConfigV1Alpha1) {
 		}
 	}
 
-	s.each("/environment", service.ServiceEnvironment, isAssignment, errVariable)
+	s.each("/environment", service.ServiceEnvironment, assignment.MatchString, errVariable)
 }
 
 // flannelBackends lists Flannel's backends, the default first.
@@ -83,8 +83,6 @@ var (
 	pciAddress = regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{2}:[0-9a-fA-F]{2}\.[0-7]$`)
 	assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 )
-
-func isAssignment(text string) bool { return assignment.MatchString(text) }
 
 func (s *valueChecker) verification(pointer string, rule security.ImageVerificationRuleV1Alpha1) {
 	if keyless := rule.RuleKeylessVerifier; keyless != nil {

@@ -210,14 +210,7 @@ func kernelParameter(name string) string {
 		return name
 	}
 
-	return strings.Map(func(r rune) rune {
-		switch r {
-		case '.':
-			return '/'
-		case '/':
-			return '.'
-		default:
-			return r
-		}
-	}, name)
+	return swapSeparators(name)
 }
+
+var swapSeparators = strings.NewReplacer(".", "/", "/", ".").Replace

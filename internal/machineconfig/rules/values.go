@@ -24,9 +24,7 @@ import (
 // rejects. The node only logs an error or retries forever. Invalid TOML stops containerd, and therefore every pod, from
 // starting. onTalos enables checks that assume the file system of a booted Talos node rather than a container.
 func invalidValues(documents []config.Document, onTalos bool) []Finding {
-	found := &valueChecker{onTalos: onTalos}
-
-	found.rule = InvalidValue
+	found := &valueChecker{rule: InvalidValue, onTalos: onTalos}
 	found.legacy(documents)
 
 	for _, document := range documents {
@@ -119,7 +117,7 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 
 // notFile reports whether part is an invalid path segment.
 func notFile(part string) bool {
-	return part == "" || strings.Trim(part, ".") == "" || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' || r > '~' || r == '=' })
+	return strings.Trim(part, ".") == "" || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' || r > '~' || r == '=' })
 }
 
 // moduleName matches a kernel module name, but not a file name.

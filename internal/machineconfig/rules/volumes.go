@@ -27,40 +27,22 @@ var (
 // luksSlots is the number of key slots in a LUKS2 volume.
 const luksSlots = 32
 
-// luks is the encryption of a volume, in either layout.
-type luks struct {
-	cipher    string
-	keySize   uint
-	blockSize uint64
-	options   []string
-	keys      []luksKey
-}
-
-type luksKey struct {
-	slot  int
-	kinds []string
-	kms   *string
-}
-
 // volumeValues finds invalid encryption settings and container mounts. The node would wait forever for the volume, which may
 // be STATE.
 func (s *valueChecker) volumeValues(document config.Document) {
 	switch typed := document.(type) {
 	case *block.UserVolumeConfigV1Alpha1:
-		s.luks("/encryption", modernLUKS(typed.EncryptionSpec))
+		s.luks("/encryption", typed.EncryptionSpec)
 	case *block.RawVolumeConfigV1Alpha1:
-		s.luks("/encryption", modernLUKS(typed.EncryptionSpec))
+		s.luks("/encryption", typed.EncryptionSpec)
 	case *block.SwapVolumeConfigV1Alpha1:
-		s.luks("/encryption", modernLUKS(typed.EncryptionSpec))
+		s.luks("/encryption", typed.EncryptionSpec)
 	case *block.VolumeConfigV1Alpha1:
-		s.luks("/encryption", modernLUKS(typed.EncryptionSpec))
+		s.luks("/encryption", typed.EncryptionSpec)
 	case *v1alpha1.Config:
-		if typed.MachineConfig == nil || typed.MachineConfig.MachineSystemDiskEncryption == nil {
-			return
-		}
-
-		s.legacyLUKS("/machine/systemDiskEncryption/state", typed.MachineConfig.MachineSystemDiskEncryption.StatePartition)
-		s.legacyLUKS("/machine/systemDiskEncryption/ephemeral", typed.MachineConfig.MachineSystemDiskEncryption.EphemeralPartition)
+		disks := orEmpty(orEmpty(typed.MachineConfig).MachineSystemDiskEncryption)
+		s.legacyLUKS("/machine/systemDiskEncryption/state", disks.StatePartition)
+		s.legacyLUKS("/machine/systemDiskEncryption/ephemeral", disks.EphemeralPartition)
 	case *container.ContainerConfigV1Alpha1:
 		for i, mount := range typed.MountsConfig {
 			if mount.TmpfsMount != nil && mount.TmpfsMount.MountSize != "" && new(block.ByteSize).UnmarshalText([]byte(mount.TmpfsMount.MountSize)) != nil {
@@ -70,35 +52,9 @@ func (s *valueChecker) volumeValues(document config.Document) {
 	}
 }
 
-func modernLUKS(spec block.EncryptionSpec) luks {
-	volume := luks{cipher: spec.EncryptionCipher, keySize: spec.EncryptionKeySize, blockSize: spec.EncryptionBlockSize, options: spec.EncryptionPerfOptions}
-
-	for _, key := range spec.EncryptionKeys {
-		each := luksKey{slot: key.KeySlot, kinds: kindsOf(key.KeyStatic != nil, key.KeyNodeID != nil, key.KeyKMS != nil, key.KeyTPM != nil)}
-		if key.KeyKMS != nil {
-			each.kms = &key.KeyKMS.KMSEndpoint
-		}
-
-		volume.keys = append(volume.keys, each)
-	}
-
-	return volume
-}
-
 func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfig) {
 	if spec == nil {
 		return
-	}
-
-	volume := luks{cipher: spec.EncryptionCipher, keySize: spec.EncryptionKeySize, blockSize: spec.EncryptionBlockSize, options: spec.EncryptionPerfOptions}
-
-	for _, key := range spec.EncryptionKeys {
-		each := luksKey{slot: key.KeySlot, kinds: kindsOf(key.KeyStatic != nil, key.KeyNodeID != nil, key.KeyKMS != nil, key.KeyTPM != nil)}
-		if key.KeyKMS != nil {
-			each.kms = &key.KeyKMS.KMSEndpoint
-		}
-
-		volume.keys = append(volume.keys, each)
 	}
 
 	// An empty provider defaults to luks2.
@@ -106,55 +62,47 @@ func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfi
 		s.add(pointer+"/provider", fmt.Errorf("is %q: use luks2, the only provider", spec.EncryptionProvider))
 	}
 
-	s.luks(pointer, volume)
+	s.luks(pointer, spec)
 }
 
 // kindsOf returns the names of the key types that are set.
-func kindsOf(static, nodeID, kms, tpm bool) []string {
-	var kinds []string
+func kindsOf(key config.EncryptionKey) []string {
+	set := map[string]bool{"static": key.Static() != nil, "nodeID": key.NodeID() != nil, "kms": key.KMS() != nil, "tpm": key.TPM() != nil}
 
-	for _, kind := range []struct {
-		name string
-		set  bool
-	}{{"static", static}, {"nodeID", nodeID}, {"kms", kms}, {"tpm", tpm}} {
-		if kind.set {
-			kinds = append(kinds, kind.name)
-		}
-	}
-
-	return kinds
+	return slices.DeleteFunc([]string{"static", "nodeID", "kms", "tpm"}, func(kind string) bool { return !set[kind] })
 }
 
-func (s *valueChecker) luks(pointer string, volume luks) {
-	for i, key := range volume.keys {
+// luks checks the encryption of a volume, in either layout.
+func (s *valueChecker) luks(pointer string, volume config.EncryptionConfig) {
+	for i, key := range volume.Keys() {
 		at := fmt.Sprintf("%s/keys/%d", pointer, i)
 
-		if key.slot < 0 || key.slot >= luksSlots {
-			s.add(at+"/slot", fmt.Errorf("is %d, but LUKS has slots 0 to %d", key.slot, luksSlots-1))
+		if key.Slot() < 0 || key.Slot() >= luksSlots {
+			s.add(at+"/slot", fmt.Errorf("is %d, but LUKS has slots 0 to %d", key.Slot(), luksSlots-1))
 		}
 
-		if len(key.kinds) > 1 {
-			s.add(at, withRule(IneffectiveValue, fmt.Errorf("has %s, but Talos uses only one: give each its own key slot", strings.Join(key.kinds, " and "))))
+		if kinds := kindsOf(key); len(kinds) > 1 {
+			s.add(at, withRule(IneffectiveValue, fmt.Errorf("has %s, but Talos uses only one: give each its own key slot", strings.Join(kinds, " and "))))
 		}
 
-		if key.kms != nil && !isKMS(*key.kms) {
+		if kms := key.KMS(); kms != nil && !isKMS(kms.Endpoint()) {
 			s.add(at+"/kms/endpoint", errors.New("is not a valid key server address: write it as https://kms.example.com:4050"))
 		}
 	}
 
-	if volume.cipher != "" && !slices.Contains(luksCiphers, volume.cipher) {
+	if volume.Cipher() != "" && !slices.Contains(luksCiphers, volume.Cipher()) {
 		s.add(pointer+"/cipher", fmt.Errorf("is not known: use one of %q, or leave it out", luksCiphers))
 	}
 
-	if size := volume.keySize; size != 0 && size != 256 && size != 512 {
+	if size := volume.KeySize(); size != 0 && size != 256 && size != 512 {
 		s.add(pointer+"/keySize", fmt.Errorf("is %d bits, which no cipher supports: 512 or 256 with aes-xts-plain64, 256 with the others, or leave it out", size))
 	}
 
-	if volume.blockSize != 0 && !slices.Contains(luksSectors, volume.blockSize) {
-		s.add(pointer+"/blockSize", fmt.Errorf("is %d bytes: use one of %v, or leave it out", volume.blockSize, luksSectors))
+	if volume.BlockSize() != 0 && !slices.Contains(luksSectors, volume.BlockSize()) {
+		s.add(pointer+"/blockSize", fmt.Errorf("is %d bytes: use one of %v, or leave it out", volume.BlockSize(), luksSectors))
 	}
 
-	for i, option := range volume.options {
+	for i, option := range volume.Options() {
 		if !slices.Contains(luksOptions, option) {
 			s.add(fmt.Sprintf("%s/options/%d", pointer, i), fmt.Errorf("is not known: choose from %q, or leave it out", luksOptions))
 		}
@@ -172,29 +120,32 @@ func isKMS(endpoint string) bool {
 	return err == nil && isHost(server.Hostname())
 }
 
-// missingVolumes finds container mounts of undefined volumes. The container would wait for them forever.
-func missingVolumes(documents []config.Document) []Finding {
-	volumes := map[string]bool{}
+// mountedVolumes returns the documents of the volumes that Talos mounts below /var/mnt, by name.
+func mountedVolumes(documents []config.Document) map[string]merge.ID {
+	volumes := map[string]merge.ID{}
 
 	for _, document := range documents {
-		switch document.Kind() {
+		switch id := merge.IDOf(document); id.Kind {
 		case block.UserVolumeConfigKind, block.ExistingVolumeConfigKind, block.ExternalVolumeConfigKind:
-			volumes[merge.IDOf(document).Name] = true
+			volumes[id.Name] = id
 		}
 	}
 
+	return volumes
+}
+
+// missingVolumes finds container mounts of undefined volumes. The container would wait for them forever.
+func missingVolumes(documents []config.Document) []Finding {
 	var findings []Finding
 
-	for _, document := range documents {
-		typed, ok := document.(*container.ContainerConfigV1Alpha1)
-		if !ok {
-			continue
-		}
+	volumes := mountedVolumes(documents)
 
-		for i, mount := range typed.MountsConfig {
-			if mount.UserVolumeMount != nil && mount.UserVolumeMount.VolumeName != "" && !volumes[mount.UserVolumeMount.VolumeName] {
+	for _, document := range merge.FindAll[*container.ContainerConfigV1Alpha1](documents) {
+		for i, mount := range document.MountsConfig {
+			name := orEmpty(mount.UserVolumeMount).VolumeName
+			if _, defined := volumes[name]; name != "" && !defined {
 				findings = append(findings, findingf(merge.IDOf(document), fmt.Sprintf("/mounts/%d/userVolume/name", i),
-					"the machine has no volume %q, and the container would wait for it: add a UserVolumeConfig of that name, or correct it", mount.UserVolumeMount.VolumeName))
+					"the machine has no volume %q, and the container would wait for it: add a UserVolumeConfig of that name, or correct it", name))
 			}
 		}
 	}
