@@ -236,7 +236,7 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
 # With the tag faketime, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
-GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0'
+GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1'
 
 .PHONY: test-virtual test-failures
 test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time
