@@ -249,7 +249,7 @@ func (o *convertOptions) run() error {
 		}
 	}
 
-	if err = o.check(result, o.contract); err != nil {
+	if err = o.check(result); err != nil {
 		return err
 	}
 
@@ -322,7 +322,7 @@ func warningAt(place convert.Place, message string) analysis.Finding {
 }
 
 // check validates the patch as admission and rendering would.
-func (o *convertOptions) check(result *convert.Result, contract version.Contract) error {
+func (o *convertOptions) check(result *convert.Result) error {
 	found := analysis.NewFindings(&manifest.Set{})
 
 	for _, warning := range result.Warnings {
@@ -338,13 +338,13 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	case o.noRender:
 		checkWithoutRendering(result, found)
 	default:
-		if err := renderPatchAlone(result, contract, o.machineType, found); err != nil {
+		if err := renderPatchAlone(result, o.contract, o.machineType, found); err != nil {
 			return err
 		}
 
 		if found.Count(analysis.SeverityError) == 0 {
-			defer o.noteLegacySettings(result, contract)
-		} else if advice, ok := o.suggestFlags(result, contract); ok {
+			defer o.noteLegacySettings(result)
+		} else if advice, ok := o.suggestFlags(result, o.contract); ok {
 			defer o.printNote(advice)
 		} else if slices.ContainsFunc(found.All(), isMissingField) {
 			defer o.printNote("a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
@@ -363,8 +363,8 @@ func isMissingField(finding *analysis.Finding) bool {
 }
 
 // noteLegacySettings prints a note for each legacy setting that has a replacement in the config contract.
-func (o *convertOptions) noteLegacySettings(result *convert.Result, contract version.Contract) {
-	for _, each := range result.OldForms(contract) {
+func (o *convertOptions) noteLegacySettings(result *convert.Result) {
+	for _, each := range result.OldForms(o.contract) {
 		o.printNote(each.String())
 	}
 }
@@ -393,7 +393,7 @@ func (o *convertOptions) admit(result *convert.Result, found *analysis.Findings)
 		message := each.Message
 
 		if !ok {
-			message = strings.TrimPrefix(cmp.Or(each.Field, "the patch")+": ", ": ") + message
+			message = cmp.Or(each.Field, "the patch") + ": " + message
 		}
 
 		found.Add(errorAt(place, message), "")

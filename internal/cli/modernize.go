@@ -69,13 +69,11 @@ func (o *modernizeOptions) run(ctx context.Context) error {
 		return &findingError{fmt.Errorf("no file was changed: %w", err)}
 	}
 
-	for _, note := range result.Kept {
-		o.printNote(note)
-	}
+	printMessages(o.ErrOut, "note", result.Kept...)
 
 	after := analysis.NewFindings(result.Set)
 	diff := diffResult{analysis.CompareFiles(
-		analysis.Side{Findings: before, Subjects: subjects}, analysis.Side{Findings: after, Subjects: after.Subjects(o.notes().Verbose)}, true)}
+		analysis.Side{Findings: before, Subjects: subjects}, analysis.Side{Findings: after, Subjects: after.Subjects(o.printVerbose)}, true)}
 
 	for i, machine := range diff.Machines {
 		diff.Machines[i].Changes = slices.DeleteFunc(machine.Changes, func(change analysis.FieldDiff) bool { return change.Effect == configchange.None.String() })

@@ -5,6 +5,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 
@@ -41,9 +42,7 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 	err := command.Execute()
 
 	if printed := errors.Is(err, errFindings) || errors.Is(err, errUnknown); err != nil && !printed {
-		for _, each := range flattenErrors(err) {
-			printMessages(streams.ErrOut, "error", each.Error())
-		}
+		printErrors(streams.ErrOut, err)
 	}
 
 	return exitCode(err)
@@ -68,19 +67,15 @@ func exitCode(err error) int {
 	}
 }
 
-// flattenErrors flattens joined errors so that each can be printed on its own line.
-func flattenErrors(err error) []error {
-	joined, ok := err.(interface{ Unwrap() []error })
-	if !ok {
-		return []error{err}
+// printErrors prints each of the joined errors on its own line.
+func printErrors(stderr io.Writer, err error) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, each := range joined.Unwrap() {
+			printErrors(stderr, each)
+		}
+	} else {
+		printMessages(stderr, "error", err.Error())
 	}
-
-	var all []error
-	for _, each := range joined.Unwrap() {
-		all = append(all, flattenErrors(each)...)
-	}
-
-	return all
 }
 
 // NewCommand returns the root command. Its display name derives from program, the path used to invoke the binary.

@@ -13,8 +13,7 @@ import (
 )
 
 // connect creates the admin config, kubeconfig and client.
-func (c *Cluster) connect() error {
-	var err error
+func (c *Cluster) connect() (err error) {
 	if c.admin, err = c.UserConfig("admin", "system:masters"); err != nil {
 		return err
 	}

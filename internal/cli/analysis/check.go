@@ -138,18 +138,13 @@ func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, name
 
 // selectsAnyMachine reports whether an object applies to any of the machines. Invalid selectors are reported elsewhere.
 func selectsAnyMachine(subjects []*inventory.Subject, namespace string, clusters bootstrapv1.ClusterTargeting, machines bootstrapv1.MachineTargeting, role bootstrapv1.MachineRole) bool {
-	for _, subject := range subjects {
-		inCluster, err := targeting.Cluster(clusters, namespace, subject.Cluster)
-		if err != nil || !inCluster || role != "" && role != subject.Machine.Role() {
-			continue
-		}
+	return slices.ContainsFunc(subjects, func(subject *inventory.Subject) bool {
+		inCluster, clusterErr := targeting.Cluster(clusters, namespace, subject.Cluster)
+		selected, machineErr := targeting.Machine(machines, subject.Machine.Labels)
+		hasRole := role == "" || role == subject.Machine.Role()
 
-		if ok, err := targeting.Machine(machines, subject.Machine.Labels); ok && err == nil {
-			return true
-		}
-	}
-
-	return false
+		return cmp.Or(clusterErr, machineErr) == nil && inCluster && selected && hasRole
+	})
 }
 
 // sort orders findings by input file, document and line. Findings without a location come last.

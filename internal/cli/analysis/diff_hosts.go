@@ -66,7 +66,7 @@ func staysInPlace(old, subject *inventory.Subject) bool {
 
 // noteReplacement adds what a new machine template does to a host.
 func (c *fileComparison) noteReplacement(diff *MachineDiff, old, subject *inventory.Subject) {
-	if !onHost(subject) || !templateChanged(old, subject) || staysInPlace(old, subject) {
+	if !onHost(subject) || !diff.NewTemplate || staysInPlace(old, subject) {
 		return
 	}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // MachineRef identifies and describes a machine.
@@ -89,11 +90,7 @@ func (o Origin) String() string {
 		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)
 	}
 
-	text := fmt.Sprintf("%s layer, %s", o.Layer, o.Ref)
-	if o.Path != "" {
-		text += " " + o.Path
-	}
-
+	text := fmt.Sprintf("%s layer, %s", o.Layer, prose.JoinNonEmpty(" ", o.Ref.String(), o.Path))
 	if o.Location != nil {
 		text += fmt.Sprintf(" (%s:%d)", o.Location.File, o.Location.Line)
 	}

@@ -24,11 +24,9 @@ func (c *converter) checkLimits(s *source) bool {
 
 	if c.values > maxValues {
 		s.addError("", 0, fmt.Sprintf("with this document there are more than %d values, too many for one patch: convert the documents in several parts", maxValues))
-
-		return false
 	}
 
-	return true
+	return c.values <= maxValues
 }
 
 // countValues adds the scalars below a node to c.values. It returns false at the first list or map with too many entries.

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+	"k8s.io/apimachinery/pkg/util/sets"
 	kjson "sigs.k8s.io/json"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -323,8 +324,8 @@ func freeForm(node *yaml.Node) any {
 	switch node.Kind { //nolint:exhaustive // aliases are gone
 	case yaml.MappingNode:
 		out := map[string]any{}
-		for i := 0; i+1 < len(node.Content); i += 2 {
-			out[node.Content[i].Value] = freeForm(node.Content[i+1])
+		for pair := range slices.Chunk(node.Content, 2) {
+			out[pair[0].Value] = freeForm(pair[1])
 		}
 
 		return out
@@ -374,13 +375,8 @@ func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 
 	before, after := w.leaves(w.s.document), w.leaves(patch.Documents()[0].Document)
 
-	for pointer := range after {
-		if _, ok := before[pointer]; !ok {
-			before[pointer] = "" // compare a missing value as empty
-		}
-	}
-
-	for _, pointer := range slices.Sorted(maps.Keys(before)) {
+	// A missing value is compared as an empty one.
+	for _, pointer := range sets.List(sets.KeySet(before).Union(sets.KeySet(after))) {
 		if after[pointer] == before[pointer] {
 			continue
 		}

@@ -141,6 +141,15 @@ func (j *Journal) retryUntilDone(ctx context.Context, description string, step f
 	}
 }
 
+// runStep records that step i has begun, and then takes or undoes it. prefix precedes its description.
+func (j *Journal) runStep(ctx context.Context, i int, prefix string, action func(context.Context, client.Client, string) (string, error)) error {
+	if err := j.record(ctx, i+1); err != nil {
+		return err
+	}
+
+	return j.retryUntilDone(ctx, prefix+j.Steps[i].Description, func(ctx context.Context) (string, error) { return action(ctx, j.client, j.Namespace) })
+}
+
 // Apply takes the remaining steps.
 func (j *Journal) Apply(ctx context.Context) error {
 	if j.Done() {
@@ -148,13 +157,7 @@ func (j *Journal) Apply(ctx context.Context) error {
 	}
 
 	for i := max(j.begun-1, 0); i < len(j.Steps); i++ {
-		step := &j.Steps[i]
-
-		if err := j.record(ctx, i+1); err != nil {
-			return err
-		}
-
-		if err := j.retryUntilDone(ctx, step.Description, func(ctx context.Context) (string, error) { return step.do(ctx, j.client, j.Namespace) }); err != nil {
+		if err := j.runStep(ctx, i, "", j.Steps[i].do); err != nil {
 			return err
 		}
 	}
@@ -169,13 +172,7 @@ func (j *Journal) Rollback(ctx context.Context) error {
 	}
 
 	for i := min(j.begun, len(j.Steps)) - 1; i >= 0; i-- {
-		step := &j.Steps[i]
-
-		if err := j.record(ctx, i+1); err != nil {
-			return err
-		}
-
-		if err := j.retryUntilDone(ctx, "undo: "+step.Description, func(ctx context.Context) (string, error) { return step.undo(ctx, j.client, j.Namespace) }); err != nil {
+		if err := j.runStep(ctx, i, "undo: ", j.Steps[i].undo); err != nil {
 			return err
 		}
 	}

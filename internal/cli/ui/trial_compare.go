@@ -3,6 +3,7 @@
 package ui
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -116,10 +117,7 @@ func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory
 			key = string(inputs)
 		}
 
-		if _, known := firsts[key]; !known {
-			firsts[key] = subject.Ref
-		}
-
+		firsts[key] = cmp.Or(firsts[key], subject.Ref)
 		groups[firsts[key]] = append(groups[firsts[key]], subject)
 	}
 

@@ -146,7 +146,10 @@ func (r *run) run(ctx context.Context) error {
 
 	if r.isMovingOrDeleting(now) {
 		r.printf("The Cluster is paused or being deleted, so the folder is not applied\n")
-		err = r.reviewTeardown(ctx, now)
+
+		if now.deleting() {
+			err = r.ask(ctx, "To finish deleting the Cluster, this run:", consent.Teardown(now.machines, now.hosts))
+		}
 	} else {
 		pruneLater, err = r.applyFolder(ctx, now)
 	}
@@ -237,14 +240,6 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 	}
 
 	return nil
-}
-
-func (r *run) reviewTeardown(ctx context.Context, now snapshot) error {
-	if !now.deleting() {
-		return nil
-	}
-
-	return r.ask(ctx, "To finish deleting the Cluster, this run:", consent.Teardown(now.machines, now.hosts))
 }
 
 // converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.

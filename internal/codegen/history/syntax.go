@@ -173,12 +173,11 @@ func receiver(d *ast.FuncDecl) string {
 		expr = star.X
 	}
 
-	name, _ := expr.(*ast.Ident)
-	if name == nil {
-		return "" // generic receiver, which no document uses
+	if name, ok := expr.(*ast.Ident); ok {
+		return name.Name
 	}
 
-	return name.Name
+	return "" // generic receiver, which no document uses
 }
 
 func literal(expr ast.Expr) string {

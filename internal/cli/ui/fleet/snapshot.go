@@ -105,12 +105,7 @@ func (o *Objects) Storages(namespace string) []bootstrapv1.TalosStorage {
 
 // Plan returns what the plan command reports for a Cluster.
 func (o *Objects) Plan(ctx context.Context, cluster *clusterv1.Cluster) (*analysis.ClusterPlan, error) {
-	tcp := o.ControlPlane(cluster)
-	if tcp == nil {
-		tcp = &controlplanev1.TalosControlPlane{}
-	}
-
-	return analysis.ReadPlan(ctx, o, cluster, tcp)
+	return analysis.ReadPlan(ctx, o, cluster, cmp.Or(o.ControlPlane(cluster), &controlplanev1.TalosControlPlane{}))
 }
 
 // Get implements client.Reader for plans and disruption leases.
