@@ -10,6 +10,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -121,27 +122,20 @@ func (o *diffOptions) compare(ctx context.Context) ([]analysis.MachineDiff, erro
 }
 
 func (o *diffOptions) checkPossible(result diffResult) error {
-	var rejected []string
-
-	for _, m := range result.Machines {
-		if m.Effect == analysis.EffectImpossible {
-			rejected = append(rejected, m.Object.String())
-		}
-	}
-
+	rejected := xslices.Filter(result.Machines, func(m analysis.MachineDiff) bool { return m.Effect == analysis.EffectImpossible })
 	if !o.failOnImpossible || len(rejected) == 0 {
 		return nil
 	}
 
-	return &findingError{fmt.Errorf("the change is impossible for %s: the notes in the output give the remedy", prose.InLine(prose.Names(rejected)))}
+	return &findingError{fmt.Errorf("the change is impossible for %s: the notes in the output give the remedy", prose.InLine(prose.Names(objectNames(rejected))))}
+}
+
+func objectNames(machines []analysis.MachineDiff) []string {
+	return xslices.Map(machines, func(m analysis.MachineDiff) string { return m.Object.String() })
 }
 
 func (r diffResult) text() string {
-	var lines []string
-
-	for _, m := range r.Machines {
-		lines = append(lines, m.Lines()...)
-	}
+	lines := xslices.FlatMap(r.Machines, analysis.MachineDiff.Lines)
 
 	return fmt.Sprintf("%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), analysis.Summary(r.Machines))
 }

@@ -112,10 +112,7 @@ func effectTable(machines []analysis.MachineDiff) string {
 
 // groupSection describes machines that have the same changes and notes.
 func groupSection(group []analysis.MachineDiff) string {
-	names := make([]string, len(group))
-	for i, machine := range group {
-		names[i] = machine.Object.String()
-	}
+	names := objectNames(group)
 
 	blocks := []string{fmt.Sprintf("#### %s: %s", group[0].Effect, prose.Plural(len(names), "machine config")), codeList(names, maxNamesSize)}
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -67,14 +68,8 @@ func (r *restoration) checkVolumes(ctx context.Context) error {
 		return err
 	}
 
-	var remaining []string
-
-	for i := range workers {
-		if worker := &workers[i]; worker.Status.NodeRef.IsDefined() && worker.DeletionTimestamp.IsZero() {
-			remaining = append(remaining, worker.Status.NodeRef.Name)
-		}
-	}
-
+	staying := xslices.Filter(workers, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero() })
+	remaining := xslices.Map(staying, func(m clusterv1.Machine) string { return m.Status.NodeRef.Name })
 	current := workload.ReadStorage(ctx, r.client, client.ObjectKeyFromObject(r.cluster))
 
 	if lost := restored.LostByRestore(remaining, current); len(lost) > 0 {
@@ -144,12 +139,7 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 		return nil
 	}
 
-	var names []string
-	for i := range machines {
-		names = append(names, machines[i].Name)
-	}
-
-	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.cluster.Name, prose.Names(names))
+	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.cluster.Name, prose.Names(machineNames(machines)))
 	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
 	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
 	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -50,20 +51,19 @@ func (r *restoration) protectWorkers(ctx context.Context) error {
 func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
 	workers, err := r.workers(ctx)
 
-	var protected []string
-
-	for i := range workers {
-		if workers[i].Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore {
-			protected = append(protected, workers[i].Name)
-		}
-	}
-
+	protected := xslices.Filter(workers, func(m clusterv1.Machine) bool {
+		return m.Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore
+	})
 	if len(protected) > 0 {
 		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run: kubectl annotate -n %s machines.%s %s %s-",
-			r.cluster.Namespace, clusterv1.GroupVersion.Group, strings.Join(protected, " "), clusterv1.MachineSkipRemediationAnnotation)
+			r.cluster.Namespace, clusterv1.GroupVersion.Group, strings.Join(machineNames(protected), " "), clusterv1.MachineSkipRemediationAnnotation)
 	}
 
 	return err
+}
+
+func machineNames(machines []clusterv1.Machine) []string {
+	return xslices.Map(machines, func(m clusterv1.Machine) string { return m.Name })
 }
 
 func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -169,11 +170,7 @@ func (o *imagesOptions) print(result ImagesResult) error {
 	lines := result.Images
 
 	if o.check {
-		lines = nil
-		for _, each := range result.Unavailable {
-			lines = append(lines, each.Image+": "+each.Problem)
-		}
-
+		lines = xslices.Map(result.Unavailable, func(each images.Unavailable) string { return each.Image + ": " + each.Problem })
 		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable)))
 	}
 

@@ -5,10 +5,10 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -162,9 +162,9 @@ func (o *inputOptions) subject(set *manifest.Set, name string) (*inventory.Subje
 }
 
 func findMachine(subjects []*inventory.Subject, name string) (*inventory.Subject, error) {
-	matching := slices.DeleteFunc(slices.Clone(subjects), func(each *inventory.Subject) bool { return !each.Matches(name) })
+	matching := xslices.Filter(subjects, func(each *inventory.Subject) bool { return each.Matches(name) })
 	if len(matching) == 0 {
-		matching = slices.DeleteFunc(slices.Clone(subjects), func(each *inventory.Subject) bool { return !each.MatchesHost(name) })
+		matching = xslices.Filter(subjects, func(each *inventory.Subject) bool { return each.MatchesHost(name) })
 	}
 
 	switch {
@@ -180,12 +180,7 @@ func findMachine(subjects []*inventory.Subject, name string) (*inventory.Subject
 }
 
 func joinRefs(subjects []*inventory.Subject) string {
-	refs := make([]string, len(subjects))
-	for i, subject := range subjects {
-		refs[i] = subject.Ref.String()
-	}
-
-	return strings.Join(refs, ", ")
+	return strings.Join(xslices.Map(subjects, func(subject *inventory.Subject) string { return subject.Ref.String() }), ", ")
 }
 
 // printFindings writes the findings to the error stream, errors last, and returns errFindings when there are errors.

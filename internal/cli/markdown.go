@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -46,12 +48,7 @@ func codeList(items []string, limit int) string {
 
 // codeBlock returns a fenced block. Its length is at most limit, plus the fences and a line that counts the omitted ones.
 func codeBlock(lines []string, limit int) string {
-	literals := make([]string, len(lines))
-	for i, line := range lines {
-		literals[i] = printableLine(line)
-	}
-
-	content := joinWithin(literals, limit, "... and %d more lines")
+	content := joinWithin(xslices.Map(lines, printableLine), limit, "... and %d more lines")
 
 	return fmt.Sprintf("%[1]stext\n%[2]s\n%[1]s", delimiter("```", content), content)
 }

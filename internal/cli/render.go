@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -190,10 +191,7 @@ func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 
 // text writes the configs as one stream of YAML documents, each machine's after a comment.
 func (r RenderResult) text() string {
-	configs := make([]string, len(r.Machines))
-	for i, machine := range r.Machines {
-		configs[i] = fmt.Sprintf("# %s\n%s", machine.MachineRef, machine.Config)
-	}
+	configs := xslices.Map(r.Machines, func(m RenderedMachine) string { return fmt.Sprintf("# %s\n%s", m.MachineRef, m.Config) })
 
 	return strings.Join(configs, "---\n")
 }

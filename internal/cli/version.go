@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/gendata"
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -62,19 +63,14 @@ func newVersionResult(version string) VersionResult {
 		version = cmp.Or(version, info.Main.Version)
 	}
 
-	result := VersionResult{
+	return VersionResult{
 		Version:            cmp.Or(version, "unknown"),
 		Machinery:          gendata.VersionTag,
+		ConfigContracts:    xslices.Map(ichorversion.Supported(), ichorversion.Contract.String),
 		ClusterAPIContract: clusterv1.GroupVersion.Version,
 		Go:                 runtime.Version(),
 		Platform:           runtime.GOOS + "/" + runtime.GOARCH,
 	}
-
-	for _, contract := range ichorversion.Supported() {
-		result.ConfigContracts = append(result.ConfigContracts, contract.String())
-	}
-
-	return result
 }
 
 func (r VersionResult) text() string {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -139,12 +140,7 @@ func (c *Cluster) Processes() []*process.Process {
 
 // Failure returns an error for each process that has exited unexpectedly.
 func (c *Cluster) Failure() error {
-	var errs []error
-	for _, each := range c.Processes() {
-		errs = append(errs, each.Failure())
-	}
-
-	return errors.Join(errs...)
+	return errors.Join(xslices.Map(c.Processes(), (*process.Process).Failure)...)
 }
 
 // Stop stops all processes in reverse order. It returns an error if one had exited unexpectedly.

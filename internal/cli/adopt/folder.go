@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -86,12 +87,7 @@ func (model *Model) folder() (*Folder, error) {
 
 	errs := []error{folder.add("cluster.yaml", "", slices.Concat(model.cluster(controlPlanes), model.Shared, model.newWorkers(workers))...)}
 
-	var controlPlaneMachines []any
-
-	for _, m := range controlPlanes {
-		controlPlaneMachines = append(controlPlaneMachines, model.machine(m, Platform(controlPlanes))...)
-	}
-
+	controlPlaneMachines := xslices.FlatMap(controlPlanes, func(m *Member) []any { return model.machine(m, Platform(controlPlanes)) })
 	errs = append(errs, folder.add(ControlPlaneMachinesFile, applyOnceComment, controlPlaneMachines...))
 
 	for _, m := range model.Members {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -129,15 +130,9 @@ func (model *Model) sharePoolPatches() error {
 
 // noteOwnSettings names what the successor of a Machine, which is created unattended, will lack.
 func (model *Model) noteOwnSettings(m *Member) {
-	var locations []string
-
-	for _, each := range m.settings {
-		if !each.under(hostnameKind, legacyHostnameLocation) {
-			locations = append(locations, each.location)
-		}
-	}
-
-	if model.FromTemplates && len(locations) > 0 {
+	own := xslices.Filter(m.settings, func(s setting) bool { return !s.under(hostnameKind, legacyHostnameLocation) })
+	if model.FromTemplates && len(own) > 0 {
+		locations := xslices.Map(own, func(s setting) string { return s.location })
 		model.note("%s differs from the others in %s: these settings are in its own patch, and new Machines do not get them", m.Source, prose.Names(locations))
 	}
 }
@@ -181,7 +176,7 @@ func take(group []*Member, eligible func(setting) bool) []setting {
 	}
 
 	shared := func(s setting) bool { return count[s] == len(group) && eligible(s) }
-	taken := slices.DeleteFunc(slices.Clone(group[0].settings), func(s setting) bool { return !shared(s) })
+	taken := xslices.Filter(group[0].settings, shared)
 
 	for _, m := range group {
 		m.settings = slices.DeleteFunc(m.settings, shared)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -150,11 +151,9 @@ func (m *Member) findTalos(given string) (err error) {
 
 // convert reduces the config to its differences from the base config of a contract.
 func (m *Member) convert(options Options, contract version.Contract) (*convert.Result, error) {
-	var documents []convert.Document
-
-	for _, each := range manifest.Split(m.Source, m.Config) {
-		documents = append(documents, convert.Document{File: each.File, Index: each.Document, Data: each.Data})
-	}
+	documents := xslices.Map(manifest.Split(m.Source, m.Config), func(each manifest.Document) convert.Document {
+		return convert.Document{File: each.File, Index: each.Document, Data: each.Data}
+	})
 
 	// Braces that a node runs are meant for one of its programs.
 	allow := append(slices.Clone(options.Allow), rules.TemplateSyntax)
@@ -192,9 +191,7 @@ func checkCluster(members []*Member) error {
 func checkMembers(members []*Member) error {
 	errs := []error{checkDistinct(members), checkEtcd(withRole(members, true))}
 
-	for _, m := range members {
-		errs = append(errs, m.checkManageable())
-	}
+	errs = append(errs, xslices.Map(members, (*Member).checkManageable)...)
 
 	return errors.Join(errs...)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -65,12 +66,8 @@ func (p *verifier) allow(name string, rule rules.ID) (added bool) {
 		return false
 	}
 
-	patches := slices.Clone(p.set.TalosConfigPatches)
-	for _, m := range p.model.Members {
-		patches = append(patches, m.patches...)
-	}
-
-	for _, patch := range patches {
+	inModel := xslices.FlatMap(p.model.Members, func(m *Member) []*bootstrapv1.TalosConfigPatch { return m.patches })
+	for _, patch := range slices.Concat(p.set.TalosConfigPatches, inModel) {
 		added = patch.Name == name && allow(patch, rule) || added
 	}
 

@@ -5,21 +5,17 @@ package adopt
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
 // selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is nil for all nodes.
 func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
-	var pools []string
-
-	for _, m := range nodes {
-		pools = append(pools, m.Pool)
-	}
-
+	pools := xslices.Map(nodes, func(m *Member) string { return m.Pool })
 	slices.Sort(pools)
 
-	inPools := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return m.Pool == "" || !slices.Contains(pools, m.Pool) })
+	inPools := xslices.Filter(model.Members, func(m *Member) bool { return m.Pool != "" && slices.Contains(pools, m.Pool) })
 
 	switch {
 	case len(nodes) == len(model.Members):
@@ -36,12 +32,7 @@ func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
 }
 
 func (model *Model) selectorOfNames(nodes []*Member) *metav1.LabelSelector {
-	names := make([]string, len(nodes))
-	for i, m := range nodes {
-		names[i] = m.Name
-	}
-
-	return matching(model.NodeLabel, metav1.LabelSelectorOpIn, names...)
+	return matching(model.NodeLabel, metav1.LabelSelectorOpIn, xslices.Map(nodes, func(m *Member) string { return m.Name })...)
 }
 
 func matching(key string, operator metav1.LabelSelectorOperator, values ...string) *metav1.LabelSelector {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -136,15 +138,11 @@ func (m *Member) remedyFor(err error) string {
 }
 
 func problemsOf(set *manifest.Set) error {
-	var errs []error
+	failed := xslices.Filter(set.Problems, func(problem manifest.Problem) bool { return !problem.Warning })
 
-	for _, problem := range set.Problems {
-		if !problem.Warning {
-			errs = append(errs, fmt.Errorf("the generated %s is invalid: %s: %s", problem.Object.Ref, problem.Field, problem.Message))
-		}
-	}
-
-	return errors.Join(errs...)
+	return errors.Join(xslices.Map(failed, func(problem manifest.Problem) error {
+		return fmt.Errorf("the generated %s is invalid: %s: %s", problem.Object.Ref, problem.Field, problem.Message)
+	})...)
 }
 
 // difference never holds a value.

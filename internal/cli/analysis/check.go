@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -119,13 +120,7 @@ func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, name
 		return ""
 	}
 
-	var names []string
-
-	for _, cluster := range fs.set.Clusters {
-		if cluster.Namespace == namespace {
-			names = append(names, cluster.Name)
-		}
-	}
+	names := xslices.Map(manifest.In(fs.set.Clusters, namespace), func(cluster clusterv1.Cluster) string { return cluster.Name })
 
 	message := fmt.Sprintf(": there is no Cluster %s/%s", namespace, target.ClusterName)
 

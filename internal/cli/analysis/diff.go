@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -99,17 +101,10 @@ func (m MachineDiff) ChangeLines() []string {
 
 // Lines describes the machine's effect, changes and notes.
 func (m MachineDiff) Lines() []string {
-	lines := []string{fmt.Sprintf("%s: %s", m.Object, m.Effect)}
+	changes := xslices.Map(m.ChangeLines(), func(line string) string { return "  " + line })
+	notes := xslices.Map(m.Notes, func(note string) string { return "  Note: " + note })
 
-	for _, line := range m.ChangeLines() {
-		lines = append(lines, "  "+line)
-	}
-
-	for _, note := range m.Notes {
-		lines = append(lines, "  Note: "+note)
-	}
-
-	return lines
+	return slices.Concat([]string{fmt.Sprintf("%s: %s", m.Object, m.Effect)}, changes, notes)
 }
 
 // Summary formats the result of CountChanges.
@@ -121,15 +116,8 @@ func Summary(machines []MachineDiff) string {
 
 // CountChanges returns the number of machines that change, and the number that reboot.
 func CountChanges(machines []MachineDiff) (changed, reboots int) {
-	for _, m := range machines {
-		if m.Effect != EffectUnchanged {
-			changed++
-		}
-
-		if m.Reboot {
-			reboots++
-		}
-	}
+	changed = len(xslices.Filter(machines, func(m MachineDiff) bool { return m.Effect != EffectUnchanged }))
+	reboots = len(xslices.Filter(machines, func(m MachineDiff) bool { return m.Reboot }))
 
 	return changed, reboots
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -108,15 +110,12 @@ func Explain(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.L
 		return rendered.Steady(value.String())
 	}
 
-	value := ExplainedValue{
+	return ExplainedValue{
 		Document: leaf.Document, Path: leaf.Path, Value: show(leaf.Value), Secret: leaf.Secret, SetBy: originOf(set, subject, leaf.SetBy),
+		Covered: xslices.Map(leaf.Covered, func(covered machineconfig.Setting) CoveredValue {
+			return CoveredValue{Value: show(covered.Value), SetBy: originOf(set, subject, covered.Source)}
+		}),
 	}
-
-	for _, covered := range leaf.Covered {
-		value.Covered = append(value.Covered, CoveredValue{Value: show(covered.Value), SetBy: originOf(set, subject, covered.Source)})
-	}
-
-	return value
 }
 
 func originOf(set *manifest.Set, subject *inventory.Subject, source machineconfig.Source) Origin {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -220,15 +222,7 @@ func (fs *Findings) addPatches(namespace string, patches []*machineconfig.Patch)
 
 // Count returns the number of findings with the severity.
 func (fs *Findings) Count(severity Severity) int {
-	n := 0
-
-	for _, each := range fs.all {
-		if each.Severity == severity {
-			n++
-		}
-	}
-
-	return n
+	return len(xslices.Filter(fs.all, func(each *Finding) bool { return each.Severity == severity }))
 }
 
 // warn adds a warning about an object.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -259,11 +260,7 @@ func (c *converter) result() (*Result, error) {
 	result.Secret, result.ConfigMap = c.secret.object(), c.secret.configMap()
 
 	if len(c.options.Allow) > 0 {
-		ids := make([]string, len(c.options.Allow))
-		for i, id := range c.options.Allow {
-			ids[i] = string(id)
-		}
-
+		ids := xslices.Map(c.options.Allow, func(id rules.ID) string { return string(id) })
 		result.Patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Join(ids, ",")}
 	}
 

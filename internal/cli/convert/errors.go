@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -54,12 +56,7 @@ type Error struct{ Faults []Fault }
 
 // Error returns one line per Fault.
 func (e *Error) Error() string {
-	lines := make([]string, len(e.Faults))
-	for i, fault := range e.Faults {
-		lines[i] = fault.String()
-	}
-
-	return strings.Join(lines, "\n")
+	return strings.Join(xslices.Map(e.Faults, Fault.String), "\n")
 }
 
 func errorf(place Place, format string, args ...any) error {

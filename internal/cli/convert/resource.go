@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -125,12 +127,7 @@ func (c *converter) unwrap(resources []resource) []*source {
 
 // nodesOf returns the sorted names of the nodes.
 func nodesOf(resources []resource) []string {
-	var nodes []string
-	for _, r := range resources {
-		nodes = append(nodes, r.node)
-	}
-
-	return slices.Compact(slices.Sorted(slices.Values(nodes)))
+	return sets.List(sets.New(xslices.Map(resources, func(r resource) string { return r.node })...))
 }
 
 // activeResources omits the other resources of each node that has an active config. It warns about a saved config that differs.
@@ -166,11 +163,8 @@ func (c *converter) documentsOf(r resource) []*source {
 			inner.addError("/spec", 0, "is empty: get the config from a node that has one")
 		}
 
-		c.faults, c.out.Comments, roots = append(c.faults, inner.faults...), c.out.Comments || inner.comments, nil
-
-		for _, document := range documents {
-			roots = append(roots, document.Content[0])
-		}
+		c.faults, c.out.Comments = append(c.faults, inner.faults...), c.out.Comments || inner.comments
+		roots = xslices.Map(documents, func(document *yaml.Node) *yaml.Node { return document.Content[0] })
 	} else {
 		c.note(r.place(), "this release of talosctl prints only the first document of a config: if the node has more, get its config with a current talosctl")
 	}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -63,14 +64,11 @@ func (w *Whole) chooseVersions(provider machineryconfig.Provider, legacy *source
 		return errors.New("cannot determine the Kubernetes version: set the kubelet image with a version tag")
 	}
 
-	var candidates []version.Talos
+	contracts := xslices.Filter(version.Supported(), func(each version.Contract) bool {
+		return !each.Less(w.Contract) && version.CheckKubernetes(each.WithBackports(), w.Kubernetes) == nil
+	})
 
-	for _, each := range version.Supported() {
-		if !each.Less(w.Contract) && version.CheckKubernetes(each.WithBackports(), w.Kubernetes) == nil {
-			candidates = append(candidates, each.WithBackports())
-		}
-	}
-
+	candidates := xslices.Map(contracts, version.Contract.WithBackports)
 	if len(candidates) == 0 {
 		return errorf(kubeletImage(legacy, file), "%v; change the cluster to a supported version with talosctl upgrade-k8s, and convert its new config",
 			version.CheckKubernetesOfAny(w.Contract, w.Kubernetes))

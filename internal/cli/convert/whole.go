@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/siderolabs/crypto/x509"
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -59,7 +60,7 @@ func (c *converter) reduceWholeConfig(sources []*source) {
 	}
 
 	legacy := sources[index]
-	file := slices.DeleteFunc(slices.Clone(sources), func(s *source) bool { return s.place.File != legacy.place.File })
+	file := xslices.Filter(sources, func(s *source) bool { return s.place.File == legacy.place.File })
 
 	if next := slices.IndexFunc(sources[index+1:], (*source).isWholeConfig); next >= 0 {
 		sources[index+1+next].addError("", 0, fmt.Sprintf("the input contains more than one complete machine config, and the first is at %s: "+
@@ -98,7 +99,7 @@ func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
 
 // dropRepetitions keeps one copy of a complete config that the input repeats, as the spec of talosctl get machineconfig does.
 func (c *converter) dropRepetitions(sources []*source) []*source {
-	copies := len(slices.DeleteFunc(slices.Clone(sources), func(s *source) bool { return !s.isWholeConfig() }))
+	copies := len(xslices.Filter(sources, (*source).isWholeConfig))
 	if copies < 2 || len(sources)%copies != 0 {
 		return sources
 	}

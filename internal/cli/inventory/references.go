@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -88,13 +90,8 @@ func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Res
 		}
 	}
 
-	var refs []missingReference
-
-	for _, key := range machineconfig.ReferencedObjects(input) {
-		if missing[key] {
-			refs = append(refs, referencesTo(key, observed)...)
-		}
-	}
+	absent := xslices.Filter(machineconfig.ReferencedObjects(input), func(key machineconfig.ObjectKey) bool { return missing[key] })
+	refs := xslices.FlatMap(absent, func(key machineconfig.ObjectKey) []missingReference { return referencesTo(key, observed) })
 
 	return input, refs, err
 }
@@ -161,12 +158,7 @@ func failingReferences(filled []missingReference, warnings []string, err error) 
 }
 
 func objectsOf(refs []missingReference) []machineconfig.ObjectKey {
-	objects := make([]machineconfig.ObjectKey, len(refs))
-	for i, each := range refs {
-		objects[i] = each.object
-	}
-
-	return objects
+	return xslices.Map(refs, func(each missingReference) machineconfig.ObjectKey { return each.object })
 }
 
 // without omits the documents that refer to any of the objects.

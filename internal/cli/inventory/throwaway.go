@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"regexp"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 const (
@@ -26,11 +28,7 @@ func (r *Result) Steady(text string) string {
 		text = strings.ReplaceAll(text, base64.StdEncoding.EncodeToString(certificate), throwawayCertificate)
 
 		// In YAML, every line after the first is indented.
-		lines := strings.Split(strings.TrimSpace(string(certificate)), "\n")
-		for i, line := range lines {
-			lines[i] = regexp.QuoteMeta(line)
-		}
-
+		lines := xslices.Map(strings.Split(strings.TrimSpace(string(certificate)), "\n"), regexp.QuoteMeta)
 		text = regexp.MustCompile(strings.Join(lines, `\n *`)).ReplaceAllLiteralString(text, throwawayCertificate)
 	}
 

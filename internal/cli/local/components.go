@@ -4,6 +4,7 @@ package local
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,19 +57,14 @@ func (c Components) check() error {
 		modes[p.manifest] = readable
 	}
 
-	var missing []string
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(modes)), func(name string) bool {
+		info, err := os.Stat(c.path(name))
 
-	for name, mode := range modes {
-		if info, err := os.Stat(c.path(name)); err != nil || info.Mode()&mode == 0 {
-			missing = append(missing, name)
-		}
-	}
-
+		return err == nil && info.Mode()&modes[name] != 0
+	})
 	if len(missing) == 0 {
 		return nil
 	}
-
-	slices.Sort(missing)
 
 	return fmt.Errorf("%s lacks %s: unpack the whole release archive into %s, or run make install", c, prose.Names(missing), filepath.Dir(string(c)))
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -252,11 +253,8 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 	controlPlane.Spec.TalosConfigSpec = p.templateSpec("")
 	p.keepMachineTemplate(&controlPlane.Spec.MachineTemplate)
 
-	public := append([]any{model.ClusterConfig, controlPlane}, model.Shared...)
-
-	for _, m := range model.Members {
-		public = append(public, m.Objects...)
-	}
+	ofNodes := xslices.FlatMap(model.Members, func(m *adopt.Member) []any { return m.Objects })
+	public := slices.Concat([]any{model.ClusterConfig, controlPlane}, model.Shared, ofNodes)
 
 	for i := range p.deployments {
 		template := &bootstrapv1.TalosConfigTemplate{

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -70,10 +71,7 @@ func (s *source) readNodes(ctx context.Context) ([]adopt.Node, error) {
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()
 
-	machines := make([]talos.Machine, len(s.machines))
-	for i := range s.machines {
-		machines[i] = talos.MachineOf(&s.machines[i])
-	}
+	machines := xslices.Map(s.machines, func(machine clusterv1.Machine) talos.Machine { return talos.MachineOf(&machine) })
 
 	connection, err := pool.ConnectDirectly(client.ObjectKeyFromObject(s.cluster), bundle, machines)
 	if err != nil {

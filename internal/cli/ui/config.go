@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
@@ -72,11 +74,9 @@ func (s *server) explain(r *request, m machine) explanation {
 
 	result.contract = rendered.Contract.String()
 
-	for _, leaf := range rendered.Provenance.Leaves {
-		result.values = append(result.values, analysis.Explain(set, m.subject, leaf, &rendered, false))
-	}
-
-	result.values = withoutIdentity(result.values)
+	result.values = withoutIdentity(xslices.Map(rendered.Provenance.Leaves, func(leaf machineconfig.Leaf) analysis.ExplainedValue {
+		return analysis.Explain(set, m.subject, leaf, &rendered, false)
+	}))
 
 	return result
 }
@@ -183,12 +183,9 @@ func newValueView(r *request, value analysis.ExplainedValue) valueView {
 		return setting{Value: prose.ShortenTo(text, maxValue), Secret: text == merge.Mask, Layer: origin.Layer, Source: link{originText(origin), source + "#" + id}}
 	}
 
-	view := valueView{ID: id, Path: value.Path, setting: settingOf(value.Value, value.SetBy)}
-	for _, covered := range value.Covered {
-		view.Overrode = append(view.Overrode, settingOf(covered.Value, covered.SetBy))
-	}
+	overrode := xslices.Map(value.Covered, func(covered analysis.CoveredValue) setting { return settingOf(covered.Value, covered.SetBy) })
 
-	return view
+	return valueView{ID: id, Path: value.Path, setting: settingOf(value.Value, value.SetBy), Overrode: overrode}
 }
 
 func originText(origin analysis.Origin) string {

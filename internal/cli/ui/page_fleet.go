@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -105,9 +106,7 @@ func (s *server) fleetPage(r *request) page {
 	view := fleetView{ClusterNotices: r.Notices(planKinds...), HostNotices: r.Notices(fleet.KindHost)}
 
 	clusters, clusterPager := paginate(r, "clusters", r.Set.Clusters, rowsPerPage)
-	for _, cluster := range clusters {
-		view.Clusters = append(view.Clusters, summarize(r, cluster))
-	}
+	view.Clusters = xslices.Map(clusters, func(cluster *clusterv1.Cluster) clusterSummary { return summarize(r, cluster) })
 
 	hosts := hostRows(r)
 	view.ClusterPager, view.Phases = clusterPager, countPhases(hosts)
@@ -127,18 +126,14 @@ func (s *server) fleetPage(r *request) page {
 
 // findingViews shortens the list of machines, which may name a thousand.
 func findingViews(findings []*analysis.Finding) []findingView {
-	views := make([]findingView, len(findings))
-
-	for i, each := range findings {
+	return xslices.Map(findings, func(each *analysis.Finding) findingView {
 		finding := *each
 		if len(finding.Machines) > 0 {
 			finding.Machines = []string{prose.Names(finding.Machines)}
 		}
 
-		views[i] = findingView{severityStatus(finding.Severity), finding.String()}
-	}
-
-	return views
+		return findingView{severityStatus(finding.Severity), finding.String()}
+	})
 }
 
 func summarize(r *request, cluster *clusterv1.Cluster) clusterSummary {

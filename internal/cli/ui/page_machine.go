@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -167,16 +168,12 @@ func (m machine) conditions(r *request) []conditionRow {
 }
 
 func conditionRows(object string, all []metav1.Condition) []conditionRow {
-	rows := make([]conditionRow, len(all))
-
-	for i, condition := range all {
-		rows[i] = conditionRow{
+	return xslices.Map(all, func(condition metav1.Condition) conditionRow {
+		return conditionRow{
 			Object: object, Type: condition.Type, Value: string(condition.Status), Reason: condition.Reason, Message: condition.Message,
 			Status: conditionStatus(condition), Since: condition.LastTransitionTime.Time,
 		}
-	}
-
-	return rows
+	})
 }
 
 // diffView is what a change does to a machine.
@@ -200,11 +197,9 @@ func newDiffView(diff analysis.MachineDiff) diffView {
 		view.Talos = change{diff.Current.String(), diff.Target.String()}
 	}
 
-	for _, field := range diff.Changes {
-		view.Changes = append(view.Changes, changeView{
-			Path: field.Path, Type: fmt.Sprint(field.Type), From: asYAML(field.From), To: asYAML(field.To), Effect: effectStatus(field.Effect),
-		})
-	}
+	view.Changes = xslices.Map(diff.Changes, func(field analysis.FieldDiff) changeView {
+		return changeView{Path: field.Path, Type: fmt.Sprint(field.Type), From: asYAML(field.From), To: asYAML(field.To), Effect: effectStatus(field.Effect)}
+	})
 
 	return view
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -124,11 +125,7 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 var volumeHealths = []storage.Health{storage.HealthFaulted, storage.HealthUnknown, storage.HealthDegraded, storage.HealthHealthy, storage.HealthEmpty}
 
 func countHealth(volumes []storage.VolumeOverview) []phaseCount {
-	counts := make([]phaseCount, len(volumeHealths))
-	for i, health := range volumeHealths {
-		counts[i].Phase = healthStatus(health)
-	}
-
+	counts := xslices.Map(volumeHealths, func(health storage.Health) phaseCount { return phaseCount{Phase: healthStatus(health)} })
 	for i := range volumes {
 		counts[slices.Index(volumeHealths, volumes[i].Health)].Count++
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -37,13 +38,10 @@ func (s *server) kindSchema(kind string) *apiextensions.JSONSchemaProps {
 }
 
 func (s *server) tryPage(r *request) page {
-	view := tryView{Kind: r.query("kind")}
+	kinds := xslices.Map(s.documentSchema().Properties["kind"].Enum, func(kind apiextensions.JSON) string { return fmt.Sprint(kind) })
+	slices.Sort(kinds)
 
-	for _, kind := range s.documentSchema().Properties["kind"].Enum {
-		view.Kinds = append(view.Kinds, fmt.Sprint(kind))
-	}
-
-	slices.Sort(view.Kinds)
+	view := tryView{Kind: r.query("kind"), Kinds: kinds}
 
 	if view.Kind != "" {
 		schema := s.kindSchema(view.Kind)

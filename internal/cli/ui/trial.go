@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -222,12 +223,8 @@ func (t *trial) group(diffs []analysis.MachineDiff, subjects []*inventory.Subjec
 	view.Changed, view.Reboots = analysis.CountChanges(diffs)
 
 	for _, group := range analysis.GroupDiffs(diffs) {
-		shown := outcome{Diff: newDiffView(group[0])}
-		for _, diff := range group {
-			shown.Machines = append(shown.Machines, links[diff.Object])
-		}
-
-		view.Groups = append(view.Groups, shown)
+		machines := xslices.Map(group, func(diff analysis.MachineDiff) link { return links[diff.Object] })
+		view.Groups = append(view.Groups, outcome{Diff: newDiffView(group[0]), Machines: machines})
 	}
 
 	view.MoreGroups = max(0, len(view.Groups)-maxGroups)

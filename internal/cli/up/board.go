@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 const (
@@ -42,11 +44,7 @@ type row struct {
 
 // update replaces the rows. A host that was being removed and is gone keeps a row.
 func (b *board) update(current progress, now time.Time) {
-	previous := map[string]row{}
-	for _, r := range b.rows {
-		previous[r.name] = r
-	}
-
+	previous := xslices.ToMap(b.rows, func(r row) (string, row) { return r.name, r })
 	moving := len(current.with(working)) > 0
 	rows := make([]row, 0, len(current))
 

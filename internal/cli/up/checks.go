@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/cluster-api/util"
 
@@ -71,11 +72,7 @@ func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.
 
 // addInstalls adds the disks of the hosts that are in maintenance mode now. The gate asks for any other host once it is.
 func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
-	var all []*infrastructurev1.TalosHost
-	for _, subject := range p.installs {
-		all = append(all, subject.Host(p.after))
-	}
-
+	all := xslices.Map(p.installs, func(subject *inventory.Subject) *infrastructurev1.TalosHost { return subject.Host(p.after) })
 	renderer := inventory.NewPreviewRenderer(p.after)
 
 	for i, node := range inspectAll(ctx, inspect, all) {

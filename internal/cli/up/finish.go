@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
@@ -64,12 +66,9 @@ func changesSince(before, after snapshot) []string {
 		}
 	}
 
-	var lines []string
-	for _, change := range slices.Sorted(maps.Keys(changed)) {
-		lines = append(lines, change+": "+strings.Join(slices.Sorted(slices.Values(changed[change])), ", "))
-	}
-
-	return lines
+	return xslices.Map(slices.Sorted(maps.Keys(changed)), func(change string) string {
+		return change + ": " + strings.Join(slices.Sorted(slices.Values(changed[change])), ", ")
+	})
 }
 
 func changeOf(name string, before, after snapshot) string {

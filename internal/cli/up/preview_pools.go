@@ -126,23 +126,16 @@ func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
 		}
 	}
 
-	var all, removed int
-
-	for i := range now.machines {
-		if m := &now.machines[i]; util.IsControlPlaneMachine(m) {
-			all++
-
-			if slices.Contains(occupied, m.Labels[infrastructurev1.HostLabel]) {
-				removed++
-			}
-		}
-	}
+	controlPlanes := now.machinesOf(manifest.Ref{Kind: kindControlPlane})
+	anyStays := slices.ContainsFunc(controlPlanes, func(m *clusterv1.Machine) bool {
+		return !slices.Contains(occupied, m.Labels[infrastructurev1.HostLabel])
+	})
 
 	hasSpare := slices.ContainsFunc(poolsOf(after.Findings.Set()), func(each pool) bool {
 		return each.kind == kindControlPlane && len(freeHosts(each, after, now)) > 0
 	})
 
-	if replacesOnlyNode := all == 1 && hasSpare; all > 0 && removed == all && !replacesOnlyNode {
+	if replacesOnlyNode := len(controlPlanes) == 1 && hasSpare; len(controlPlanes) > 0 && !anyStays && !replacesOnlyNode {
 		return errors.New("every control-plane host has left the folder: restore their files, and replace one at a time with a spare host")
 	}
 

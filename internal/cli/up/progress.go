@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -17,6 +18,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
@@ -267,25 +269,18 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 
 // deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
 func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
-	var all, current int32
+	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
+	current := len(xslices.Filter(machines, func(m *clusterv1.Machine) bool {
+		return m.Spec.Version == d.Spec.Template.Spec.Version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
+	}))
 
-	for i := range s.machines {
-		if m := &s.machines[i]; m.Labels[clusterv1.MachineDeploymentNameLabel] == d.Name {
-			all++
-
-			if m.Spec.Version == d.Spec.Template.Spec.Version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition) {
-				current++
-			}
-		}
-	}
-
-	switch replicas := ptr.Deref(d.Spec.Replicas, 1); {
+	switch replicas := int(ptr.Deref(d.Spec.Replicas, 1)); {
 	case !d.DeletionTimestamp.IsZero():
 		return line{step: "Deleting the MachineDeployment", activity: waiting}
 	case current < replicas:
 		return line{step: fmt.Sprintf("%d of %d Machines have the current template", current, replicas), activity: waiting}
-	case all > replicas:
-		return line{step: fmt.Sprintf("Scaling down from %d to %d Machines", all, replicas), activity: waiting}
+	case len(machines) > replicas:
+		return line{step: fmt.Sprintf("Scaling down from %d to %d Machines", len(machines), replicas), activity: waiting}
 	case d.Status.ObservedGeneration != d.Generation:
 		return line{activity: waiting}
 	default:

@@ -6,20 +6,16 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
 // choiceMarkers returns the validation markers for a struct's discriminated fields.
 func choiceMarkers(s *model.Struct) []string {
-	var out []string
+	fields := xslices.Filter(s.Fields, func(f *model.Field) bool { return f.Choice != nil })
 
-	for _, f := range s.Fields {
-		if f.Choice != nil {
-			out = append(out, secretRule(choiceRule(f.JSON, f.Choice), f.Choice.Message))
-		}
-	}
-
-	return out
+	return xslices.Map(fields, func(f *model.Field) string { return secretRule(choiceRule(f.JSON, f.Choice), f.Choice.Message) })
 }
 
 // choiceRule returns a CEL rule that allows the field only if the discriminator selects a type, and only with that type's
@@ -31,18 +27,10 @@ func choiceRule(field string, c *model.Choice) string {
 	)
 
 	for _, of := range c.Of {
-		quoted := make([]string, 0, len(of.For))
-		for _, name := range of.For {
-			quoted = append(quoted, "'"+name+"'")
-		}
-
+		quoted := xslices.Map(of.For, func(name string) string { return "'" + name + "'" })
 		names = append(names, quoted...)
 
-		var has []string
-		for _, f := range of.Fields {
-			has = append(has, "has(c."+f+")")
-		}
-
+		has := xslices.Map(of.Fields, func(f string) string { return "has(c." + f + ")" })
 		if of.Kind != "" {
 			has = append(has, "has(c.kind)&&c.kind=='"+of.Kind+"'")
 		}

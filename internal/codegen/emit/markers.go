@@ -4,7 +4,10 @@ package emit
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
@@ -125,12 +128,7 @@ func secretRule(rule, message string) string {
 
 // enum quotes the values, so that kubebuilder parses each as a string.
 func enum(values []string) string {
-	quoted := make([]string, 0, len(values))
-	for _, v := range values {
-		quoted = append(quoted, fmt.Sprintf("%q", v))
-	}
-
-	return strings.Join(quoted, ";")
+	return strings.Join(xslices.Map(values, strconv.Quote), ";")
 }
 
 // ruleNamed returns a CEL rule that requires the member selected by kind. The schema's property limit excludes other

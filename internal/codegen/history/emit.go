@@ -9,6 +9,8 @@ import (
 	"go/format"
 	"strings"
 	"text/template"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 //go:embed tables.go.tmpl
@@ -18,10 +20,7 @@ var tablesTemplate string
 func (t *Table) Source(goPackage string) ([]byte, error) {
 	tmpl := template.Must(template.New("tables").Parse(tablesTemplate))
 
-	versions := make([]string, 0, len(t.Releases))
-	for _, r := range t.Releases {
-		versions = append(versions, r.Version)
-	}
+	versions := xslices.Map(t.Releases, func(r *Release) string { return r.Version })
 
 	var buf bytes.Buffer
 

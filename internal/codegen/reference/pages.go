@@ -13,6 +13,8 @@ import (
 	"strings"
 	"text/template"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/codegen/history"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
@@ -122,7 +124,7 @@ func Pages(in Input) (map[string][]byte, error) {
 
 	// A shared struct belongs to no single kind, so its fields have no first version.
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		r := rowBuilder{in: in, alone: true}
+		r := rowBuilder{in: in}
 		r.fields(shared[name], "", "", false)
 		render(sharedPage(shared[name]), "type.md.tmpl", map[string]any{"Struct": shared[name], "Rows": r.rows})
 	}
@@ -171,15 +173,9 @@ func chaptersOf(in Input) ([]group, map[string]*model.Struct) {
 
 // unknownExamples reports examples of kinds that are neither supported nor planned.
 func unknownExamples(in Input) []error {
-	var errs []error
+	unknown := xslices.Filter(slices.Sorted(maps.Keys(in.Examples)), func(kind string) bool { return in.offers(kind) == nil && !in.later(kind) })
 
-	for _, kind := range slices.Sorted(maps.Keys(in.Examples)) {
-		if in.offers(kind) == nil && !in.later(kind) {
-			errs = append(errs, fmt.Errorf("example of %s: no such kind is offered", kind))
-		}
-	}
-
-	return errs
+	return xslices.Map(unknown, func(kind string) error { return fmt.Errorf("example of %s: no such kind is offered", kind) })
 }
 
 func (in Input) offers(kind string) *model.Document {
@@ -249,10 +245,7 @@ func indent(spaces int, text string) string {
 }
 
 func codes(values []string) string {
-	quoted := make([]string, 0, len(values))
-	for _, v := range values {
-		quoted = append(quoted, "`"+cmp.Or(v, `""`)+"`")
-	}
+	quoted := xslices.Map(values, func(v string) string { return "`" + cmp.Or(v, `""`) + "`" })
 
 	return strings.Join(quoted, ", ")
 }

@@ -23,13 +23,11 @@ const freeForm = "config/types/meta.Unstructured"
 // rowBuilder builds the table rows for one document.
 type rowBuilder struct {
 	in Input
-	// kind is machinery's name for the kind.
+	// kind is machinery's name for the kind. It is empty for a struct outside any document, which has no version history.
 	kind string
 	rows []row
 	// shared collects the structs that get separate pages.
 	shared map[string]*model.Struct
-	// alone marks a struct rendered outside any document, without version history.
-	alone bool
 }
 
 // fields adds a row for each field of a struct. path is the displayed path, and pointer is the key in the history table.
@@ -48,7 +46,7 @@ func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) 
 		line.Path += " **required**"
 	}
 
-	if !r.alone {
+	if r.kind != "" {
 		line.Since = minor(r.in.Since.First(r.kind, pointer))
 	}
 
@@ -82,10 +80,6 @@ func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) 
 
 // freeForm reports whether machinery takes free-form content at the pointer or in its items.
 func (r *rowBuilder) freeForm(pointer, steps string) bool {
-	if r.alone {
-		return false
-	}
-
 	document := r.in.Since.Newest().Documents[r.kind]
 
 	return document[pointer].Type == freeForm || document[pointer+steps].Type == freeForm

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
 )
@@ -125,10 +126,7 @@ func typeName(name string, s *schema) string {
 	case s.AdditionalProperties != nil:
 		return "map"
 	case len(s.Enum) > 0:
-		values := make([]string, len(s.Enum))
-		for i, value := range s.Enum {
-			values[i] = "`" + strings.Trim(string(value.Raw), `"`) + "`"
-		}
+		values := xslices.Map(s.Enum, func(value apiextensionsv1.JSON) string { return "`" + strings.Trim(string(value.Raw), `"`) + "`" })
 
 		return strings.Join(values, ", ")
 	}
