@@ -82,9 +82,10 @@ const (
 	// PurposeTakeBack leaves the desired config for the last good one, because its rollout has failed.
 	PurposeTakeBack
 
-	// PurposeUrgentRevert and PurposeUrgentTakeBack need only the node's Talos API. They skip the ordinary preconditions, the drain and
-	// the handover of a virtual IP.
+	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover of a virtual IP.
 	PurposeUrgentRevert
+
+	// PurposeUrgentTakeBack is a take-back that skips the same steps.
 	PurposeUrgentTakeBack
 )
 

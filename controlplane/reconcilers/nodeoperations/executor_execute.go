@@ -114,6 +114,8 @@ func (o *operation) perform(ctx context.Context, decision steps.Decision) error 
 }
 
 // dispatch calls the adapter for the decision's action.
+//
+//nolint:gocyclo // One case for each action.
 func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error {
 	name := o.machine.Name
 	next := decision.State

@@ -96,7 +96,7 @@ func (p *prober) endpoint(ctx context.Context) (health.Check, error) {
 	case err != nil && usualPort:
 		return health.Check{}, err
 	case err != nil:
-		return wrongPort, nil
+		return wrongPort, nil //nolint:nilerr // Nothing answers at an unusual port: that is the result.
 	case !valid:
 		return health.Fails("its API server's certificate is not valid for the control-plane endpoint %s", endpoint.Host), nil
 	case usualPort:

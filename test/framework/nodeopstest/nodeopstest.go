@@ -33,7 +33,10 @@ func Must[T any](value T, err error) T {
 }
 
 // Before and Target are the Talos images of Upgrade.
-var Before, Target = nodeops.System{Version: "v1.13.9"}, nodeops.System{Version: "v1.14.1"}
+var (
+	Before = nodeops.System{Version: "v1.13.9"}
+	Target = nodeops.System{Version: "v1.14.1"}
+)
 
 // Upgrade is the work that upgrades Talos from Before to Target.
 var Upgrade = nodeops.Work{
