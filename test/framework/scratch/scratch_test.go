@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	fmt.Fprintln(os.Stdout, dir)
 
 	if role == "waits" {
-		select {}
+		<-time.After(time.Hour) // Without a timer, the runtime would report a deadlock and exit.
 	}
 }
 
