@@ -113,7 +113,7 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 		Machine:      machineFacts(in.Machine),
 		TalosConfig:  in.TalosConfig.Spec,
 		Registries:   in.Credentials.registryFacts(),
-		AcceptedCAs:  in.Credentials.acceptedCAs.facts(),
+		AcceptedCAs:  in.Credentials.acceptedCAs.fingerprinted(),
 		KeyDocuments: in.Credentials.keyDocuments.text,
 		RotationCA:   in.CARotation.Accepted,
 		Bundle:       bundleFactsOf(in.Bundle),
@@ -169,7 +169,8 @@ func (c Credentials) registryFacts() map[string][]string {
 	return facts
 }
 
-func (a acceptedCAs) facts() [][]string {
+// fingerprinted returns the CAs as Fingerprint encodes them. Without any it returns nil, which leaves older fingerprints unchanged.
+func (a acceptedCAs) fingerprinted() [][]string {
 	if len(slices.Concat(a.talos, a.kubernetes, a.aggregator)) == 0 {
 		return nil
 	}

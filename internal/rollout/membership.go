@@ -163,8 +163,8 @@ func (p *planner) holdPossibleAPIServer(m *Machine, served *Decision) *Decision 
 		m.Name, controlplanev1.PreTerminateHookAnnotation, m.Name)
 }
 
-// anotherBootstraps reports whether another Machine is bootstrapping etcd or about to. A released node could join and then
-// break quorum, so it is kept until it can leave properly, unless it blocks the bootstrap.
+// anotherBootstraps reports whether a Machine other than m is bootstrapping etcd or about to. If m's deletion went ahead then, its node
+// could still join the new etcd cluster, and break quorum when it is switched off.
 func (p *planner) anotherBootstraps(m *Machine) bool {
 	record, _ := p.record()
 	if record == nil || record.Machine == m.Name {
@@ -176,9 +176,12 @@ func (p *planner) anotherBootstraps(m *Machine) bool {
 		return false
 	}
 
-	asked := !first.BootstrapCalled.IsZero() && p.Now.Before(first.BootstrapCalled.Add(BootstrapWait))
+	if recentlyCalled := !first.BootstrapCalled.IsZero() && p.Now.Before(first.BootstrapCalled.Add(BootstrapWait)); recentlyCalled {
+		return true
+	}
 
-	return asked || p.awaitEtcdDataReports() == nil && first.hasNoEtcdData()
+	// The call is next once every node has reported whether it has etcd data.
+	return p.awaitEtcdDataReports() == nil && first.hasNoEtcdData()
 }
 
 // removeMember makes a member leave, or removes it by ID if its node cannot do that.

@@ -196,8 +196,8 @@ func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 	}
 }
 
-// A failure to take ownership of the data Secret is reported, unless the machine no longer needs it.
-func TestFailedSecretAdoptionIsReported(t *testing.T) {
+// A failure to take ownership of the data Secret is always retried. Only a rejection fails the condition, and only until the machine has joined.
+func TestFailedSecretAdoptionIsRetriedAndOnlyARejectionIsReported(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Data: map[string][]byte{dataKey: []byte("x")}}
 	denied := &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: "code 400"}}
 	down := apierrors.NewInternalError(errors.New("down"))
@@ -207,12 +207,12 @@ func TestFailedSecretAdoptionIsReported(t *testing.T) {
 		answer error
 		want   verdict
 	}{
-		"refused": {
+		"rejected": {
 			false, denied,
 			falseVerdict("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
 		},
 		"rejected while the machine runs":     {true, denied, trueVerdict("Available", "")},
-		"down":                                {false, down, verdict{}},
+		"webhook down: condition unchanged":   {false, down, verdict{}},
 		"webhook down while the machine runs": {true, down, trueVerdict("Available", "")},
 	}
 

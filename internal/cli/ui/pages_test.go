@@ -289,7 +289,7 @@ func TestPagesFollowChangesToTheManifestFiles(t *testing.T) {
 	}
 }
 
-func TestStoragePagePaginatesAndFiltersALonghornDump(t *testing.T) {
+func TestStoragePageShowsVerdictsOfALonghornDumpWithPagingAndFilters(t *testing.T) {
 	nodes := strings.Fields("demo-storage-1 n2 n3 n4 n5 n6 n7 n8 n9 spare")
 
 	state, err := longhornsim.Offline(nodes,
@@ -308,9 +308,11 @@ func TestStoragePagePaginatesAndFiltersALonghornDump(t *testing.T) {
 	s := start(t, "--storage-dump", write(t, string(dump)))
 	page := s.page(cluster + "/storage")
 
-	s.Expect(page.Text("data-node", "demo-storage-1")).To(MatchRegexp(`Ready 1 Blocked .*claim shop/cache.* After eviction .* 1 volume$`))
-	s.Expect(page.Text("data-node", "n4")).To(Equal("n4 Ready 0 Safe by default policy Safe by default policy"))
-	s.Expect(page.Text("data-volume", "spread")).To(Equal("spread Degraded 2 of 3, detached Healthy Failed n9"))
+	// A node's row has its name, its state, its number of replicas, and the verdicts for a reboot and for a deletion.
+	s.Expect(page.Text("data-node", "demo-storage-1")).To(MatchRegexp(`Ready 1 Blocked .*claim shop/cache.* After eviction .* 1 volume$`),
+		"the node with a volume's only replica")
+	s.Expect(page.Text("data-node", "n4")).To(Equal("n4 Ready 0 Safe by default policy Safe by default policy"), "a node without replicas")
+	s.Expect(page.Text("data-volume", "spread")).To(Equal("spread Degraded 2 of 3, detached Healthy Failed n9"), "the volume with a failed replica")
 
 	for query, want := range map[string]string{
 		"":              "demo-storage-1 n2 n3 n4 n5 n6 n7 n8 / spread single",

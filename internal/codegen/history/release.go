@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"strings"
@@ -174,7 +175,7 @@ func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 
 		switch {
 		case !ok:
-			err = fmt.Errorf("kind %s: the document's type is of another package", kind)
+			err = fmt.Errorf("kind %s is registered with type %s of another package; the generator reads only types of the registering package", kind, types.ExprString(lit.Type))
 		case typ != "" && typ != name.Name:
 			err = fmt.Errorf("kind %s: both %s and %s; only one version of a kind is supported", kind, typ, name.Name)
 		default:

@@ -195,7 +195,7 @@ func (p *plan) checkKnown() error {
 	t := p.typ
 
 	if implements(t, mergerType) && p.list == nil && !wholeMergers[t] && !keyMergers[t] {
-		return fmt.Errorf("type %v has an unknown custom merge rule", t)
+		return fmt.Errorf("type %v has an unknown custom merge rule: this is a bug in Ichor, not in your config; please report it", t)
 	}
 
 	composite := t.Kind() == reflect.Map || (t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8)

@@ -62,7 +62,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report; set it to Apply", a.summary(a.changes))
 	}
 
-	work, err := a.stage(desired)
+	work, err := a.nextStageWork(desired)
 	if err != nil {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "cannot %s: %v", a.summary(a.changes), err)
 	}
@@ -104,43 +104,44 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	return desired, nil
 }
 
-func (a *assessor) stage(desired configchange.Config) (nodeops.Work, error) {
-	now, config, err := a.nextStage(desired)
+// nextStageWork returns the work that applies the next stage of the changes that lead to the desired config.
+func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, error) {
+	stage, config, err := a.nextStage(desired)
 	if err != nil {
 		return nodeops.Work{}, err
 	}
 
-	if enrollment := a.enrollment(now, desired); enrollment.Pending() {
+	if reboot := a.keyEnrollmentReboot(stage, desired); reboot.Pending() {
 		a.Config = a.Node.Active
 
-		return enrollment, nil
+		return reboot, nil
 	}
 
 	a.Config = config
-	if a.rotatesCA(now) {
-		return a.rotationWork(now, config), nil
+	if a.rotatesCA(stage) {
+		return a.rotationWork(stage, config), nil
 	}
 
-	effect := now.Effect()
+	effect := stage.Effect()
 
-	work := a.configWork(now, config)
-	work.Probes = health.ProbesFor(now, a.Input.Machine.ControlPlane)
+	work := a.configWork(stage, config)
+	work.Probes = health.ProbesFor(stage, a.Input.Machine.ControlPlane)
 	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
 
-	// An upgrade of Kubernetes has its own order, and the installer has no urgent form.
-	revertible := effect < configchange.Reinstall && now.NextComponent() == configchange.NoComponent
+	// A revert may skip the preconditions. A Kubernetes upgrade must keep its order, and a reinstall must drain the node.
+	revertible := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
 
 	switch {
-	case revertible && a.reverts(now, desired):
+	case revertible && a.reverts(stage, desired):
 		work.Purpose = nodeops.PurposeRevert
-	case work.Light() && now.OnlyInstallerImage():
+	case work.Light() && stage.OnlyInstallerImage():
 		work.Purpose = nodeops.PurposeInstallerImage
 	}
 
-	if component := now.NextComponent(); component != configchange.NoComponent {
+	if component := stage.NextComponent(); component != configchange.NoComponent {
 		work.Component = component.String()
 		work.Images = map[string]string{}
-		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(now)
+		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(stage)
 
 		for each, image := range a.changes.Images(desired) {
 			work.Images[each.String()] = image
@@ -220,10 +221,10 @@ func notes(changes configchange.Changes) string {
 // stateVolume is the ID of the volume that holds the machine config.
 const stateVolume = "STATE"
 
-// enrollment returns the reboot that must precede a stage that removes a disk encryption key, if the remaining keys may not be enrolled.
+// keyEnrollmentReboot returns the reboot that must precede a stage that removes a disk encryption key, if the remaining keys may not be enrolled.
 // Talos enrolls keys only when it opens a volume. It opens STATE with the keys of the previous boot, so a key reaches STATE one boot later
 // than the other volumes.
-func (a *assessor) enrollment(stage configchange.Changes, desired configchange.Config) nodeops.Work {
+func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
 	hash := nodeops.Hash(a.Node.Active)
 	id := nodeops.Digest("enroll", hash)
 

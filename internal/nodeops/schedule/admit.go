@@ -361,13 +361,15 @@ func (s *scheduler) indexBlockers(m queued) {
 	}
 }
 
-// stop records that a Machine stops a rollout. A node that a change has cut off cannot learn that the change was withdrawn, so it does
-// not keep the others from reverting.
+// stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops the reverts of
+// other nodes, unless it has made its node unreachable: that failure cannot clear, and the other nodes still need the revert.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 
-	cutOff := m.Assessment.Current.Version == "" && !m.State.History.Trial.Reverts
-	if kind == nodeops.KindConfig && !cutOff {
+	unreachable := m.Assessment.Current.Version == ""
+	cutOffByChange := unreachable && !m.State.History.Trial.Reverts // A revert that cuts its node off must stop other reverts.
+
+	if kind == nodeops.KindConfig && !cutOffByChange {
 		s.revertsStopped = m.Machine
 	}
 }
