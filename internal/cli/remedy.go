@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -61,10 +62,14 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 		cancel bool
 	)
 
+	long := r.short + ".\n\nThe command stores the request, and the controllers carry it out."
+	if strings.Contains(r.use, "HOST") {
+		long += " A Machine's name also works in place of its host's."
+	}
+
 	ask := &prompt{IOStreams: streams}
 	command := &cobra.Command{
-		Use: r.use, Short: r.short, Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
-		Long: r.short + ".\n\nThe command stores the request, and the controllers carry it out. A Machine's name also works in place of its host's.",
+		Use: r.use, Short: r.short, Long: long, Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
 	}
 
 	command.Flags().StringVar(&name, "cluster", "", "name of the Cluster; optional if the namespace has only one")

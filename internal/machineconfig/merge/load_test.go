@@ -188,7 +188,7 @@ func TestUnknownMergeRuleIsRejected(t *testing.T) {
 		value any
 		want  string
 	}{
-		"custom merger":                  {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has an unknown custom merge rule"},
+		"custom merger":                  {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has an unknown custom merge rule: this is a bug in Ichor, not in your config; please report it"},
 		"list with a custom unmarshaler": {value: struct{ List ownRead }{}, want: "list: type merge.ownRead has a custom YAML decoder and no known merge rule"},
 		"an interface":                   {value: struct{ Any any }{}, want: "any: merging does not support the type interface {}"},
 		"keys not of strings":            {value: struct{ M map[int]string }{}, want: "m: type map[int]string has keys that are not strings, which merging does not support"},
