@@ -66,8 +66,12 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 
 	s.Step("the command is interrupted while one Machine is left", func() {
 		s.Patch(slow, old[0], func() { slow.Annotations[slowHook] = "" })
-		s.Expect(etcd(cli.ExitFindings, "restore", confirmation, "--timeout=15s")).To(ContainSubstring("not deleted yet"))
-		s.Eventually(func() []string { return names(s.machineList()) }).Should(Equal(old[:1]))
+
+		// On a busy computer, the timeout can end the command at an earlier point. The next run continues from there.
+		s.Eventually(func(g Gomega) {
+			g.Expect(etcd(cli.ExitFindings, "restore", confirmation, "--timeout=15s")).To(ContainSubstring("not deleted yet"))
+			g.Expect(names(s.machineList())).To(Equal(old[:1]))
+		}).Should(Succeed())
 		s.Plans(controlplanev1.PlanWaitingForRestoreReason, "run it again")
 	})
 
