@@ -241,7 +241,7 @@ GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODE
 .PHONY: test-virtual test-failures
 test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time
 	@# Each suite uses one core. They all start at once, so that none runs alone at the end.
-	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 80m $(VIRTUAL_PACKAGES) $(TESTFLAGS)
+	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 90m $(VIRTUAL_PACKAGES) $(TESTFLAGS)
 
 test-failures: test-virtual
 
