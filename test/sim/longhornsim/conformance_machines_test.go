@@ -3,6 +3,7 @@
 package longhornsim_test
 
 import (
+	"slices"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -32,22 +33,16 @@ func (s *subject) startMachines(t *testing.T) {
 	config, err := s.cluster.Config(machine.TypeControlPlane)
 	s.Expect(err).NotTo(HaveOccurred())
 
-	for _, name := range []string{s.a, s.b, s.c, s.d} {
+	for _, name := range []string{"a", "b", "c", "d"} {
 		_, err := s.world.Start(s.ctx, talossim.NodeOptions{Name: name}, config)
 		s.Expect(err).NotTo(HaveOccurred())
 	}
 }
 
 func (s *subject) machine(name string) *talossim.Node {
-	for _, n := range s.world.Nodes() {
-		if n.Name() == name {
-			return n
-		}
-	}
+	nodes := s.world.Nodes()
 
-	s.Expect(name).To(BeEmpty(), "there is no machine of that name")
-
-	return nil
+	return nodes[slices.IndexFunc(nodes, func(n *talossim.Node) bool { return n.Name() == name })]
 }
 
 // usable returns the nodes with a readable copy of a volume.
@@ -69,35 +64,35 @@ var machineClaims = []claim{
 		behavior: "two machines down at once leave a volume without a copy, however briefly", source: sourceStopPods,
 		machines: true, loses: true,
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b), longhornsim.NewVolume("other").On(s.a, s.c))
-			s.machine(s.a).PowerOff()
+			s.create(longhornsim.NewVolume("data").On("a", "b"), longhornsim.NewVolume("other").On("a", "c"))
+			s.machine("a").PowerOff()
 			s.Expect(s.Violations()).To(BeEmpty())
-			s.machine(s.b).PowerOff()
-			s.Expect(s.machine(s.a).PowerOn(s.ctx)).To(Succeed())
-			s.Expect(s.machine(s.b).PowerOn(s.ctx)).To(Succeed())
+			s.machine("b").PowerOff()
+			s.Expect(s.machine("a").PowerOn(s.ctx)).To(Succeed())
+			s.Expect(s.machine("b").PowerOn(s.ctx)).To(Succeed())
 			s.settle()
 			s.Expect(s.Violations()).To(ConsistOf(ContainSubstring("volume data has no healthy copy")))
-			s.Expect(s.ready(s.a)).To(Equal("True "), "Kubernetes has heard of nothing")
+			s.Expect(s.ready("a")).To(Equal("True "), "Kubernetes has heard of nothing")
 		},
 	},
 	{
 		behavior: "a copy in use is invalid after a reboot until it is rebuilt", source: sourceStopPods,
 		machines: true, loses: true,
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.c))
-			s.Expect(s.machine(s.a).Crash(s.ctx)).To(Succeed())
+			s.create(longhornsim.NewVolume("data").On("a", "b").AttachedTo("c"))
+			s.Expect(s.machine("a").Crash(s.ctx)).To(Succeed())
 			s.Expect(s.Violations()).To(BeEmpty())
-			s.Expect(s.machine(s.b).Crash(s.ctx)).To(Succeed())
+			s.Expect(s.machine("b").Crash(s.ctx)).To(Succeed())
 			s.Expect(s.Violations()).NotTo(BeEmpty())
 		},
 	},
 	{
 		behavior: "a machine whose disk is reset has lost its copies", source: sourceDiskUUID, machines: true,
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
-			s.Expect(s.usable("data")).To(ConsistOf(s.a, s.b))
+			s.create(longhornsim.NewVolume("data").On("a", "b"))
+			s.Expect(s.usable("data")).To(ConsistOf("a", "b"))
 
-			n := s.machine(s.a)
+			n := s.machine("a")
 			boot := n.BootID()
 			c, err := s.cluster.Client(s.ctx, n, role.Admin)
 			s.Expect(err).NotTo(HaveOccurred())
@@ -105,30 +100,33 @@ var machineClaims = []claim{
 				{Label: constants.EphemeralPartitionLabel, Wipe: true},
 			}})).To(Succeed())
 			s.Expect(c.Close()).To(Succeed())
-			s.Eventually(func() string { return s.world.Running(s.a) }, wait, "10ms").ShouldNot(Or(BeEmpty(), Equal(boot)))
+			s.Eventually(func() string { return s.world.Running("a") }, wait, "10ms").ShouldNot(Or(BeEmpty(), Equal(boot)))
 
 			s.settle()
-			s.changed(s.a)
-			s.Expect(s.usable("data")).To(ConsistOf(s.b))
+			s.changed("a")
+			s.Expect(s.usable("data")).To(ConsistOf("b"))
 		},
 	},
 	{
 		behavior: "a rebooted machine keeps its copies", source: sourceDiskUUID, machines: true,
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
-			s.Expect(s.machine(s.a).Crash(s.ctx)).To(Succeed())
+			s.create(longhornsim.NewVolume("data").On("a", "b"))
+			s.Expect(s.machine("a").Crash(s.ctx)).To(Succeed())
 			s.settle()
-			s.Expect(s.usable("data")).To(ConsistOf(s.a, s.b))
+			s.Expect(s.usable("data")).To(ConsistOf("a", "b"))
 		},
 	},
 	{
 		behavior: "another machine of the same name has none of the copies", source: sourceDiskUUID,
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
-			s.Expect(s.DeleteKubeNode(s.ctx, s.a)).To(Succeed())
-			s.Expect(s.AddNodes(s.ctx, longhornsim.NewNode(s.a).Machine("another"))).To(Succeed())
-			s.changed(s.a)
-			s.Expect(s.usable("data")).To(ConsistOf(s.b))
+			s.create(longhornsim.NewVolume("data").On("a", "b"))
+			s.deleteKubeNode("a")
+
+			another := longhornsim.NewNode("a")
+			another.Status.NodeInfo.SystemUUID = "another"
+			s.Expect(s.AddNodes(s.ctx, another)).To(Succeed())
+			s.changed("a")
+			s.Expect(s.usable("data")).To(ConsistOf("b"))
 		},
 	},
 }

@@ -111,7 +111,7 @@ var portableClaims = []struct {
 			p.merge(&lh.Replica{}, p.replica(testVolume, first).Name, `{"spec":{"diskID":"`+unknownDisk+`"}}`)
 			p.attach(second)
 			p.remains(p.status, Equal("attaching unknown"))
-			p.Expect(p.Client().DeleteAllOf(p.ctx, &lh.Replica{}, client.InNamespace(p.Namespace()), client.MatchingLabels{"longhorndiskuuid": unknownDisk})).To(Succeed())
+			p.Expect(p.Client().Delete(p.ctx, p.replica(testVolume, first))).To(Succeed())
 			p.await(p.status).Should(Equal("attached healthy"))
 		},
 	},

@@ -3,26 +3,26 @@
 package longhornsim_test
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"maps"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	. "github.com/onsi/gomega"
-	corev1 "k8s.io/api/core/v1"
+	"github.com/siderolabs/gen/xslices"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/klog/v2"
+	"k8s.io/client-go/rest"
 	testclock "k8s.io/utils/clock/testing"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/sim/kubesim"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -32,27 +32,21 @@ import (
 // wait is the timeout for every wait. A passing test never reaches it.
 const wait = 5 * time.Minute
 
-// claimsAtOnce is how many conformance cases run concurrently. Each mostly waits for the API server.
-const claimsAtOnce = 12
-
 // claim is a conformance case: a behavior of Longhorn and its source.
 type claim struct {
 	// behavior describes the behavior, and source cites Longhorn's code, documentation or issues. A case without a source sets unsourced
 	// instead, which states the assumption and its reason.
 	behavior, source, unsourced string
 
-	// nodes returns the cluster's nodes. The default is four nodes, named a to d, with Longhorn's default disks.
-	nodes func(s *subject) []*longhornsim.NodeBuilder
+	// nodes lists the names of the nodes, which get default disks. The default is "a b c d".
+	nodes string
 	// settings are the Longhorn settings to apply before any volume exists.
 	settings map[string]string
 	// machines backs the nodes with simulated Talos nodes.
 	machines bool
 	// loses is true if the case expects volumes to be without a readable copy at some point.
 	loses bool
-	// sidecars and validatesNodes set Options.SidecarReplicas and Options.ValidateKubernetesNodes.
-	sidecars       int
-	validatesNodes bool
-	// pace sets how long rebuilds, attachments and longhorn-manager starts take; see Options.Pace.
+	// pace sets how long rebuilds and attachments take; see Options.Pace.
 	pace model.Pace
 
 	check func(s *subject)
@@ -63,94 +57,50 @@ type subject struct {
 	*WithT
 	installation
 
-	ctx        context.Context
-	clock      *testclock.FakeClock
-	a, b, c, d string
+	ctx context.Context
 	// world and cluster hold the simulated machines, if the case uses them.
 	world   *talossim.World
 	cluster *talossim.Cluster
 }
 
-var (
-	shared *harness.ManagementCluster
-	count  atomic.Int64
-)
-
 func TestMain(m *testing.M) {
-	logger := klog.Background().V(9)
-	ctrl.SetLogger(logger)
-
-	crds, err := longhornsim.CRDs()
-	if err == nil {
-		err = harness.Parallel(claimsAtOnce)
-	}
-
-	if err == nil {
-		shared, err = harness.StartManagementCluster(context.Background(), harness.Options{CRDs: crds, ControllerManager: true})
-	}
-
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-
-	code := m.Run()
-
-	if err := shared.Stop(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		code = 1
-	}
-
-	os.Exit(code)
+	ctrl.SetLogger(logr.Discard())
+	os.Exit(m.Run())
 }
 
-// newSubject starts a dedicated Longhorn, with its own namespace and nodes.
+// start starts a Longhorn on an API server of its own.
+func start(t *testing.T, options longhornsim.Options) *longhornsim.Sim {
+	t.Helper()
+
+	g, api := NewWithT(t), kubesim.New(kubesim.Options{NodeMonitorGrace: time.Hour})
+	server := httptest.NewServer(api)
+
+	t.Cleanup(api.Close)
+	t.Cleanup(server.Close)
+
+	options.Config, options.Workloads = &rest.Config{Host: server.URL, QPS: -1}, true
+	sim, err := longhornsim.Start(t.Context(), options)
+	g.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() { g.Expect(sim.Stop()).To(Succeed()) })
+
+	return sim
+}
+
 func newSubject(t *testing.T, c claim) *subject {
 	t.Helper()
 
-	id := fmt.Sprintf("t%d", count.Add(1))
-	s := &subject{
-		WithT: NewWithT(t), clock: testclock.NewFakeClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)),
-		a: id + "-a", b: id + "-b", c: id + "-c", d: id + "-d",
-	}
-
-	ctx, cancel := context.WithTimeout(t.Context(), wait)
-	t.Cleanup(cancel)
-	s.ctx = ctx
-
+	s := &subject{WithT: NewWithT(t), ctx: t.Context()}
 	options := longhornsim.Options{
-		Config: shared.Config(), Namespace: "longhorn-" + id, NodeLabels: map[string]string{"test": id},
-		Clock: s.clock, Pace: c.pace, Manual: true, Workloads: true, SidecarReplicas: c.sidecars, ValidateKubernetesNodes: c.validatesNodes,
+		Clock: testclock.NewFakeClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)), Pace: c.pace, Settings: c.settings, Manual: true,
 	}
+
 	if c.machines {
 		s.startMachines(t)
 		options.Machines = s.world
 	}
 
-	var err error
-	s.Sim, err = longhornsim.Start(ctx, options)
-	s.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() {
-		s.Expect(s.Stop()).To(Succeed())
-		// Delete the pods, because every simulated Longhorn in the cluster reads all of them.
-		s.Expect(s.Client().DeleteAllOf(context.WithoutCancel(ctx), &corev1.Pod{}, client.InNamespace(s.Namespace()), client.GracePeriodSeconds(0))).To(Succeed())
-	})
-
-	for _, name := range slices.Sorted(maps.Keys(c.settings)) {
-		s.Expect(s.SetSetting(ctx, name, c.settings[name])).To(Succeed())
-	}
-
-	nodes := c.nodes
-	if nodes == nil {
-		nodes = func(s *subject) []*longhornsim.NodeBuilder {
-			return []*longhornsim.NodeBuilder{
-				longhornsim.NewNode(s.a), longhornsim.NewNode(s.b), longhornsim.NewNode(s.c), longhornsim.NewNode(s.d),
-			}
-		}
-	}
-
-	s.Expect(s.AddNodes(ctx, nodes(s)...)).To(Succeed())
+	s.Sim = start(t, options)
+	s.addNodes(cmp.Or(c.nodes, "a b c d"))
 
 	return s
 }
@@ -166,7 +116,6 @@ var conformance = map[string][]claim{
 	"eviction":  evictionClaims,
 	"budgets":   budgetClaims,
 	"lifecycle": lifecycleClaims,
-	"others":    otherClaims,
 }
 
 func TestSimulatorConformsToLonghorn(t *testing.T) {
@@ -283,14 +232,6 @@ func (s *subject) progress(volume string) int {
 	return -1
 }
 
-// protected reports whether a node's instance manager has a disruption budget.
-func (s *subject) protected(node string) bool {
-	budget, err := s.Budget(s.ctx, node, lh.DataEngineV1)
-	s.Expect(err).NotTo(HaveOccurred())
-
-	return budget != nil
-}
-
 // ready returns the Ready condition of a Longhorn node, with its reason.
 func (s *subject) ready(node string) string {
 	condition := lh.FindCondition(s.node(node).Status.Conditions, lh.ConditionReady)
@@ -328,15 +269,34 @@ func (s *subject) later(err error, words string) {
 	s.Expect(err).To(MatchError(ContainSubstring(words)))
 }
 
-func (s *subject) namespace(name string) string {
-	name = strings.TrimSuffix(s.a, "-a") + "-" + name
-	s.Expect(s.Client().Create(s.ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})).To(Succeed())
-
-	return name
-}
-
 func key(s *subject, name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: s.Namespace(), Name: name}
 }
 
-func clusterKey(name string) client.ObjectKey { return client.ObjectKey{Name: name} }
+func (s *subject) addNodes(names string) {
+	s.Expect(s.AddNodes(s.ctx, xslices.Map(strings.Fields(names), longhornsim.NewNode)...)).To(Succeed())
+}
+
+// requestEviction disables scheduling on a node and requests eviction, as Longhorn's documentation describes.
+func (s *subject) requestEviction(node string) error {
+	return s.PatchNode(s.ctx, node, func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = false, true })
+}
+
+func (s *subject) evict(node string) { s.Expect(s.requestEviction(node)).To(Succeed()) }
+
+func (s *subject) deleteKubeNode(node string) {
+	s.Expect(s.Client().Delete(s.ctx, longhornsim.NewNode(node))).To(Succeed())
+	s.settle()
+}
+
+func (s *subject) stallRebuilds(stall bool) {
+	s.faults(func(f *model.Faults) { f.RebuildStalls["*"] = stall })
+}
+
+// protected reports whether a node's instance manager has a disruption budget.
+func (s *subject) protected(node string) bool {
+	err := s.Client().Get(s.ctx, key(s, s.manager(node).Name), &policyv1.PodDisruptionBudget{})
+	s.Expect(client.IgnoreNotFound(err)).To(Succeed())
+
+	return err == nil
+}

@@ -3,7 +3,6 @@
 package longhornsim_test
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -23,56 +23,31 @@ import (
 func TestSimulatorReactsToAPIChangesWithoutManualSettleCalls(t *testing.T) {
 	t.Parallel()
 
-	g, id := NewWithT(t), fmt.Sprintf("t%d", count.Add(1))
-	ctx, cancel := context.WithTimeout(t.Context(), wait)
-	t.Cleanup(cancel)
+	s := &subject{WithT: NewWithT(t), ctx: t.Context()}
+	s.Sim = start(t, longhornsim.Options{Pace: model.Pace{RebuildBytes: 10 << 30}})
+	s.addNodes("a b c")
+	s.create(longhornsim.NewVolume("data").On("a", "b").AttachedTo("b"))
 
-	sim, err := longhornsim.Start(ctx, longhornsim.Options{
-		Config: shared.Config(), Namespace: "longhorn-" + id, NodeLabels: map[string]string{"test": id}, Workloads: true,
-		Pace: model.Pace{RebuildBytes: 10 << 30},
-	})
-	g.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() { g.Expect(sim.Stop()).To(Succeed()) })
-
-	a, b, c := id+"-a", id+"-b", id+"-c"
-	g.Expect(sim.AddNodes(ctx, longhornsim.NewNode(a), longhornsim.NewNode(b), longhornsim.NewNode(c))).To(Succeed())
-	g.Expect(sim.Create(ctx, longhornsim.NewVolume("data").On(a, b).AttachedTo(b))).To(Succeed())
-
-	n := &lh.Node{}
-	g.Expect(sim.Client().Get(ctx, client.ObjectKey{Namespace: sim.Namespace(), Name: a}, n)).To(Succeed())
-	patch := client.MergeFrom(n.DeepCopy())
-	n.Spec.AllowScheduling, n.Spec.EvictionRequested = false, true
-	g.Expect(sim.Client().Patch(ctx, n, patch)).To(Succeed())
-
-	g.Eventually(func() []string {
-		var replicas lh.ReplicaList
-		g.Expect(sim.Client().List(ctx, &replicas, client.InNamespace(sim.Namespace()))).To(Succeed())
-
-		nodes := []string{}
-		for _, r := range replicas.Items {
-			nodes = append(nodes, r.Spec.NodeID)
-		}
-
-		return nodes
-	}, wait, "100ms").Should(ConsistOf(b, c))
-	g.Expect(sim.Violations()).To(BeEmpty())
+	s.Expect(s.Client().Patch(s.ctx, s.node("a"), client.RawPatch(types.MergePatchType, []byte(requestEviction)))).To(Succeed())
+	s.Eventually(s.on, wait, "100ms").WithArguments("data").Should(ConsistOf("b", "c"))
+	s.Expect(s.Violations()).To(BeEmpty())
 }
 
 func TestIdleReconcileWritesNothing(t *testing.T) {
 	t.Parallel()
 
 	s := newSubject(t, claim{})
-	s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.a), longhornsim.NewVolume("idle").On(s.b, s.c))
+	s.create(longhornsim.NewVolume("data").On("a", "b").AttachedTo("a"), longhornsim.NewVolume("idle").On("b", "c"))
 	s.settle()
 
 	before := versions(s)
 	s.settle()
 	s.Expect(versions(s)).To(Equal(before), "a Sim that has nothing to do writes")
 
-	s.Expect(s.EvictNode(s.ctx, s.b)).To(Succeed())
+	s.evict("b")
 	s.advance(time.Minute)
-	s.Expect(s.on("data")).NotTo(ContainElement(s.b))
-	s.Expect(s.on("idle")).NotTo(ContainElement(s.b))
+	s.Expect(s.on("data")).NotTo(ContainElement("b"))
+	s.Expect(s.on("idle")).NotTo(ContainElement("b"))
 }
 
 // versions returns the resource versions of everything that the Sim writes.
@@ -81,7 +56,7 @@ func versions(s *subject) map[string]string {
 
 	for _, list := range []client.ObjectList{
 		&lh.NodeList{}, &lh.VolumeList{}, &lh.EngineList{}, &lh.ReplicaList{}, &lh.InstanceManagerList{}, &lh.VolumeAttachmentList{},
-		&lh.EngineImageList{}, &corev1.PodList{},
+		&corev1.PodList{},
 	} {
 		s.Expect(s.Client().List(s.ctx, list, client.InNamespace(s.Namespace()))).To(Succeed())
 

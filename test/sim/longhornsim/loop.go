@@ -59,7 +59,7 @@ func (s *Sim) startLoop(ctx context.Context) (*loop, error) {
 
 	b := ctrl.NewControllerManagedBy(mgr).Named("longhorn")
 	for _, object := range []client.Object{
-		&lh.BackingImage{}, &lh.Engine{}, &lh.InstanceManager{}, &lh.Node{}, &lh.Replica{}, &lh.Setting{}, &lh.Shard{},
+		&lh.BackingImage{}, &lh.Engine{}, &lh.InstanceManager{}, &lh.Node{}, &lh.Replica{}, &lh.Setting{},
 		&lh.Volume{}, &lh.VolumeAttachment{},
 		&corev1.Node{}, &corev1.Pod{}, &corev1.PersistentVolume{}, &storagev1.VolumeAttachment{}, &policyv1.PodDisruptionBudget{},
 	} {

@@ -3,7 +3,6 @@
 package longhornsim
 
 import (
-	"path"
 	"time"
 
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -20,17 +19,11 @@ type Machines interface {
 }
 
 func (s *Sim) mounted(node, at string) (id string, size int64, there bool) {
-	size, there = s.options.DiskSize, true
-	if s.options.Machines != nil {
-		id, size, there = s.options.Machines.Mounted(node, at)
+	if s.options.Machines == nil {
+		return "", defaultDiskSize, true
 	}
 
-	if stored, set := s.sizes.Load(node + ":" + path.Clean(at)); set {
-		size, _ = stored.(int64) // nothing else is stored
-		there = size > 0
-	}
-
-	return id, size, there
+	return s.options.Machines.Mounted(node, at)
 }
 
 // machinesChanged records the volumes that are unreadable right after a machine stops or starts, using the objects of the last reconcile.

@@ -20,7 +20,7 @@ import (
 
 // Offline returns a settled model without an API server. Each node has one disk of 100 GiB.
 func Offline(nodes []string, volumes ...*VolumeBuilder) (*model.State, error) {
-	reality := model.NewReality(model.Pace{RebuildBytes: defaultRebuildRate, DeltaPercent: defaultDelta},
+	reality := model.NewReality(model.Pace{RebuildBytes: defaultRebuildRate},
 		func(string, string) (string, int64, bool) { return "", defaultDiskSize, true })
 	state := model.NewState(DefaultNamespace, reality, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -20,20 +19,14 @@ import (
 // csiDriver is the name of Longhorn's CSI driver.
 const csiDriver = "driver.longhorn.io"
 
-// namespaceAnnotation on a PersistentVolume holds the namespace of the simulated Longhorn that the volume belongs to.
-const namespaceAnnotation = "longhornsim.ichor.maesh.dev/namespace"
-
 // objects holds the lists of all objects that the Sim reads.
 type objects struct {
 	backingImages lh.BackingImageList
 	engines       lh.EngineList
-	engineImages  lh.EngineImageList
 	managers      lh.InstanceManagerList
 	nodes         lh.NodeList
 	replicas      lh.ReplicaList
 	settings      lh.SettingList
-	shards        lh.ShardList
-	shardGroups   lh.ShardGroupList
 	shareManagers lh.ShareManagerList
 	volumes       lh.VolumeList
 	attachments   lh.VolumeAttachmentList
@@ -62,22 +55,15 @@ func (s *Sim) read(ctx context.Context) (*objects, error) {
 		return nil, err
 	}
 
-	o.kubeVolumes.Items = slices.DeleteFunc(o.kubeVolumes.Items, func(pv corev1.PersistentVolume) bool { return !s.owns(&pv) })
+	o.kubeVolumes.Items = slices.DeleteFunc(o.kubeVolumes.Items, func(pv corev1.PersistentVolume) bool { return pv.Spec.CSI == nil || pv.Spec.CSI.Driver != csiDriver })
 
 	return o, nil
-}
-
-// owns reports whether a PersistentVolume belongs to this Longhorn. All Sims on one API server share the CSI driver name.
-func (s *Sim) owns(pv *corev1.PersistentVolume) bool {
-	of := pv.Annotations[namespaceAnnotation]
-
-	return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == csiDriver && (of == "" || of == s.options.Namespace)
 }
 
 // readOwn starts reading the lists of Longhorn's own kinds.
 func (s *Sim) readOwn(ctx context.Context, group *errgroup.Group, o *objects) {
 	for _, list := range []client.ObjectList{
-		&o.backingImages, &o.engines, &o.engineImages, &o.managers, &o.nodes, &o.replicas, &o.settings, &o.shards, &o.shardGroups,
+		&o.backingImages, &o.engines, &o.managers, &o.nodes, &o.replicas, &o.settings,
 		&o.shareManagers, &o.volumes, &o.attachments,
 	} {
 		s.list(ctx, group, list, client.InNamespace(s.options.Namespace))
@@ -94,12 +80,9 @@ func (s *Sim) state(o *objects) *model.State {
 
 	index(state.BackingImages, o.backingImages.Items)
 	index(state.Engines, o.engines.Items)
-	index(state.EngineImages, o.engineImages.Items)
 	index(state.InstanceManagers, o.managers.Items)
 	index(state.Nodes, o.nodes.Items)
 	index(state.Replicas, o.replicas.Items)
-	index(state.Shards, o.shards.Items)
-	index(state.ShardGroups, o.shardGroups.Items)
 	index(state.ShareManagers, o.shareManagers.Items)
 	index(state.Volumes, o.volumes.Items)
 	index(state.VolumeAttachments, o.attachments.Items)
@@ -145,24 +128,14 @@ func index[T any, P interface {
 	}
 }
 
-// claims determines which PersistentVolumeClaims and pods use the volumes.
+// claims determines which PersistentVolumeClaims use the volumes.
 func claims(o *objects) map[string]lh.KubernetesStatus {
 	claims := map[string]lh.KubernetesStatus{}
 
 	for _, pv := range o.kubeVolumes.Items {
-		status := lh.KubernetesStatus{PVName: pv.Name, PVStatus: string(pv.Status.Phase)}
-
 		if ref := pv.Spec.ClaimRef; ref != nil {
-			status.Namespace, status.PVCName = ref.Namespace, ref.Name
-
-			for i := range o.pods.Items {
-				if pod := &o.pods.Items[i]; pod.Namespace == ref.Namespace && uses(pod, ref.Name) {
-					status.WorkloadsStatus = append(status.WorkloadsStatus, workload(pod))
-				}
-			}
+			claims[pv.Spec.CSI.VolumeHandle] = lh.KubernetesStatus{Namespace: ref.Namespace, PVCName: ref.Name}
 		}
-
-		claims[pv.Spec.CSI.VolumeHandle] = status
 	}
 
 	return claims
@@ -177,13 +150,4 @@ func uses(pod *corev1.Pod, claim string) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == claim
 	})
-}
-
-func workload(pod *corev1.Pod) lh.WorkloadStatus {
-	status := lh.WorkloadStatus{PodName: pod.Name, PodStatus: string(pod.Status.Phase)}
-	if owner := metav1.GetControllerOf(pod); owner != nil {
-		status.WorkloadName, status.WorkloadType = owner.Name, owner.Kind
-	}
-
-	return status
 }

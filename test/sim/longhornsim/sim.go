@@ -3,19 +3,15 @@
 package longhornsim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	storagev1 "k8s.io/api/storage/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
@@ -33,7 +29,6 @@ const (
 
 	defaultDiskSize    = 100 << 30
 	defaultRebuildRate = 100 << 20
-	defaultDelta       = 10
 )
 
 // Options configures the simulation. Only Config is required.
@@ -50,15 +45,11 @@ type Options struct {
 	// Clock defaults to real time. A clock from k8s.io/utils/clock/testing moves only in Advance.
 	Clock clock.PassiveClock
 
-	// Pace sets how long Longhorn's work takes. Default: rebuilds copy 100 MiB a second, a reused replica needs a tenth of the data, and
-	// everything else is instant.
+	// Pace sets how long Longhorn's work takes. Default: rebuilds copy 100 MiB a second, and everything else is instant.
 	Pace model.Pace
 
-	// DiskSize is the size of disks that have no explicit size. Default: 100 GiB.
-	DiskSize int64
-
 	// Machines backs the Nodes with machines, such as a talossim.World. Without it, a node runs until its Ready condition is Unknown, and
-	// has a disk of DiskSize at every path.
+	// has a disk of 100 GiB at every path.
 	Machines Machines
 
 	// Manual disables the watches, so that the Sim reconciles only in Settle and Advance.
@@ -71,12 +62,6 @@ type Options struct {
 	// Settings override Longhorn's defaults from the start, as Helm values do.
 	Settings map[string]string
 
-	// SidecarReplicas is the number of csi-attacher and of csi-provisioner pods. Longhorn's chart runs 3. Default: none.
-	SidecarReplicas int
-
-	// ValidateKubernetesNodes sends updates of Kubernetes Nodes to the webhook, as Longhorn 1.11.0 does (longhorn#12578).
-	ValidateKubernetesNodes bool
-
 	// ExistingCRDs uses the Longhorn CRDs that are already installed in the cluster. A write by the simulator then fails if it has a field
 	// that those CRDs lack.
 	ExistingCRDs bool
@@ -88,9 +73,6 @@ type Sim struct {
 	// client is uncached and authenticates as Longhorn. user authenticates as the caller that started the simulator.
 	client client.Client
 	user   client.Client
-
-	// sizes holds the disk sizes by node and path. Returned States read it too.
-	sizes sync.Map
 
 	mu      sync.Mutex
 	reality *model.Reality
@@ -155,29 +137,15 @@ func newSim(options Options) (*Sim, error) {
 		return nil, errors.New("longhornsim: Options.Config is missing: give an administrator's access to the cluster")
 	}
 
-	if options.Namespace == "" {
-		options.Namespace = DefaultNamespace
-	}
+	options.Namespace = cmp.Or(options.Namespace, DefaultNamespace)
+	options.Pace.RebuildBytes = cmp.Or(options.Pace.RebuildBytes, defaultRebuildRate)
 
 	if options.Clock == nil {
 		options.Clock = clock.RealClock{}
 	}
 
-	if options.DiskSize == 0 {
-		options.DiskSize = defaultDiskSize
-	}
-
-	if options.Pace.RebuildBytes == 0 {
-		options.Pace.RebuildBytes = defaultRebuildRate
-	}
-
-	if options.Pace.DeltaPercent == 0 {
-		options.Pace.DeltaPercent = defaultDelta
-	}
-
 	s := &Sim{options: options}
 	s.reality = model.NewReality(options.Pace, s.mounted)
-	s.reality.SidecarReplicas = options.SidecarReplicas
 
 	if options.Machines != nil {
 		s.reality.Running = options.Machines.Running
@@ -193,38 +161,12 @@ func newSim(options Options) (*Sim, error) {
 	config.Impersonate = rest.ImpersonationConfig{UserName: s.userName(), Groups: []string{"system:masters"}}
 	config.QPS = -1
 
-	s.client, err = client.New(config, client.Options{Scheme: scheme(), Mapper: mapper()})
+	s.client, err = client.New(config, client.Options{Scheme: scheme()})
 	if options.ExistingCRDs {
 		s.client = client.WithFieldValidation(s.client, "Strict")
 	}
 
 	return s, err
-}
-
-// mapper maps the kinds that the Sim uses, which avoids discovery requests.
-func mapper() meta.RESTMapper {
-	m := meta.NewDefaultRESTMapper(nil)
-
-	for _, kind := range []string{
-		"BackingImage", "Engine", "EngineImage", "InstanceManager", "Node", "Replica", "Setting", "Shard", "ShardGroup", "ShareManager",
-		"Volume", "VolumeAttachment",
-	} {
-		m.Add(lh.GroupVersion.WithKind(kind), meta.RESTScopeNamespace)
-	}
-
-	m.Add(corev1.SchemeGroupVersion.WithKind("ServiceAccount"), meta.RESTScopeNamespace)
-
-	for _, kind := range []string{"Namespace", "Node", "PersistentVolume"} {
-		m.Add(corev1.SchemeGroupVersion.WithKind(kind), meta.RESTScopeRoot)
-	}
-
-	m.Add(corev1.SchemeGroupVersion.WithKind("Pod"), meta.RESTScopeNamespace)
-	m.Add(policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"), meta.RESTScopeNamespace)
-	m.Add(storagev1.SchemeGroupVersion.WithKind("VolumeAttachment"), meta.RESTScopeRoot)
-	m.Add(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"), meta.RESTScopeRoot)
-	m.Add(admissionregistrationv1.SchemeGroupVersion.WithKind("ValidatingWebhookConfiguration"), meta.RESTScopeRoot)
-
-	return m
 }
 
 func (s *Sim) userName() string {
@@ -385,15 +327,3 @@ func (s *Sim) Client() client.Client { return s.user }
 
 // Namespace is where Longhorn is installed.
 func (s *Sim) Namespace() string { return s.options.Namespace }
-
-// Budget returns the disruption budget of a node's instance manager, or nil.
-func (s *Sim) Budget(ctx context.Context, node string, engine lh.DataEngine) (*policyv1.PodDisruptionBudget, error) {
-	budget := &policyv1.PodDisruptionBudget{}
-
-	err := s.user.Get(ctx, client.ObjectKey{Namespace: s.options.Namespace, Name: model.InstanceManagerName(node, engine)}, budget)
-	if apierrors.IsNotFound(err) {
-		return nil, nil //nolint:nilnil // there is none
-	}
-
-	return budget, err
-}

@@ -23,7 +23,6 @@ func (s *Sim) save(ctx context.Context, before, after *model.State) error {
 	s.own(after)
 
 	for _, write := range []func() error{
-		func() error { return write(ctx, s.client, before.EngineImages, after.EngineImages) },
 		func() error { return write(ctx, s.client, before.Nodes, after.Nodes) },
 		func() error {
 			s.own(after)
@@ -34,8 +33,6 @@ func (s *Sim) save(ctx context.Context, before, after *model.State) error {
 		func() error { return write(ctx, s.client, before.Engines, after.Engines) },
 		func() error { return write(ctx, s.client, before.Replicas, after.Replicas) },
 		func() error { return write(ctx, s.client, before.VolumeAttachments, after.VolumeAttachments) },
-		func() error { return write(ctx, s.client, before.ShardGroups, after.ShardGroups) },
-		func() error { return write(ctx, s.client, before.Shards, after.Shards) },
 		func() error { return write(ctx, s.client, before.ShareManagers, after.ShareManagers) },
 		func() error { s.own(after); return write(ctx, s.client, before.Pods, after.Pods) },
 		func() error { return write(ctx, s.client, withoutStatus(before.Budgets), withoutStatus(after.Budgets)) },
@@ -76,11 +73,6 @@ func (s *Sim) own(state *model.State) {
 
 		if im := state.InstanceManagers[name]; im != nil && im.UID != "" {
 			_ = controllerutil.SetControllerReference(im, pod, s.client.Scheme()) // both are in one namespace
-		}
-
-		// The Longhorn node serves as the owner of a CSI sidecar's pod, in place of a ReplicaSet.
-		if n := state.Nodes[pod.Spec.NodeName]; n != nil && n.UID != "" && pod.Labels["app"] != "" {
-			_ = controllerutil.SetControllerReference(n, pod, s.client.Scheme()) // both are in one namespace
 		}
 
 		if sm := state.ShareManagers[pod.Labels[model.LabelShareManager]]; sm != nil && sm.UID != "" {

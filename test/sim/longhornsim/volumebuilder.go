@@ -5,7 +5,6 @@ package longhornsim
 import (
 	"context"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,15 +30,13 @@ func NewVolume(name string) *VolumeBuilder {
 	return &VolumeBuilder{spec: model.VolumeSpec{
 		Name: name, Used: 1 << 30,
 		Spec: lh.VolumeSpec{
-			Size: 10 << 30, Frontend: "blockdev", NumberOfReplicas: 3, DataEngine: lh.DataEngineV1, AccessMode: lh.AccessReadWriteOnce,
-			DataLocality: lh.DataLocalityDisabled, ReplicaAutoBalance: lh.Ignored, ReplicaSoftAntiAffinity: lh.Ignored,
-			ReplicaZoneSoftAntiAffinity: lh.Ignored, ReplicaDiskSoftAntiAffinity: lh.Ignored, OfflineRebuilding: lh.Ignored,
-			StaleReplicaTimeout: 2880, Image: model.DefaultImage,
+			Size: 10 << 30, NumberOfReplicas: 3, DataEngine: lh.DataEngineV1, AccessMode: lh.AccessReadWriteOnce,
+			DataLocality: lh.DataLocalityDisabled, OfflineRebuilding: lh.Ignored, StaleReplicaTimeout: 2880,
 		},
 	}}
 }
 
-// On places a complete replica on each node and sets the replica count to match. NODE/DISK names a disk; NODE alone means its first.
+// On places a complete replica on each node and sets the replica count to match.
 func (b *VolumeBuilder) On(nodes ...string) *VolumeBuilder {
 	b.spec.On = nodes
 	b.spec.Spec.NumberOfReplicas = len(nodes)
@@ -82,13 +79,6 @@ func (b *VolumeBuilder) AttachedTo(node string) *VolumeBuilder {
 	return b
 }
 
-// ManuallyAttachedTo attaches the volume to a node as a user does in Longhorn's UI.
-func (b *VolumeBuilder) ManuallyAttachedTo(node string) *VolumeBuilder {
-	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: "longhorn-ui", Type: lh.AttacherAPI, NodeID: node})
-
-	return b
-}
-
 // Claim gives the volume a PersistentVolume and a bound claim. The namespace must exist.
 func (b *VolumeBuilder) Claim(namespace, name string) *VolumeBuilder {
 	b.claim = claimName{namespace, name}
@@ -96,69 +86,34 @@ func (b *VolumeBuilder) Claim(namespace, name string) *VolumeBuilder {
 	return b
 }
 
-// Spec changes any field of the volume's spec.
-func (b *VolumeBuilder) Spec(change func(*lh.VolumeSpec)) *VolumeBuilder {
-	change(&b.spec.Spec)
-
-	return b
-}
-
-// Status changes status fields that the simulator does not maintain, such as for a restore, clone or expansion.
-func (b *VolumeBuilder) Status(change func(*lh.VolumeStatus)) *VolumeBuilder {
-	b.spec.Status = append(b.spec.Status, change)
-
-	return b
-}
-
-// Engine sets the data engine.
-func (b *VolumeBuilder) Engine(engine lh.DataEngine) *VolumeBuilder {
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.DataEngine = engine })
-}
-
 // Locality sets the data locality: lh.DataLocalityBestEffort, lh.DataLocalityStrictLocal.
 func (b *VolumeBuilder) Locality(locality string) *VolumeBuilder {
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.DataLocality = locality })
+	b.spec.Spec.DataLocality = locality
+
+	return b
 }
 
 // Shared makes the volume ReadWriteMany, served by a share manager.
 func (b *VolumeBuilder) Shared() *VolumeBuilder {
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.AccessMode = lh.AccessReadWriteMany })
+	b.spec.Spec.AccessMode = lh.AccessReadWriteMany
+
+	return b
 }
 
 // Selects sets the tags that nodes and disks must have.
 func (b *VolumeBuilder) Selects(nodeTags, diskTags []string) *VolumeBuilder {
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.NodeSelector, spec.DiskSelector = nodeTags, diskTags })
-}
+	b.spec.Spec.NodeSelector, b.spec.Spec.DiskSelector = nodeTags, diskTags
 
-// StaleAfter sets the timeout after which a failed replica is discarded.
-func (b *VolumeBuilder) StaleAfter(d time.Duration) *VolumeBuilder {
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.StaleReplicaTimeout = int(d.Minutes()) })
+	return b
 }
 
 // MigratingTo adds a second engine on the node to which the volume migrates.
 func (b *VolumeBuilder) MigratingTo(node string) *VolumeBuilder {
 	b.spec.MigratingTo = node
 
-	return b.Spec(func(spec *lh.VolumeSpec) {
-		spec.Migratable, spec.AccessMode, spec.MigrationNodeID = true, lh.AccessReadWriteMany, node
-	})
-}
+	b.spec.Spec.Migratable, b.spec.Spec.AccessMode, b.spec.Spec.MigrationNodeID = true, lh.AccessReadWriteMany, node
 
-// LinkedCloneOf makes the volume a linked clone, whose replicas depend on the source volume's replicas on the same nodes.
-func (b *VolumeBuilder) LinkedCloneOf(source string) *VolumeBuilder {
-	b.spec.LinkedTo = source
-
-	return b.Spec(func(spec *lh.VolumeSpec) { spec.CloneMode = "linked-clone" })
-}
-
-// Sharded splits the volume into one shard per node, some of which are parity.
-func (b *VolumeBuilder) Sharded(parity int, nodes ...string) *VolumeBuilder {
-	b.spec.On = nodes
-
-	return b.Spec(func(spec *lh.VolumeSpec) {
-		spec.NumberOfReplicas = 1
-		spec.DataLayout = &lh.DataLayout{Type: lh.LayoutSharded, DataChunks: len(nodes) - parity, ParityChunks: parity}
-	})
+	return b
 }
 
 // Create creates volumes. It returns after Longhorn's immediate reactions, without waiting for timed ones.
@@ -202,7 +157,7 @@ func (s *Sim) createClaim(ctx context.Context, b *VolumeBuilder) error {
 		size   = corev1.ResourceList{corev1.ResourceStorage: *resource.NewQuantity(b.spec.Spec.Size, resource.BinarySI)}
 		class  = "longhorn"
 		mode   = corev1.ReadWriteOnce
-		pvName = s.PersistentVolume(b.spec.Name)
+		pvName = "pvc-" + b.spec.Name
 	)
 
 	if b.spec.Spec.AccessMode == lh.AccessReadWriteMany {
@@ -221,7 +176,7 @@ func (s *Sim) createClaim(ctx context.Context, b *VolumeBuilder) error {
 	}
 
 	pv := &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: pvName, Annotations: map[string]string{namespaceAnnotation: s.options.Namespace}},
+		ObjectMeta: metav1.ObjectMeta{Name: pvName},
 		Spec: corev1.PersistentVolumeSpec{
 			Capacity: size, AccessModes: []corev1.PersistentVolumeAccessMode{mode}, StorageClassName: class,
 			PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimRetain,
@@ -252,15 +207,6 @@ func (s *Sim) createClaim(ctx context.Context, b *VolumeBuilder) error {
 	return nil
 }
 
-// PersistentVolume returns the name of the PersistentVolume that Create creates for a volume with a claim.
-func (s *Sim) PersistentVolume(volume string) string {
-	if s.options.Namespace == DefaultNamespace {
-		return "pvc-" + volume
-	}
-
-	return "pvc-" + s.options.Namespace + "-" + volume
-}
-
 // Workload creates and returns a pod that is bound to a node and uses a PersistentVolumeClaim. The pod has no controller.
 func (s *Sim) Workload(ctx context.Context, namespace, name, node, claim string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{
@@ -280,13 +226,13 @@ func (s *Sim) Workload(ctx context.Context, namespace, name, node, claim string)
 	return pod, s.Settle(ctx)
 }
 
-// CreateBackingImage creates a backing image of the given size, with a file on each disk, given as NODE/DISK or NODE.
-func (s *Sim) CreateBackingImage(ctx context.Context, name string, size int64, disks ...string) error {
+// CreateBackingImage creates a backing image of the given size, with a file on the first disk of each node.
+func (s *Sim) CreateBackingImage(ctx context.Context, name string, size int64, nodes ...string) error {
 	return s.change(ctx, func(state *model.State) error {
 		if state.BackingImages[name] != nil {
 			return nil
 		}
 
-		return state.AddBackingImage(name, size, disks)
+		return state.AddBackingImage(name, size, nodes)
 	})
 }

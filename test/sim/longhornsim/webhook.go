@@ -5,6 +5,7 @@ package longhornsim
 import (
 	"context"
 	"crypto/tls"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +15,6 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -40,50 +40,26 @@ type webhook struct {
 	sim     *Sim
 	decoder admission.Decoder
 	server  *http.Server
-	name    string
 
 	mu sync.Mutex
-	// down makes the webhook drop all requests. syncing is how many more updates of Longhorn nodes it rejects with the retryable error that
-	// their disks are syncing.
-	down    bool
+	// syncing is how many more updates of Longhorn nodes it rejects with the retryable error that their disks are syncing.
 	syncing int
 }
 
-// serving is the certificate for all webhooks in the process, because key generation would dominate the startup time.
-var serving struct {
-	sync.Mutex
-
-	certificate []byte
-	pair        tls.Certificate
-}
-
-func servingCertificate() ([]byte, tls.Certificate, error) {
-	serving.Lock()
-	defer serving.Unlock()
-
-	if serving.certificate != nil {
-		return serving.certificate, serving.pair, nil
-	}
-
+// servingCertificate returns the certificate of all webhooks in the process, because key generation would dominate the startup time.
+var servingCertificate = sync.OnceValues(func() (tls.Certificate, error) {
 	certificate, key, err := cert.GenerateSelfSignedCertKey("longhorn-admission-webhook", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
 	if err != nil {
-		return nil, tls.Certificate{}, err
+		return tls.Certificate{}, err
 	}
 
-	pair, err := tls.X509KeyPair(certificate, key)
-	if err != nil {
-		return nil, tls.Certificate{}, err
-	}
-
-	serving.certificate, serving.pair = certificate, pair
-
-	return certificate, pair, nil
-}
+	return tls.X509KeyPair(certificate, key)
+})
 
 // startWebhook serves the webhook on a loopback address and registers it. Longhorn's own writes are exempt, because the model enforces the
 // rules itself.
 func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
-	certificate, pair, err := servingCertificate()
+	pair, err := servingCertificate()
 	if err != nil {
 		return nil, err
 	}
@@ -93,10 +69,7 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 		return nil, err
 	}
 
-	w := &webhook{sim: s, decoder: admission.NewDecoder(scheme()), name: webhookName}
-	if s.options.Namespace != DefaultNamespace {
-		w.name += "-" + s.options.Namespace
-	}
+	w := &webhook{sim: s, decoder: admission.NewDecoder(scheme())}
 
 	handler, err := admission.StandaloneWebhook(&admission.Webhook{Handler: w}, admission.StandaloneOptions{})
 	if err != nil {
@@ -110,7 +83,8 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 
 	go func() { _ = w.server.ServeTLS(listener, "", "") }() // ends with stop
 
-	configuration := w.configuration("https://"+listener.Addr().String()+webhookPath, certificate)
+	ca := pem.EncodeToMemory(&pem.Block{Type: cert.CertificateBlockType, Bytes: pair.Certificate[1]})
+	configuration := w.configuration("https://"+listener.Addr().String()+webhookPath, ca)
 
 	// Delete any stale configuration from an earlier simulation.
 	if err := client.IgnoreNotFound(s.client.Delete(ctx, configuration.DeepCopy())); err != nil {
@@ -124,33 +98,33 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	return w, w.awaited(ctx)
 }
 
-// awaited waits until the API server has started to call the webhook, which it detects by the rejection of an unknown Longhorn setting.
+// awaited waits until the API server has started to call the webhook, which it detects by the rejection of an invalid Longhorn node.
 func (w *webhook) awaited(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, webhookInterval, webhookTimeout, true, func(ctx context.Context) (bool, error) {
-		setting := &lh.Setting{ObjectMeta: metav1.ObjectMeta{Namespace: w.sim.options.Namespace, Name: "unknown-to-longhorn"}}
+		node := &lh.Node{
+			ObjectMeta: metav1.ObjectMeta{Namespace: w.sim.options.Namespace, Name: "probe"},
+			Spec:       lh.NodeSpec{AllowScheduling: true, EvictionRequested: true},
+		}
 
-		return apierrors.IsInvalid(w.sim.user.Create(ctx, setting, client.DryRunAll)), nil
+		return apierrors.IsInvalid(w.sim.user.Create(ctx, node, client.DryRunAll)), nil
 	})
 }
 
 func (w *webhook) configuration(url string, ca []byte) *admissionregistrationv1.ValidatingWebhookConfiguration {
-	rule := func(group, version, resource string, operations ...admissionregistrationv1.OperationType) admissionregistrationv1.RuleWithOperations {
-		return admissionregistrationv1.RuleWithOperations{
-			Operations: operations,
-			Rule: admissionregistrationv1.Rule{
-				APIGroups: []string{group}, APIVersions: []string{version}, Resources: []string{resource},
-			},
-		}
+	// The webhook receives the requests that Longhorn's does, so that they all fail while no manager runs.
+	rule := admissionregistrationv1.RuleWithOperations{
+		Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create, admissionregistrationv1.Update},
+		Rule: admissionregistrationv1.Rule{
+			APIGroups: []string{lh.GroupVersion.Group}, APIVersions: []string{lh.GroupVersion.Version},
+			Resources: []string{"nodes", "replicas", "volumes", "volumeattachments", "instancemanagers", "settings"},
+		},
 	}
 
-	const (
-		create = admissionregistrationv1.Create
-		update = admissionregistrationv1.Update
-		remove = admissionregistrationv1.Delete
-	)
+	deletions := *rule.DeepCopy()
+	deletions.Operations, deletions.Resources = []admissionregistrationv1.OperationType{admissionregistrationv1.Delete}, []string{"nodes", "replicas", "settings"}
 
-	group, version := lh.GroupVersion.Group, lh.GroupVersion.Version
 	hook := admissionregistrationv1.ValidatingWebhook{
+		Rules:                   []admissionregistrationv1.RuleWithOperations{rule, deletions},
 		Name:                    "validator.longhorn.io",
 		ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: new(url), CABundle: ca},
 		FailurePolicy:           new(admissionregistrationv1.Fail),
@@ -163,42 +137,19 @@ func (w *webhook) configuration(url string, ca []byte) *admissionregistrationv1.
 		}},
 	}
 
-	objects := hook
-	objects.NamespaceSelector = &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: w.sim.options.Namespace}}
-	objects.Rules = []admissionregistrationv1.RuleWithOperations{
-		rule(group, version, "nodes", create, update, remove),
-		rule(group, version, "replicas", create, update, remove),
-		rule(group, version, "volumes", create, update),
-		rule(group, version, "volumeattachments", create, update),
-		rule(group, version, "instancemanagers", create, update),
-		rule(group, version, "settings", create, update, remove),
+	return &admissionregistrationv1.ValidatingWebhookConfiguration{
+		ObjectMeta: metav1.ObjectMeta{Name: webhookName}, Webhooks: []admissionregistrationv1.ValidatingWebhook{hook},
 	}
-
-	nodes := hook
-	nodes.Name = "node.validator.longhorn.io"
-	nodes.ObjectSelector = &metav1.LabelSelector{MatchLabels: w.sim.options.NodeLabels}
-	nodes.Rules = []admissionregistrationv1.RuleWithOperations{rule("", "v1", "nodes", update)}
-
-	hooks := []admissionregistrationv1.ValidatingWebhook{objects}
-	if w.sim.options.ValidateKubernetesNodes {
-		hooks = append(hooks, nodes)
-	}
-
-	return &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: w.name}, Webhooks: hooks}
 }
 
-// unlessDown drops connections while the webhook is down, like a Service without pods.
+// unlessDown drops connections while no longhorn-manager runs, like a Service without pods.
 func (w *webhook) unlessDown(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
-		w.mu.Lock()
-		down := w.down
-		w.mu.Unlock()
-
 		w.sim.noting.Lock()
 		settled := w.sim.settled
 		w.sim.noting.Unlock()
 
-		if down || (settled != nil && !settled.WebhookServed()) {
+		if settled != nil && !settled.WebhookServed() {
 			panic(http.ErrAbortHandler)
 		}
 
@@ -210,7 +161,7 @@ func (w *webhook) stop(c client.Client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
-	configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: w.name}}
+	configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: webhookName}}
 
 	return errors.Join(client.IgnoreNotFound(c.Delete(ctx, configuration)), w.server.Close())
 }
@@ -244,61 +195,21 @@ func answer(code int32, reason metav1.StatusReason, message string) admission.Re
 	}}
 }
 
+// validate applies the rules that Ichor's writes can break.
 func (w *webhook) validate(state *model.State, request admission.Request) error {
-	creates, deletes := request.Operation == admissionv1.Create, request.Operation == admissionv1.Delete
-
 	switch {
-	case request.Resource.Group == "":
-		old, kube, err := decode[corev1.Node](w.decoder, request)
-		if err != nil {
-			return err
-		}
-
-		return state.CheckKubernetesNode(old, kube)
 	case request.Resource.Resource == "nodes":
 		return w.judgeNode(state, request)
-	case request.Resource.Resource == "replicas":
-		old, r, err := decode[lh.Replica](w.decoder, request)
-
-		switch {
-		case err != nil:
-			return err
-		case deletes:
-			return state.CheckReplicaDeletion(old)
-		}
-
-		return state.CheckReplica(old, r)
-	case request.Resource.Resource == "volumes":
-		old, v, err := decode[lh.Volume](w.decoder, request)
+	case request.Resource.Resource == "replicas" && request.Operation == admissionv1.Delete:
+		old, _, err := decode[lh.Replica](w.decoder, request)
 		if err != nil {
 			return err
 		}
 
-		return state.CheckVolume(old, v)
-	case request.Resource.Resource == "volumeattachments":
-		old, va, err := decode[lh.VolumeAttachment](w.decoder, request)
-		if err != nil {
-			return err
-		}
-
-		return state.CheckAttachment(old, va)
-	case request.Resource.Resource == "instancemanagers":
-		_, im, err := decode[lh.InstanceManager](w.decoder, request)
-		if err != nil {
-			return err
-		}
-
-		return state.CheckInstanceManager(im)
-	case deletes:
-		return state.CheckSettingDeletion(request.Name)
+		return state.CheckReplicaDeletion(old)
 	}
 
-	_, setting, err := decode[lh.Setting](w.decoder, request)
-	if err != nil {
-		return err
-	}
-
-	return state.CheckSetting(setting.Name, setting.Value, creates)
+	return nil
 }
 
 func (w *webhook) judgeNode(state *model.State, request admission.Request) error {
@@ -309,7 +220,7 @@ func (w *webhook) judgeNode(state *model.State, request admission.Request) error
 
 	switch request.Operation {
 	case admissionv1.Create:
-		return state.CheckNodeCreation(n)
+		return state.CheckNodeUpdate(&lh.Node{}, n)
 	case admissionv1.Delete:
 		return state.CheckNodeDeletion(old)
 	case admissionv1.Update, admissionv1.Connect:

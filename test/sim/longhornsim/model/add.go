@@ -5,7 +5,6 @@ package model
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -18,8 +17,7 @@ type VolumeSpec struct {
 	Spec lh.VolumeSpec
 	// Used is how many bytes are in use.
 	Used int64
-	// On lists where the volume's replicas or shards are: NODE/DISK, or NODE for the node's first disk. If On is empty, the simulated
-	// scheduler places them.
+	// On lists the nodes whose first disks hold the volume's replicas. If On is empty, the simulated scheduler places them.
 	On []string
 	// Failed lists the nodes in On whose replicas have failed.
 	Failed []string
@@ -29,30 +27,16 @@ type VolumeSpec struct {
 	Tickets []lh.AttachmentTicket
 	// MigratingTo is the node to which the volume is migrating, where a second engine runs.
 	MigratingTo string
-	// LinkedTo is the source volume of a linked clone. The clone's replicas depend on the source's replicas.
-	LinkedTo string
-	// Status lists functions that modify the volume's status after everything else is set.
-	Status []func(*lh.VolumeStatus)
 }
 
-// AddVolume adds the described volume, subject to the webhook's rules.
+// AddVolume adds the described volume.
 func (s *State) AddVolume(spec VolumeSpec) error {
 	if s.Volumes[spec.Name] != nil {
 		return fmt.Errorf("there is one of this name already")
 	}
 
 	v := &lh.Volume{ObjectMeta: metav1.ObjectMeta{Name: spec.Name, Namespace: s.Namespace}, Spec: spec.Spec}
-	if err := s.CheckVolume(nil, v); err != nil {
-		return err
-	}
-
-	v.Status = lh.VolumeStatus{
-		State: lh.VolumeDetached, Robustness: lh.RobustnessUnknown, CurrentImage: v.Spec.Image, ActualSize: spec.Used,
-		IsStandby: v.Spec.Standby,
-	}
-	for _, change := range spec.Status {
-		change(&v.Status)
-	}
+	v.Status = lh.VolumeStatus{State: lh.VolumeDetached, Robustness: lh.RobustnessUnknown, ActualSize: spec.Used}
 
 	s.Volumes[v.Name] = v
 	s.ensureAttachment(v)
@@ -71,10 +55,6 @@ func (s *State) AddVolume(spec VolumeSpec) error {
 		return nil
 	}
 
-	if sharded(v) {
-		return s.addShards(v, spec.On)
-	}
-
 	e := s.newVolumeEngine(v)
 
 	if spec.MigratingTo != "" {
@@ -85,8 +65,8 @@ func (s *State) AddVolume(spec VolumeSpec) error {
 		s.Engines[second.Name] = second
 	}
 
-	for i, place := range spec.On {
-		if err := s.addReplicaAt(v, e, spec, i, place); err != nil {
+	for i, node := range spec.On {
+		if err := s.addReplicaAt(v, e, spec, i, node); err != nil {
 			return err
 		}
 	}
@@ -94,16 +74,15 @@ func (s *State) AddVolume(spec VolumeSpec) error {
 	return nil
 }
 
-func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int, place string) error {
-	node, uuid, at, err := s.placeNamed(place)
+func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int, node string) error {
+	uuid, err := s.firstDisk(node)
 	if err != nil {
 		return err
 	}
 
 	r := newReplica(v, e, "")
 	r.Name, r.Namespace = v.Name+"-r-"+digest(v.Name, fmt.Sprint(i))[:8], s.Namespace
-	r.Spec.NodeID, r.Spec.DiskID, r.Spec.DiskPath = node, uuid, at
-	r.Spec.DataDirectoryName = v.Name + "-" + digest("directory", r.Name)[:8]
+	r.Spec.NodeID, r.Spec.DiskID = node, uuid
 	setLabels(r)
 
 	if !spec.NeverUsed {
@@ -114,78 +93,45 @@ func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int,
 		r.Spec.FailedAt, r.Spec.LastFailedAt = s.stamp(), s.stamp()
 	}
 
-	if spec.LinkedTo != "" {
-		for _, source := range s.replicasOf(spec.LinkedTo) {
-			if source.Spec.NodeID == node {
-				r.Spec.LinkedCloneSrcReplicaName = source.Name
-			}
-		}
-	}
-
 	s.Replicas[r.Name] = r
 
 	return nil
 }
 
-// placeNamed finds a disk by NODE/DISK, or the first disk of NODE.
-func (s *State) placeNamed(place string) (node, uuid, at string, err error) {
-	node, name, named := strings.Cut(place, "/")
-
+// firstDisk returns the UUID of a node's first disk.
+func (s *State) firstDisk(node string) (string, error) {
 	n := s.Nodes[node]
 	if n == nil {
-		return "", "", "", fmt.Errorf("there is no node %s", node)
+		return "", fmt.Errorf("there is no node %s", node)
 	}
 
-	names := sortedKeys(n.Status.DiskStatus)
-	if !named && len(names) > 0 {
-		name = names[0]
+	disks := sorted(n.Status.DiskStatus)
+	if len(disks) == 0 || disks[0].DiskUUID == "" {
+		return "", fmt.Errorf("node %s has no disk that was ready", node)
 	}
 
-	status := n.Status.DiskStatus[name]
-	if status.DiskUUID == "" {
-		return "", "", "", fmt.Errorf("node %s has no disk %q that was ready; it has %v", node, name, names)
-	}
-
-	return node, status.DiskUUID, n.Spec.Disks[name].Path, nil
+	return disks[0].DiskUUID, nil
 }
 
-func (s *State) addShards(v *lh.Volume, places []string) error {
-	for i, place := range places {
-		node, uuid, _, err := s.placeNamed(place)
-		if err != nil {
-			return err
-		}
-
-		name := fmt.Sprintf("%s-shard-%d", v.Name, i)
-		s.Shards[name] = &lh.Shard{
-			ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: map[string]string{labelVolume: v.Name}},
-			Spec:       lh.ShardSpec{NodeID: node, DiskUUID: uuid, ShardGroupName: v.Name, SlotIndex: i},
-			Status:     lh.ShardStatus{State: lh.ShardNormal},
-		}
-	}
-
-	return nil
-}
-
-// AddBackingImage adds a backing image with a complete copy on each of the given disks.
-func (s *State) AddBackingImage(name string, size int64, places []string) error {
+// AddBackingImage adds a backing image with a complete copy on the first disk of each node.
+func (s *State) AddBackingImage(name string, size int64, nodes []string) error {
 	image := &lh.BackingImage{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace},
 		Spec: lh.BackingImageSpec{
-			SourceType: "download", MinNumberOfCopies: max(1, len(places)), DataEngine: lh.DataEngineV1,
-			DiskFileSpecMap: map[string]lh.BackingImageDiskFileSpec{},
+			MinNumberOfCopies: max(1, len(nodes)),
+			DiskFileSpecMap:   map[string]lh.BackingImageDiskFileSpec{},
 		},
-		Status: lh.BackingImageStatus{Size: size, RealSize: size, DiskFileStatusMap: map[string]lh.BackingImageDiskFileStatus{}},
+		Status: lh.BackingImageStatus{RealSize: size, DiskFileStatusMap: map[string]lh.BackingImageDiskFileStatus{}},
 	}
 
-	for _, place := range places {
-		_, uuid, _, err := s.placeNamed(place)
+	for _, node := range nodes {
+		uuid, err := s.firstDisk(node)
 		if err != nil {
 			return err
 		}
 
-		image.Spec.DiskFileSpecMap[uuid] = lh.BackingImageDiskFileSpec{DataEngine: lh.DataEngineV1}
-		image.Status.DiskFileStatusMap[uuid] = lh.BackingImageDiskFileStatus{State: lh.FileReady, Progress: 100}
+		image.Spec.DiskFileSpecMap[uuid] = lh.BackingImageDiskFileSpec{}
+		image.Status.DiskFileStatusMap[uuid] = lh.BackingImageDiskFileStatus{State: lh.FileReady}
 	}
 
 	s.BackingImages[name] = image

@@ -3,7 +3,6 @@
 package model
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 // priorities ranks tickets by attacher type. Source: k8s/pkg/apis/longhorn/v1beta2/volumeattachment.go.
 var priorities = map[string]int{
 	lh.AttacherAPI: 1000, lh.AttacherCSI: 900, lh.AttacherShareManager: 900,
-	lh.AttacherEviction: 800, lh.AttacherRebuilding: 800, lh.AttacherBackup: 800, lh.AttacherSnapshot: 800,
+	lh.AttacherEviction: 800, lh.AttacherRebuilding: 800,
 }
 
 // salvageWindow is Longhorn's AutoSalvageTimeLimit. When all replicas of a volume have failed, only those that failed within this time of
@@ -50,8 +49,6 @@ func (s *State) syncAttachments() {
 			continue
 		}
 
-		s.dropManualTickets(va)
-
 		best, here := s.ranked(v, va)
 
 		switch {
@@ -76,7 +73,7 @@ func (s *State) syncAttachments() {
 				va.Status.AttachmentTicketStatuses = map[string]lh.AttachmentTicketStatus{}
 			}
 
-			va.Status.AttachmentTicketStatuses[id] = lh.AttachmentTicketStatus{ID: id, Satisfied: satisfied, Generation: ticket.Generation}
+			va.Status.AttachmentTicketStatuses[id] = lh.AttachmentTicketStatus{ID: id, Satisfied: satisfied}
 		}
 	}
 }
@@ -102,17 +99,6 @@ func (s *State) ranked(v *lh.Volume, va *lh.VolumeAttachment) (best *lh.Attachme
 	return best, here
 }
 
-// dropManualTickets detaches manually attached volumes from a cordoned node, if the setting is enabled (longhorn#9183).
-func (s *State) dropManualTickets(va *lh.VolumeAttachment) {
-	if !s.on(SettingDetachManuallyAttached) {
-		return
-	}
-
-	maps.DeleteFunc(va.Spec.AttachmentTickets, func(_ string, ticket lh.AttachmentTicket) bool {
-		return ticket.Type == lh.AttacherAPI && s.cordoned(ticket.NodeID)
-	})
-}
-
 // syncState moves a volume between detached and attached. Source: reconcileAttachDetachStateMachine.
 func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
 	switch {
@@ -124,7 +110,7 @@ func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
 	case v.Status.State == lh.VolumeAttaching && v.Spec.NodeID == v.Status.CurrentNodeID:
 		s.open(v, e)
 	case v.Status.State == lh.VolumeAttached && s.stillAttached(v, e):
-		v.Status.FrontendDisabled = v.Spec.DisableFrontend
+		// The volume stays attached.
 	case v.Status.State == lh.VolumeDetached:
 		if v.Status.Robustness != lh.RobustnessFaulted {
 			v.Status.Robustness = lh.RobustnessUnknown
@@ -142,13 +128,13 @@ func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 		return false
 	}
 
-	return s.runs(e.Name) || !s.alive(v.Status.CurrentNodeID)
+	return s.runs(e.Name) || !s.Alive(v.Status.CurrentNodeID)
 }
 
 // open performs the attachment of a volume: it starts the replicas that can start, marks the others as failed, and starts the engine once
 // the replicas run.
 func (s *State) open(v *lh.Volume, e *lh.Engine) {
-	if !s.alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID, v.Spec.DataEngine) || s.Reality.Faults.AttachStuck[v.Name] {
+	if !s.Alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID) {
 		return
 	}
 
@@ -170,13 +156,12 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 
 	e.Spec.NodeID, e.Spec.DesireState = v.Spec.NodeID, lh.InstanceRunning
 	e.Status.InstanceManagerName, e.Status.OwnerID = InstanceManagerName(v.Spec.NodeID, v.Spec.DataEngine), v.Spec.NodeID
-	e.Status.CurrentState, e.Status.Started, e.Status.CurrentSize = lh.InstanceRunning, true, v.Spec.Size
-	e.Status.CurrentImage = v.Spec.Image
+	e.Status.CurrentState = lh.InstanceRunning
 	s.Reality.unpolled[e.Name] = s.Now.Add(s.Reality.Pace.EnginePoll)
 	s.Reality.processes[e.Name] = process{node: v.Spec.NodeID, engine: v.Spec.DataEngine}
 	delete(s.Reality.attaching, v.Name)
 
-	v.Status.State, v.Status.CurrentImage = lh.VolumeAttached, v.Spec.Image
+	v.Status.State = lh.VolumeAttached
 	if v.Status.ActualSize == 0 {
 		v.Status.ActualSize = v.Spec.Size / 10
 	}
@@ -219,7 +204,7 @@ func (s *State) launchable(r *lh.Replica) bool {
 }
 
 func (s *State) nodeLaunches(r *lh.Replica) bool {
-	return s.alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine)
+	return s.Alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.instanceManagerReady(r.Spec.NodeID)
 }
 
 // hangs reports whether a replica neither starts nor fails, because its node has no disk with its UUID. Source:
@@ -240,14 +225,10 @@ func (s *State) awaitsManager(r *lh.Replica) bool {
 
 // close stops a volume's engine, and then its replicas.
 func (s *State) close(v *lh.Volume, e *lh.Engine) {
-	if s.runs(e.Name) && s.Reality.Faults.EngineStuck[v.Name] {
-		return
-	}
-
 	s.Reality.Kill(e.Name)
 	e.Spec.NodeID, e.Spec.DesireState = "", lh.InstanceStopped
-	e.Status.CurrentState, e.Status.Started, e.Status.InstanceManagerName = lh.InstanceStopped, false, ""
-	e.Status.ReplicaModeMap, e.Status.RebuildStatus, e.Status.CurrentReplicaAddressMap = nil, nil, nil
+	e.Status.CurrentState, e.Status.InstanceManagerName = lh.InstanceStopped, ""
+	e.Status.ReplicaModeMap, e.Status.RebuildStatus = nil, nil
 
 	for _, r := range s.replicasOf(v.Name) {
 		r.Spec.DesireState = lh.InstanceStopped
@@ -291,12 +272,8 @@ func (s *State) salvage(v *lh.Volume, e *lh.Engine) {
 		s.close(v, e)
 	}
 
-	if !s.on(SettingAutoSalvage) || v.Status.State != lh.VolumeDetached || v.Status.IsStandby || v.Status.RestoreRequired {
-		return
-	}
-
-	if s.revive(replicas) {
-		v.Status.Robustness, v.Status.RemountRequestedAt = lh.RobustnessUnknown, s.stamp()
+	if v.Status.State == lh.VolumeDetached && s.revive(replicas) {
+		v.Status.Robustness = lh.RobustnessUnknown
 	}
 }
 
@@ -348,7 +325,7 @@ func firstAttachment(replicas []*lh.Replica) bool {
 func (s *State) syncRebuildingTickets() {
 	for _, v := range sorted(s.Volumes) {
 		va := s.VolumeAttachments[v.Name]
-		if va == nil || sharded(v) {
+		if va == nil {
 			continue
 		}
 
@@ -364,8 +341,9 @@ func (s *State) syncRebuildingTickets() {
 }
 
 func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
-	e := s.engineOf(v.Name)
-	if !s.override(SettingOfflineRebuilding, v.Spec.OfflineRebuilding) || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || e == nil {
+	enabled := v.Spec.OfflineRebuilding == lh.Enabled || (v.Spec.OfflineRebuilding != lh.Disabled && s.on(SettingOfflineRebuilding))
+
+	if !enabled || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || s.engineOf(v.Name) == nil {
 		return false
 	}
 
@@ -381,7 +359,7 @@ func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
 	degraded := healthy > 0 && healthy < v.Spec.NumberOfReplicas
 
 	if v.Status.State == lh.VolumeDetached {
-		return degraded && (s.reuse(v, "") != nil || len(s.candidates(newReplica(v, e, ""), replicas, v)) > 0)
+		return degraded && (s.reuse(v, "") != nil || len(s.candidates(v, "")) > 0)
 	}
 
 	return attachedForIt && degraded && isTrue(v.Status.Conditions, lh.VolumeConditionScheduled)

@@ -10,41 +10,23 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// sidecars lists the CSI sidecars whose pods Longhorn protects with a PodDisruptionBudget while any volume is attached.
-var sidecars = []string{"csi-attacher", "csi-provisioner"}
-
-// syncBudgets maintains the disruption budgets. Source: controller/instance_manager_controller.go, syncInstanceManagerPDB;
-// controller/volume_controller.go and controller/kubernetes_pdb_controller.go for the sidecars'.
+// syncBudgets maintains the disruption budgets. Source: controller/instance_manager_controller.go, syncInstanceManagerPDB.
 func (s *State) syncBudgets() {
 	for _, im := range sorted(s.InstanceManagers) {
-		s.syncBudget(im)
-	}
-
-	attached := false
-	for _, v := range s.Volumes {
-		attached = attached || v.Status.State != lh.VolumeDetached
-	}
-
-	for _, name := range sidecars {
-		if !attached {
-			delete(s.Budgets, name)
-		} else if s.Budgets[name] == nil {
-			s.Budgets[name] = s.newBudget(name, map[string]string{"app": name})
+		kube := s.KubeNodes[im.Spec.NodeID]
+		if im.Status.CurrentState != lh.ManagerRunning || kube == nil {
+			continue
 		}
-	}
-}
 
-func (s *State) syncBudget(im *lh.InstanceManager) {
-	kube := s.KubeNodes[im.Spec.NodeID]
-	if im.Status.CurrentState != lh.ManagerRunning || kube == nil {
-		return
-	}
-
-	switch wanted := !kube.Spec.Unschedulable && !s.on(SettingClusterAutoscaler); {
-	case !wanted && s.mayDeleteBudget(im):
-		delete(s.Budgets, im.Name)
-	case s.Budgets[im.Name] == nil && !kube.Spec.Unschedulable:
-		s.Budgets[im.Name] = s.newBudget(im.Name, im.Labels)
+		switch {
+		case kube.Spec.Unschedulable && s.mayDeleteBudget(im):
+			delete(s.Budgets, im.Name)
+		case !kube.Spec.Unschedulable && s.Budgets[im.Name] == nil:
+			s.Budgets[im.Name] = &policyv1.PodDisruptionBudget{
+				ObjectMeta: metav1.ObjectMeta{Name: im.Name, Namespace: s.Namespace, Labels: map[string]string{LabelManagedBy: ManagerApp}},
+				Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: im.Labels}},
+			}
+		}
 	}
 }
 
@@ -54,14 +36,9 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 	node := im.Spec.NodeID
 
 	for _, other := range s.InstanceManagers {
-		if other.Spec.NodeID == node && len(other.Status.InstanceEngines)+len(other.Status.InstanceEngineFrontends) > 0 {
+		if other.Spec.NodeID == node && len(other.Status.InstanceEngines) > 0 {
 			return false
 		}
-	}
-
-	policy := s.setting(SettingNodeDrainPolicy, lh.DataEngineV1)
-	if policy == DrainAlwaysAllow {
-		return true
 	}
 
 	for _, r := range sorted(s.Replicas) {
@@ -69,14 +46,10 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 			continue
 		}
 
-		if policy == DrainBlockForEviction {
-			return false
-		}
-
 		stopped := r.Spec.DesireState == lh.InstanceStopped && r.Status.CurrentState == lh.InstanceStopped
 		unused := r.Spec.HealthyAt == "" && r.Spec.FailedAt == ""
 
-		if policy == DrainAllowIfStopped && stopped {
+		if s.setting(SettingNodeDrainPolicy) == DrainAllowIfStopped && stopped {
 			continue
 		}
 
@@ -90,11 +63,29 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 	return true
 }
 
-func (s *State) newBudget(name string, labels map[string]string) *policyv1.PodDisruptionBudget {
-	one := intstr.FromInt32(1)
+// protectedElsewhere reports whether a volume has a healthy replica on another uncordoned node whose instance manager runs and has a
+// disruption budget. The result is unknown if a healthy replica's Kubernetes Node is missing: Longhorn then returns an error, and the
+// caller stops (longhorn#10833). Source: datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO.
+func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) {
+	for _, r := range s.replicasOf(volume) {
+		if r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
+			continue
+		}
 
-	return &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: map[string]string{LabelManagedBy: "longhorn-manager"}},
-		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: &one, Selector: &metav1.LabelSelector{MatchLabels: labels}},
+		kube := s.KubeNodes[r.Spec.NodeID]
+		if kube == nil {
+			return false, false
+		}
+
+		im := s.instanceManager(r.Spec.NodeID)
+		if kube.Spec.Unschedulable || im == nil || im.Status.CurrentState != lh.ManagerRunning || s.Budgets[im.Name] == nil {
+			continue
+		}
+
+		if r.Spec.NodeID != node {
+			elsewhere = true
+		}
 	}
+
+	return elsewhere, true
 }

@@ -15,10 +15,6 @@ const roundAvailable = 100 << 20
 // syncDisks updates the status of a node's disks. Only the node's own manager does that.
 // Source: controller/node_controller.go, syncDiskStatus.
 func (s *State) syncDisks(n *lh.Node) {
-	if s.Reality.Faults.DisksUnsynced[n.Name] {
-		return
-	}
-
 	if n.Status.DiskStatus == nil {
 		n.Status.DiskStatus = map[string]lh.DiskStatus{}
 	}
@@ -49,7 +45,7 @@ func (s *State) markDisksNotReady(n *lh.Node) {
 
 func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 	spec := n.Spec.Disks[name]
-	d, uuid, size, there := s.Reality.physical(n.Name, spec.Path)
+	uuid, size, there := s.Reality.physical(n.Name, spec.Path)
 
 	switch {
 	case !there:
@@ -59,14 +55,8 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 		s.setDisk(status, lh.ConditionReady, lh.ConditionFalse, lh.ReasonDiskFilesystemChanged,
 			fmt.Sprintf("Disk %s(%s) on node %s is not ready: record diskUUID doesn't match the one on the disk", name, spec.Path, n.Name))
 	default:
-		status.DiskUUID, status.DiskName, status.DiskPath, status.Type = uuid, name, spec.Path, spec.Type
-		if spec.Type == lh.DiskFilesystem {
-			status.FSType = "xfs"
-		}
-
-		status.StorageMaximum = size
-		status.StorageAvailable = max(0, size-d.other-s.stored(uuid)) / roundAvailable * roundAvailable
-		status.InstanceManagerName = InstanceManagerName(n.Name, engineOfDisk(spec))
+		status.DiskUUID, status.Type, status.StorageMaximum = uuid, spec.Type, size
+		status.StorageAvailable = max(0, size-s.stored(uuid)) / roundAvailable * roundAvailable
 		s.setDisk(status, lh.ConditionReady, lh.ConditionTrue, "", fmt.Sprintf("Disk %s(%s) on node %s is ready", name, spec.Path, n.Name))
 	}
 
@@ -78,7 +68,7 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 		return
 	}
 
-	s.account(n, spec, status)
+	s.account(n, status)
 
 	if why := s.space(spec, status).refuses(0, 0); why != "" {
 		s.setDisk(status, lh.ConditionSchedulable, lh.ConditionFalse, lh.ReasonDiskPressure,
@@ -90,7 +80,7 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 
 // account records in a disk's status the replicas scheduled to it and their total size. Replicas are matched by the disk's UUID, regardless
 // of which node has the disk.
-func (s *State) account(n *lh.Node, spec lh.DiskSpec, status *lh.DiskStatus) {
+func (s *State) account(n *lh.Node, status *lh.DiskStatus) {
 	status.StorageScheduled, status.ScheduledReplica, status.ScheduledBackingImage = 0, nil, nil
 
 	for _, r := range sorted(s.Replicas) {
@@ -98,7 +88,7 @@ func (s *State) account(n *lh.Node, spec lh.DiskSpec, status *lh.DiskStatus) {
 			continue
 		}
 
-		r.Spec.NodeID, r.Spec.DiskPath = n.Name, spec.Path
+		r.Spec.NodeID = n.Name
 		status.StorageScheduled += r.Spec.VolumeSize
 
 		if status.ScheduledReplica == nil {
@@ -154,14 +144,6 @@ func (s *State) stored(uuid string) int64 {
 func (s *State) setDisk(status *lh.DiskStatus, conditionType string, value lh.ConditionStatus, reason, message string) {
 	status.Conditions = lh.SetCondition(status.Conditions,
 		lh.Condition{Type: conditionType, Status: value, Reason: reason, Message: message}, s.stamp())
-}
-
-func engineOfDisk(spec lh.DiskSpec) lh.DataEngine {
-	if spec.Type == lh.DiskBlock {
-		return lh.DataEngineV2
-	}
-
-	return lh.DataEngineV1
 }
 
 // space holds the disk figures that the scheduler uses.

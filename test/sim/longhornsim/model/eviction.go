@@ -3,10 +3,12 @@
 package model
 
 import (
+	"slices"
+
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// syncEvictionRequests propagates eviction requests from nodes, disks and the drain policy to replicas and backing image files. Each node's
+// syncEvictionRequests propagates eviction requests from nodes to replicas and backing image files. Each node's
 // own manager does that, so nothing changes on a node that is down. Source: controller/node_controller.go, syncReplicaEvictionRequested and
 // syncBackingImageEvictionRequested.
 func (s *State) syncEvictionRequests() {
@@ -15,22 +17,12 @@ func (s *State) syncEvictionRequests() {
 			continue
 		}
 
-		n.Status.AutoEvicting = false
-		nodeEvicts := s.evictionStarted(n)
+		requested := s.evictionStarted(n)
 
-		for _, name := range sortedKeys(n.Status.DiskStatus) {
-			spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
-			requested := nodeEvicts || spec.EvictionRequested
-
-			for replica := range status.ScheduledReplica {
-				r := s.Replicas[replica]
-				if r == nil {
-					continue
-				}
-
-				r.Spec.EvictionRequested = s.shouldEvict(n, requested, r)
-				if r.Spec.EvictionRequested && !requested {
-					n.Status.AutoEvicting = true
+		for _, status := range n.Status.DiskStatus {
+			for name := range status.ScheduledReplica {
+				if r := s.Replicas[name]; r != nil {
+					r.Spec.EvictionRequested = requested && !s.downOrDeleted(n.Name)
 				}
 			}
 
@@ -55,32 +47,6 @@ func (s *State) evictionStarted(n *lh.Node) bool {
 	return s.due(starts[n.Name])
 }
 
-// shouldEvict reports whether a replica must leave its disk. Source: controller/node_controller.go, shouldEvictReplica.
-func (s *State) shouldEvict(n *lh.Node, requested bool, r *lh.Replica) bool {
-	if s.downOrDeleted(n.Name) {
-		return false
-	}
-
-	if requested {
-		return true
-	}
-
-	if !s.cordoned(n.Name) {
-		return false
-	}
-
-	switch s.setting(SettingNodeDrainPolicy, lh.DataEngineV1) {
-	case DrainBlockForEviction:
-		return true
-	case DrainBlockForEvictionIfLastR:
-		elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, n.Name)
-
-		return known && !elsewhere
-	}
-
-	return false
-}
-
 func (s *State) requestFileEviction(uuid string, requested bool) {
 	for _, image := range s.BackingImages {
 		if file, here := image.Spec.DiskFileSpecMap[uuid]; here {
@@ -88,33 +54,6 @@ func (s *State) requestFileEviction(uuid string, requested bool) {
 			image.Spec.DiskFileSpecMap[uuid] = file
 		}
 	}
-}
-
-// protectedElsewhere reports whether a volume has a healthy replica on another uncordoned node whose instance manager runs and has a
-// disruption budget. The result is unknown if a healthy replica's Kubernetes Node is missing: Longhorn then returns an error, and the
-// caller stops (longhorn#10833). Source: datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO.
-func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) {
-	for _, r := range s.replicasOf(volume) {
-		if r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
-			continue
-		}
-
-		kube := s.KubeNodes[r.Spec.NodeID]
-		if kube == nil {
-			return false, false
-		}
-
-		im := s.instanceManager(r.Spec.NodeID, r.Spec.DataEngine)
-		if kube.Spec.Unschedulable || im == nil || im.Status.CurrentState != lh.ManagerRunning || s.Budgets[im.Name] == nil {
-			continue
-		}
-
-		if r.Spec.NodeID != node {
-			elsewhere = true
-		}
-	}
-
-	return elsewhere, true
 }
 
 // syncEvictionTickets attaches detached volumes that have replicas to evict, if each has a target disk. Otherwise the volume silently stays
@@ -130,13 +69,9 @@ func (s *State) syncEvictionTickets() {
 
 		switch {
 		case !s.wantsEvictionTicket(v):
-			if !s.Reality.Faults.TicketStays[v.Name] {
-				delete(va.Spec.AttachmentTickets, id)
-			}
+			delete(va.Spec.AttachmentTickets, id)
 		case va.Spec.AttachmentTickets[id].NodeID != v.Status.OwnerID:
-			setTicket(va, lh.AttachmentTicket{
-				ID: id, Type: lh.AttacherEviction, NodeID: v.Status.OwnerID, Parameters: map[string]string{"disableFrontend": "any"},
-			})
+			setTicket(va, lh.AttachmentTicket{ID: id, Type: lh.AttacherEviction, NodeID: v.Status.OwnerID})
 		}
 	}
 }
@@ -152,7 +87,7 @@ func (s *State) wantsEvictionTicket(v *lh.Volume) bool {
 
 		evicting = true
 
-		if evictionIsUseless(v) || (!s.hasPendingReplica(replicas) && len(s.candidates(r, replicas, v)) == 0) {
+		if evictionIsUseless(v) || (!s.hasPendingReplica(replicas) && len(s.candidates(v, r.Spec.HardNodeAffinity)) == 0) {
 			return false
 		}
 	}
@@ -167,21 +102,13 @@ func evictionIsUseless(v *lh.Volume) bool {
 
 // hasPendingReplica reports whether a new replica is already being built.
 func (s *State) hasPendingReplica(replicas []*lh.Replica) bool {
-	for _, r := range replicas {
-		if r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" && r.Spec.NodeID != "" {
-			return true
-		}
-	}
-
-	return false
+	return slices.ContainsFunc(replicas, func(r *lh.Replica) bool {
+		return r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" && r.Spec.NodeID != ""
+	})
 }
 
 // evict adds a replica to a healthy volume that has replicas to evict. Source: controller/volume_controller.go, EvictReplicas.
 func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, healthy int) {
-	if evictionIsUseless(v) && v.Spec.DataEngine == lh.DataEngineV2 {
-		return
-	}
-
 	for _, r := range replicas {
 		if r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" {
 			return // one at a time
@@ -193,7 +120,7 @@ func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, health
 	}
 
 	if healthy < v.Spec.NumberOfReplicas {
-		// For a strict-local V1 volume, Longhorn pins the replacement replica to the node being evicted, so the replacement is never
+		// For a strict-local volume, Longhorn pins the replacement replica to the node being evicted, so the replacement is never
 		// scheduled.
 		affinity := ""
 		if evictionIsUseless(v) {

@@ -4,7 +4,6 @@ package model
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,30 +32,26 @@ func InstanceManagerName(node string, engine lh.DataEngine) string {
 	return "instance-manager-" + digest("instance-manager", node, string(engine))[:32]
 }
 
-func instanceManagerLabels(node string, engine lh.DataEngine) map[string]string {
-	return map[string]string{
-		LabelComponent: ComponentInstanceManager, LabelNode: node, LabelInstanceManagerType: lh.InstanceManagerAllInOne,
-		LabelDataEngine: string(engine), LabelManagedBy: "longhorn-manager", labelImage: "imi-" + digest(instanceManagerImage)[:8],
+func (s *State) newInstanceManager(name, node, image string) *lh.InstanceManager {
+	return &lh.InstanceManager{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: instanceManagerLabels(node, image)},
+		Spec:       lh.InstanceManagerSpec{NodeID: node, Type: lh.InstanceManagerAllInOne, DataEngine: lh.DataEngineV1, Image: image},
 	}
 }
 
-// syncInstanceManagers keeps an instance manager, with its pod, for each node and data engine. Source:
+func instanceManagerLabels(node, image string) map[string]string {
+	return map[string]string{
+		LabelComponent: ComponentInstanceManager, LabelNode: node, LabelInstanceManagerType: lh.InstanceManagerAllInOne,
+		LabelDataEngine: string(lh.DataEngineV1), LabelManagedBy: ManagerApp, labelImage: "imi-" + digest(image)[:8],
+	}
+}
+
+// syncInstanceManagers keeps an instance manager, with its pod, for each node. Source:
 // controller/node_controller.go, syncInstanceManagers; controller/instance_manager_controller.go, syncStatusWithPod and handlePod.
 func (s *State) syncInstanceManagers() {
 	for _, n := range sorted(s.Nodes) {
-		if !s.managerUp(n.Name) {
-			continue
-		}
-
-		for _, engine := range []lh.DataEngine{lh.DataEngineV1, lh.DataEngineV2} {
-			if name := InstanceManagerName(n.Name, engine); s.InstanceManagers[name] == nil && s.engineWanted(n.Name, engine) {
-				s.InstanceManagers[name] = &lh.InstanceManager{
-					ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: instanceManagerLabels(n.Name, engine)},
-					Spec: lh.InstanceManagerSpec{
-						NodeID: n.Name, Type: lh.InstanceManagerAllInOne, DataEngine: engine, Image: instanceManagerImage,
-					},
-				}
-			}
+		if name := InstanceManagerName(n.Name, lh.DataEngineV1); s.InstanceManagers[name] == nil && s.managerUp(n.Name) {
+			s.InstanceManagers[name] = s.newInstanceManager(name, n.Name, instanceManagerImage)
 		}
 	}
 
@@ -73,16 +68,6 @@ func (s *State) syncInstanceManagers() {
 	}
 }
 
-func (s *State) engineWanted(node string, engine lh.DataEngine) bool {
-	if engine == lh.DataEngineV1 {
-		return s.on(SettingV1DataEngine)
-	}
-
-	kube := s.KubeNodes[node]
-
-	return s.on(SettingV2DataEngine) && kube != nil && kube.Labels[LabelDisableV2] != "true"
-}
-
 func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 	im.Status.OwnerID = im.Spec.NodeID
 
@@ -92,7 +77,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 		return
 	}
 
-	if !s.alive(im.Spec.NodeID) {
+	if !s.Alive(im.Spec.NodeID) {
 		return
 	}
 
@@ -100,7 +85,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 
 	switch {
 	case pod != nil && pod.DeletionTimestamp.IsZero() && pod.Status.Phase != corev1.PodFailed:
-		im.Status.CurrentState, im.Status.IP = lh.ManagerRunning, "pod-of-"+im.Spec.NodeID
+		im.Status.CurrentState = lh.ManagerRunning
 	case pod != nil && pod.Status.Phase == corev1.PodFailed:
 		s.crash(im)
 		im.Status.CurrentState = lh.ManagerError
@@ -117,23 +102,17 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 		// Do not create an instance-manager pod on a cordoned node. The pod has a nodeName, so it would start despite the cordon, and a
 		// drain would never finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
-			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, im.Spec.DataEngine))
+			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, instanceManagerImage))
 			im.Status.CurrentState = lh.ManagerStarting
 		}
 	}
 }
 
 func (s *State) newPod(name, node, image string, labels map[string]string) *corev1.Pod {
-	// Source: controller/instance_manager_controller.go, createInstanceManagerPodSpec.
-	var volumes []corev1.Volume
-	if labels[LabelDataEngine] == string(lh.DataEngineV2) {
-		volumes = []corev1.Volume{{Name: "hugepage", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumHugePages}}}}
-	}
-
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: labels},
 		Spec: corev1.PodSpec{
-			NodeName: node, RestartPolicy: corev1.RestartPolicyNever, ServiceAccountName: ServiceAccount, Volumes: volumes,
+			NodeName: node, RestartPolicy: corev1.RestartPolicyNever, ServiceAccountName: ServiceAccount,
 			Containers:  []corev1.Container{{Name: cmp.Or(labels[LabelComponent], labels["app"]), Image: image}},
 			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		},
@@ -150,8 +129,8 @@ func (s *State) newPod(name, node, image string, labels map[string]string) *core
 const ServiceAccount = "longhorn-service-account"
 
 // instanceManagerReady reports whether engines and replicas can start on a node.
-func (s *State) instanceManagerReady(node string, engine lh.DataEngine) bool {
-	im := s.instanceManager(node, engine)
+func (s *State) instanceManagerReady(node string) bool {
+	im := s.instanceManager(node)
 
 	return im != nil && im.Status.CurrentState == lh.ManagerRunning
 }
@@ -176,7 +155,7 @@ func (s *State) syncInstances() {
 		case s.Volumes[e.Spec.VolumeName] == nil:
 			s.Reality.Kill(e.Name)
 			delete(s.Engines, e.Name)
-		case e.Status.CurrentState == lh.InstanceRunning && !s.runs(e.Name) && s.alive(e.Spec.NodeID):
+		case e.Status.CurrentState == lh.InstanceRunning && !s.runs(e.Name) && s.Alive(e.Spec.NodeID):
 			e.Status.CurrentState = lh.InstanceError
 		}
 	}
@@ -196,7 +175,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 	switch {
 	case r.Spec.NodeID == "":
 		r.Status.CurrentState = lh.InstanceStopped
-	case !s.alive(r.Spec.NodeID):
+	case !s.Alive(r.Spec.NodeID):
 		if s.downOrDeleted(r.Spec.NodeID) && r.Spec.DesireState == lh.InstanceRunning {
 			r.Status.CurrentState = lh.InstanceUnknown
 		}
@@ -214,12 +193,12 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 		r.Status.CurrentState = lh.InstanceRunning
 	case r.Status.CurrentState == lh.InstanceRunning:
 		r.Status.CurrentState = lh.InstanceError // it was running and was not asked to stop
-	case r.Status.CurrentState != lh.InstanceError && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine):
+	case r.Status.CurrentState != lh.InstanceError && s.instanceManagerReady(r.Spec.NodeID):
 		s.Reality.processes[r.Name] = process{node: r.Spec.NodeID, engine: r.Spec.DataEngine}
 		r.Status.CurrentState = lh.InstanceRunning
 	}
 
-	r.Status.OwnerID, r.Status.InstanceManagerName, r.Status.Started = r.Spec.NodeID, "", s.runs(r.Name)
+	r.Status.OwnerID, r.Status.InstanceManagerName = r.Spec.NodeID, ""
 	if s.runs(r.Name) {
 		r.Status.InstanceManagerName = s.Reality.processes[r.Name].manager()
 	}
@@ -228,36 +207,23 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 // listInstances records in an instance manager's status the engines and replicas that run in it. It changes nothing if the instance
 // manager's state is unknown or its node is down.
 func (s *State) listInstances(im *lh.InstanceManager) {
-	if im.Status.CurrentState == lh.ManagerUnknown || !s.alive(im.Spec.NodeID) {
+	if im.Status.CurrentState == lh.ManagerUnknown || !s.Alive(im.Spec.NodeID) {
 		return
 	}
 
-	im.Status.InstanceEngines, im.Status.InstanceReplicas = nil, nil
-
-	add := func(list *map[string]lh.InstanceProcess, name, instanceType string) {
-		if *list == nil {
-			*list = map[string]lh.InstanceProcess{}
-		}
-
-		(*list)[name] = lh.InstanceProcess{
-			Spec:   lh.InstanceProcessSpec{Name: name, DataEngine: im.Spec.DataEngine},
-			Status: lh.InstanceProcessStatus{State: lh.InstanceRunning, Type: instanceType},
-		}
-	}
+	im.Status.InstanceEngines, im.Status.InstanceReplicas = map[string]lh.InstanceProcess{}, map[string]lh.InstanceProcess{}
 
 	for name, p := range s.Reality.processes {
 		if p.manager() != im.Name {
 			continue
 		}
 
-		if s.Engines[name] != nil {
-			add(&im.Status.InstanceEngines, name, "engine")
-		} else {
-			add(&im.Status.InstanceReplicas, name, "replica")
-		}
-	}
+		running := lh.InstanceProcess{Status: lh.InstanceProcessStatus{State: lh.InstanceRunning}}
 
-	if s.Reality.Faults.OrphanEngine[im.Spec.NodeID] && im.Spec.DataEngine == lh.DataEngineV1 {
-		add(&im.Status.InstanceEngines, fmt.Sprintf("pvc-orphan-%s-e-0", digest("orphan", im.Spec.NodeID)[:8]), "engine")
+		if s.Engines[name] != nil {
+			im.Status.InstanceEngines[name] = running
+		} else {
+			im.Status.InstanceReplicas[name] = running
+		}
 	}
 }

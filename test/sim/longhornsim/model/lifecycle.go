@@ -2,19 +2,13 @@
 
 package model
 
-import (
-	"fmt"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
-)
+import lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 
 // labelImage is the label that distinguishes the pods and PodDisruptionBudgets of a node's old and new instance managers after a Longhorn
 // upgrade.
 const labelImage = "longhorn.io/instance-manager-image"
 
-// OldInstanceManagerName returns the name of the V1 instance manager that UpgradeLonghorn leaves on a node.
+// OldInstanceManagerName returns the name of the instance manager that UpgradeLonghorn leaves on a node.
 func OldInstanceManagerName(node string) string {
 	return InstanceManagerName(node+"/old", lh.DataEngineV1)
 }
@@ -30,16 +24,12 @@ func (p process) manager() string {
 	return InstanceManagerName(p.node, p.engine)
 }
 
-// UpgradeLonghorn leaves the running V1 processes in instance managers of the previous release. Each has its own pod and budget until
+// UpgradeLonghorn leaves the running processes in instance managers of the previous release. Each has its own pod and budget until
 // its last process ends. Source: controller/node_controller.go, syncInstanceManagers.
 func (s *State) UpgradeLonghorn() {
 	const image = "longhornio/longhorn-instance-manager:v1.12.0"
 
 	for name, p := range s.Reality.processes {
-		if p.engine != lh.DataEngineV1 {
-			continue
-		}
-
 		p.old = true
 		s.Reality.processes[name] = p
 
@@ -47,13 +37,8 @@ func (s *State) UpgradeLonghorn() {
 			continue
 		}
 
-		labels := instanceManagerLabels(p.node, p.engine)
-		labels[labelImage] = "imi-" + digest(image)[:8]
-		s.InstanceManagers[p.manager()] = &lh.InstanceManager{
-			ObjectMeta: metav1.ObjectMeta{Name: p.manager(), Namespace: s.Namespace, Labels: labels},
-			Spec:       lh.InstanceManagerSpec{NodeID: p.node, Type: lh.InstanceManagerAllInOne, DataEngine: p.engine, Image: image},
-		}
-		s.Pods[p.manager()] = s.newPod(p.manager(), p.node, image, labels)
+		s.InstanceManagers[p.manager()] = s.newInstanceManager(p.manager(), p.node, image)
+		s.Pods[p.manager()] = s.newPod(p.manager(), p.node, image, instanceManagerLabels(p.node, image))
 	}
 }
 
@@ -73,25 +58,6 @@ func (s *State) crash(im *lh.InstanceManager) {
 	for name, p := range s.Reality.processes {
 		if p.manager() == im.Name {
 			s.Reality.Kill(name)
-		}
-	}
-}
-
-// syncSidecars acts as the Deployments of the CSI sidecars and as the scheduler: it replaces missing pods on schedulable nodes.
-func (s *State) syncSidecars() {
-	var nodes []string
-
-	for _, n := range sorted(s.Nodes) {
-		if s.alive(n.Name) && !s.cordoned(n.Name) {
-			nodes = append(nodes, n.Name)
-		}
-	}
-
-	for _, app := range sidecars {
-		for i := range s.Reality.SidecarReplicas {
-			if name := fmt.Sprintf("%s-%d", app, i); s.Pods[name] == nil && len(nodes) > 0 {
-				s.Pods[name] = s.newPod(name, nodes[i%len(nodes)], "longhornio/"+app, map[string]string{"app": app, LabelComponent: app})
-			}
 		}
 	}
 }

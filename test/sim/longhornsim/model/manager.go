@@ -38,7 +38,7 @@ func (s *State) syncManagerPods() {
 	}
 
 	for node := range s.KubeNodes {
-		if s.alive(node) && !s.Reality.Faults.ManagerMissing[node] {
+		if s.Alive(node) && !s.Reality.Faults.ManagerMissing[node] {
 			s.syncManagerPod(node)
 		}
 	}
@@ -70,7 +70,7 @@ func (s *State) syncManagerPod(node string) {
 func (s *State) managerUp(node string) bool {
 	r := s.Reality
 
-	return s.alive(node) && r.machines[node].managerStarted && !r.Faults.ManagerDown[node] && !r.Faults.ManagerMissing[node]
+	return s.Alive(node) && r.machines[node].managerStarted && !r.Faults.ManagerDown[node] && !r.Faults.ManagerMissing[node]
 }
 
 // anyManagerUp reports whether anything updates Longhorn's objects.

@@ -7,13 +7,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
@@ -21,9 +19,7 @@ import (
 // Labels and annotations with which a Kubernetes Node configures its disks.
 const (
 	LabelCreateDefaultDisk = "node.longhorn.io/create-default-disk"
-	LabelDisableV2         = "node.longhorn.io/disable-v2-data-engine"
 	AnnotationDisks        = "node.longhorn.io/default-disks-config"
-	AnnotationTags         = "node.longhorn.io/default-node-tags"
 )
 
 // notReadyGrace is how long a kubelet may report NotReady before Longhorn reacts (longhorn#7302; node_controller.go,
@@ -54,8 +50,6 @@ func (s *State) syncNodes() {
 		}
 
 		s.syncConditions(n, kube)
-
-		n.Status.Region, n.Status.Zone = kube.Labels[corev1.LabelTopologyRegion], kube.Labels[corev1.LabelTopologyZone]
 
 		if s.managerUp(n.Name) {
 			s.syncDefaults(n, kube)
@@ -93,8 +87,8 @@ func (s *State) newNode(kube *corev1.Node) *lh.Node {
 }
 
 func (s *State) defaultDisk(node string) map[string]lh.DiskSpec {
-	at := s.setting(SettingDefaultDataPath, lh.DataEngineV1)
-	_, uuid, size, there := s.Reality.physical(node, at)
+	at := s.setting(SettingDefaultDataPath)
+	uuid, size, there := s.Reality.physical(node, at)
 
 	if !there {
 		return nil
@@ -111,8 +105,7 @@ func (s *State) defaultReservation(size int64) int64 {
 	return size * s.number(SettingReservedPercentage) / 100
 }
 
-// syncDefaults gives a Longhorn node the disks and tags that its Kubernetes Node's labels and annotations specify. It sets disks only while
-// the node has none, and likewise tags.
+// syncDefaults gives a Longhorn node without disks those that its Kubernetes Node's label and annotation specify.
 func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 	if len(n.Spec.Disks) == 0 && s.on(SettingCreateDefaultDiskLabeled) {
 		switch strings.ToLower(kube.Labels[LabelCreateDefaultDisk]) {
@@ -120,13 +113,6 @@ func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 			n.Spec.Disks = s.defaultDisk(n.Name)
 		case "config":
 			n.Spec.Disks = s.annotatedDisks(n.Name, kube.Annotations[AnnotationDisks])
-		}
-	}
-
-	if len(n.Spec.Tags) == 0 && kube.Annotations[AnnotationTags] != "" {
-		var tags []string
-		if json.Unmarshal([]byte(kube.Annotations[AnnotationTags]), &tags) == nil && validTags(tags) == nil {
-			n.Spec.Tags = tags
 		}
 	}
 }
@@ -146,7 +132,7 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 	paths := map[string]bool{}
 
 	for _, entry := range listed {
-		_, uuid, size, there := s.Reality.physical(node, entry.Path)
+		uuid, size, there := s.Reality.physical(node, entry.Path)
 
 		name := entry.Name
 		if name == "" {
@@ -158,7 +144,7 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 		}
 
 		_, twice := disks[name]
-		if !there || twice || paths[path.Clean(entry.Path)] || entry.StorageReserved > size || validTags(entry.Tags) != nil {
+		if !there || twice || paths[path.Clean(entry.Path)] || entry.StorageReserved > size {
 			return nil
 		}
 
@@ -170,20 +156,10 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 	return disks
 }
 
-func validTags(tags []string) error {
-	for _, tag := range tags {
-		if problems := validation.IsQualifiedName(tag); len(problems) > 0 {
-			return fmt.Errorf("at least one error encountered while validating tags: tag %s: %s", tag, strings.Join(problems, ", "))
-		}
-	}
-
-	return nil
-}
-
 func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 	ready, reason, message := lh.ConditionTrue, "", fmt.Sprintf("Node %s is ready", n.Name)
 
-	starting := s.alive(n.Name) && !s.Reality.machines[n.Name].managerStarted
+	starting := s.Alive(n.Name) && !s.Reality.machines[n.Name].managerStarted
 	if starting || s.Reality.Faults.ManagerDown[n.Name] {
 		ready, reason, message = lh.ConditionFalse, lh.ReasonManagerPodDown,
 			fmt.Sprintf("Node %s is down: manager pod is not running", n.Name)
@@ -213,7 +189,7 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 
 	s.setNode(n, lh.ConditionReady, ready, reason, message)
 
-	if s.on(SettingDisableSchedulingCordoned) && kube.Spec.Unschedulable {
+	if kube.Spec.Unschedulable {
 		s.setNode(n, lh.ConditionSchedulable, lh.ConditionFalse, lh.ReasonKubernetesNodeCordoned, fmt.Sprintf("Node %s is cordoned", n.Name))
 	} else {
 		s.setNode(n, lh.ConditionSchedulable, lh.ConditionTrue, "", "")
@@ -236,19 +212,4 @@ func (s *State) notReadyForgiven(node string, status corev1.ConditionStatus) boo
 func (s *State) setNode(n *lh.Node, conditionType string, status lh.ConditionStatus, reason, message string) {
 	n.Status.Conditions = lh.SetCondition(n.Status.Conditions,
 		lh.Condition{Type: conditionType, Status: status, Reason: reason, Message: message}, s.stamp())
-}
-
-// selects reports whether the tags include everything in the selector. Source: types/types.go, IsSelectorsInTags.
-func (s *State) selects(selector, tags []string, allowEmpty bool) bool {
-	if len(selector) == 0 {
-		return allowEmpty || len(tags) == 0
-	}
-
-	for _, wanted := range selector {
-		if !slices.Contains(tags, wanted) {
-			return false
-		}
-	}
-
-	return true
 }

@@ -34,7 +34,7 @@ type world struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	t.Helper()
 
-	reality := NewReality(Pace{RebuildBytes: 100 << 20, DeltaPercent: 10}, func(string, string) (string, int64, bool) { return "", 100 << 30, true })
+	reality := NewReality(Pace{RebuildBytes: 100 << 20}, func(string, string) (string, int64, bool) { return "", 100 << 30, true })
 	w := &world{
 		State: NewState("longhorn-system", reality, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)), t: t,
 		random: rand.New(rand.NewPCG(seed, 0)),
@@ -43,7 +43,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	for i := range 3 + w.random.IntN(3) {
 		name := string(rune('a' + i))
 		w.KubeNodes[name] = &corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelTopologyZone: "z" + string(rune('1'+i%2))}},
+			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Status: corev1.NodeStatus{
 				NodeInfo:   corev1.NodeSystemInfo{BootID: "1"},
 				Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
@@ -67,7 +67,7 @@ func (w *world) addVolume(name string) {
 	w.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 
 	spec := VolumeSpec{Name: name, Used: 1 << 30, On: nodes[:1+w.random.IntN(3)], Spec: lh.VolumeSpec{
-		Size: 10 << 30, Frontend: "blockdev", DataEngine: lh.DataEngineV1, AccessMode: lh.AccessReadWriteOnce, Image: DefaultImage,
+		Size: 10 << 30, DataEngine: lh.DataEngineV1, AccessMode: lh.AccessReadWriteOnce,
 		DataLocality: lh.DataLocalityDisabled, StaleReplicaTimeout: 2880,
 	}}
 	spec.Spec.NumberOfReplicas = len(spec.On)
@@ -145,7 +145,7 @@ func (w *world) gentle() (string, func()) {
 		return "detach " + volume, func() { w.VolumeAttachments[volume].Spec.AttachmentTickets = nil }
 	}
 
-	policies := definitions[SettingNodeDrainPolicy].choices
+	policies := []string{DrainBlockIfLastReplica, DrainAllowIfStopped}
 	policy := policies[w.random.IntN(len(policies))]
 
 	return "policy " + policy, func() { w.Settings[SettingNodeDrainPolicy] = policy }
@@ -154,25 +154,14 @@ func (w *world) gentle() (string, func()) {
 // rough injects a random failure.
 func (w *world) rough() (string, func()) {
 	node := w.anyNode()
-	at := "/var/lib/longhorn/"
 
-	switch w.random.IntN(8) {
+	switch w.random.IntN(4) {
 	case 0:
-		return "power off " + node, func() { w.Reality.Power(node, false) }
-	case 1:
-		return "power on " + node, func() { w.Reality.Power(node, true) }
-	case 2:
 		return "crash " + node, func() {
 			w.Reality.Crash(node, lh.DataEngineV1)
 			delete(w.Pods, InstanceManagerName(node, lh.DataEngineV1))
 		}
-	case 3:
-		return "pull disk of " + node, func() { w.Reality.Pull(node, at, true) }
-	case 4:
-		return "put disk of " + node, func() { w.Reality.Pull(node, at, false) }
-	case 5:
-		return "fill disk of " + node, func() { w.Reality.Fill(node, at, int64(w.random.IntN(100))<<30) }
-	case 6:
+	case 1:
 		return "silence " + node, func() { w.KubeNodes[node].Status.Conditions[0].Status = corev1.ConditionUnknown }
 	}
 
@@ -239,7 +228,7 @@ func TestRoutineOperationsNeverLeaveAVolumeWithTooFewReplicas(t *testing.T) {
 	}
 }
 
-// With machine and disk failures, the model always settles and stays consistent. After the repairs, every volume with a surviving copy is
+// With machine failures, the model always settles and stays consistent. After the repairs, every volume with a surviving copy is
 // healthy.
 func TestModelStaysConsistentAndRecoversFromFailures(t *testing.T) {
 	t.Parallel()
@@ -291,10 +280,6 @@ func TestModelStaysConsistentAndRecoversFromFailures(t *testing.T) {
 // fix clears all injected failures.
 func (w *world) fix() {
 	for name, kube := range w.KubeNodes {
-		w.Reality.Power(name, true)
-		w.Reality.Pull(name, "/var/lib/longhorn/", false)
-		w.Reality.Fill(name, "/var/lib/longhorn/", 0)
-
 		kube.Spec.Unschedulable, kube.Status.Conditions[0].Status = false, corev1.ConditionTrue
 		w.Nodes[name].Spec.AllowScheduling, w.Nodes[name].Spec.EvictionRequested = true, false
 	}

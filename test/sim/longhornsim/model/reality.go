@@ -19,25 +19,18 @@ import (
 type Pace struct {
 	// RebuildBytes is the bytes per second that each rebuild copies.
 	RebuildBytes int64
-	// DeltaPercent is the share of a volume that is copied when a failed replica is reused.
-	DeltaPercent int64
 	// Attach is how long attaching takes.
 	Attach time.Duration
 	// EnginePoll is how long an engine runs before its status lists its replicas. Longhorn takes at least 5 seconds.
 	EnginePoll time.Duration
 	// EvictionStart is how long it takes to mark the replicas of a node for eviction. Longhorn takes up to 20 seconds.
 	EvictionStart time.Duration
-	// ManagerStart is how long longhorn-manager takes to start after its node has joined or booted.
-	ManagerStart time.Duration
 }
 
 // Reality is the simulated physical state behind Longhorn's objects: machines, disks, processes and their faults.
 type Reality struct {
 	Pace   Pace
 	Faults Faults
-
-	// SidecarReplicas is the number of pods of each CSI sidecar.
-	SidecarReplicas int
 
 	// Mounted returns the disk at a path on a node: an ID that changes when it is wiped, its size, and whether it exists. With an empty ID,
 	// the disk lasts as long as the machine.
@@ -47,7 +40,7 @@ type Reality struct {
 	Running func(node string) string
 
 	machines  map[string]machine
-	disks     map[diskKey]disk
+	wipes     map[diskKey]int
 	processes map[string]process
 	rebuilds  map[string]rebuild
 	attaching map[string]time.Time
@@ -72,23 +65,12 @@ type diskKey struct{ node, path, id string }
 
 // machine is the simulated hardware behind a Node.
 type machine struct {
-	off bool
 	// id distinguishes machines that have the same node name. run identifies the machine's current boot.
 	id, run string
 	// dead is when the machine stopped, and notReady when its kubelet became NotReady. Zero means neither.
 	dead, notReady time.Time
-	// booted is when the machine's current boot was first seen to have a Kubernetes Node. managerStarted is true once longhorn-manager has
-	// started in that boot.
-	booted         time.Time
+	// managerStarted is true once longhorn-manager has started in the current boot.
 	managerStarted bool
-}
-
-// disk is the disk mounted at a path.
-type disk struct {
-	// other is the space that non-Longhorn data occupies.
-	other  int64
-	wiped  int
-	broken bool
 }
 
 // process is a running engine or replica.
@@ -102,7 +84,6 @@ type process struct {
 // rebuild is a replica rebuild in progress.
 type rebuild struct {
 	volume      string
-	from        string
 	total, done int64
 	at          time.Time
 }
@@ -111,7 +92,7 @@ type rebuild struct {
 func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)) *Reality {
 	return &Reality{
 		Pace: pace, Mounted: mounted, Faults: NewFaults(),
-		machines: map[string]machine{}, disks: map[diskKey]disk{}, processes: map[string]process{},
+		machines: map[string]machine{}, wipes: map[diskKey]int{}, processes: map[string]process{},
 		rebuilds: map[string]rebuild{}, attaching: map[string]time.Time{}, moves: map[string]time.Time{},
 		backoffs: map[string]backoff{}, unpolled: map[string]time.Time{}, evictions: map[string]time.Time{},
 		endedPods: map[types.UID]bool{},
@@ -121,7 +102,7 @@ func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)
 func (r *Reality) clone() *Reality {
 	c := *r
 	c.Faults = r.Faults.clone()
-	c.machines, c.disks, c.processes = maps.Clone(r.machines), maps.Clone(r.disks), maps.Clone(r.processes)
+	c.machines, c.wipes, c.processes = maps.Clone(r.machines), maps.Clone(r.wipes), maps.Clone(r.processes)
 	c.rebuilds, c.attaching, c.moves = maps.Clone(r.rebuilds), maps.Clone(r.attaching), maps.Clone(r.moves)
 	c.backoffs, c.unpolled, c.evictions = maps.Clone(r.backoffs), maps.Clone(r.unpolled), maps.Clone(r.evictions)
 	c.endedPods = maps.Clone(r.endedPods)
@@ -164,13 +145,12 @@ func digest(parts ...string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// physical returns the disk at a path of a node, and its UUID.
-func (r *Reality) physical(node, at string) (d disk, uuid string, size int64, there bool) {
+// physical returns the UUID and size of the disk at a path of a node.
+func (r *Reality) physical(node, at string) (uuid string, size int64, there bool) {
 	key, size, there := r.at(node, at)
-	d = r.disks[key]
-	h := digest("disk", key.node, key.path, key.id, string(rune('a'+d.wiped)))
+	h := digest("disk", key.node, key.path, key.id, string(rune('a'+r.wipes[key])))
 
-	return d, h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:32], size, there && !d.broken
+	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:32], size, there
 }
 
 // at returns the key and size of the disk at a path on a node. A disk without its own ID uses the machine's ID.
@@ -185,34 +165,10 @@ func (r *Reality) at(node, at string) (key diskKey, size int64, there bool) {
 	return diskKey{node, at, id}, size, there
 }
 
-// change applies a function to the disk at a path on a node.
-func (r *Reality) change(node, at string, change func(*disk)) {
-	key, _, _ := r.at(node, at)
-	d := r.disks[key]
-	change(&d)
-	r.disks[key] = d
-}
-
-// Fill sets how many bytes non-Longhorn data occupies on a disk.
-func (r *Reality) Fill(node, at string, bytes int64) {
-	r.change(node, at, func(d *disk) { d.other = bytes })
-}
-
 // Wipe erases the disk, which gets a new UUID.
 func (r *Reality) Wipe(node, at string) {
-	r.change(node, at, func(d *disk) { d.wiped++ })
-}
-
-// Pull removes the disk at a path on a node if out is true, and otherwise reinserts it.
-func (r *Reality) Pull(node, at string, out bool) {
-	r.change(node, at, func(d *disk) { d.broken = out })
-}
-
-// Power switches a node's machine off or on.
-func (r *Reality) Power(node string, on bool) {
-	m := r.machines[node]
-	m.off = !on
-	r.machines[node] = m
+	key, _, _ := r.at(node, at)
+	r.wipes[key]++
 }
 
 // Crash kills every process in a node's instance manager for a data engine, as a pod crash does.
@@ -282,7 +238,7 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 		runs = run != ""
 	}
 
-	if !m.off && runs {
+	if runs {
 		m.dead = time.Time{}
 	} else if m.dead.IsZero() {
 		m.dead = s.Now
@@ -295,7 +251,7 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 
 	stopped := !m.dead.IsZero() || (before != "" && before != m.run)
 	if stopped {
-		m.booted, m.managerStarted = time.Time{}, false
+		m.managerStarted = false
 	}
 
 	r.machines[name] = m
@@ -313,18 +269,11 @@ func (s *State) startManager(node string) {
 	r := s.Reality
 
 	m := r.machines[node]
-	if m.managerStarted || !s.alive(node) {
+	if m.managerStarted || !s.Alive(node) {
 		return
 	}
 
-	if m.booted.IsZero() {
-		m.booted = s.Now
-	}
-
-	due := m.booted.Add(r.Pace.ManagerStart)
-	s.wakeAt(due)
-
-	m.managerStarted = !s.Now.Before(due) && !r.Faults.NoISCSI[node] && !r.Faults.NoISCSI["*"]
+	m.managerStarted = !r.Faults.NoISCSI[node] && !r.Faults.NoISCSI["*"]
 	r.machines[node] = m
 }
 
@@ -339,7 +288,7 @@ func (s *State) endProcesses(node string) {
 
 	// Keep the pods of a machine that is known to be down. They are deleted only when the machine is back.
 	m := s.Reality.machines[node]
-	if m.off || (s.Reality.Running != nil && !m.dead.IsZero()) || s.KubeNodes[node] == nil {
+	if (s.Reality.Running != nil && !m.dead.IsZero()) || s.KubeNodes[node] == nil {
 		return
 	}
 
@@ -364,15 +313,12 @@ func (r *Reality) sinceThen(node string) (runs, same bool) {
 	return now != "", now == r.machines[node].run
 }
 
-// alive reports whether the node's machine is running.
-func (s *State) alive(node string) bool {
+// Alive reports whether the node's machine is running.
+func (s *State) Alive(node string) bool {
 	m, known := s.Reality.machines[node]
 
 	return known && m.dead.IsZero() && s.KubeNodes[node] != nil
 }
-
-// Alive reports whether the node's machine is running.
-func (s *State) Alive(node string) bool { return s.alive(node) }
 
 // downOrDeleted is Longhorn's own view of a node, based on the Ready condition (datastore, IsNodeDownOrDeleted).
 func (s *State) downOrDeleted(node string) bool {

@@ -3,6 +3,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -11,6 +12,9 @@ import (
 // progressSteps is the number of steps in which rebuild progress is reported.
 const progressSteps = 4
 
+// deltaPercent is the share of a volume that is copied when a failed replica is reused.
+const deltaPercent = 10
+
 // rate returns a volume's rebuild speed in bytes per second, or zero if it is stalled.
 func (s *State) rate(volume string) int64 {
 	f := s.Reality.Faults
@@ -18,7 +22,7 @@ func (s *State) rate(volume string) int64 {
 		return 0
 	}
 
-	return max(1, s.Reality.Pace.RebuildBytes/max(1, f.RebuildSlow[volume]))
+	return s.Reality.Pace.RebuildBytes
 }
 
 // grow advances a rebuild by the time since the last step, and schedules the next wake-up.
@@ -37,14 +41,9 @@ func (s *State) grow(copying rebuild) rebuild {
 	return copying
 }
 
-// failsHalfWay reports whether the RebuildFails fault triggers now.
-func (s *State) failsHalfWay(copying rebuild) bool {
-	return s.Reality.Faults.RebuildFails[copying.volume] && copying.done*2 >= copying.total
-}
-
 // slotFree reports whether a node may start another rebuild (setting concurrent-replica-rebuild-per-node-limit).
 func (s *State) slotFree(node string) bool {
-	taken := s.Reality.Faults.RebuildSlotsTaken[node]
+	taken := int64(0)
 
 	for name := range s.Reality.rebuilds {
 		if r := s.Replicas[name]; r != nil && r.Spec.NodeID == node {
@@ -55,25 +54,24 @@ func (s *State) slotFree(node string) bool {
 	return taken < s.number(SettingConcurrentRebuildPerNode)
 }
 
-// beginRebuild starts rebuilding a replica from another. A previously failed replica keeps most of its data.
-func (s *State) beginRebuild(v *lh.Volume, r, from *lh.Replica) {
+// beginRebuild starts rebuilding a replica. A previously failed replica keeps most of its data.
+func (s *State) beginRebuild(v *lh.Volume, r *lh.Replica) {
 	total := v.Status.ActualSize
 	if r.Spec.LastHealthyAt != "" {
-		total = total * s.Reality.Pace.DeltaPercent / 100
+		total = total * deltaPercent / 100
 	}
 
-	s.Reality.rebuilds[r.Name] = rebuild{volume: v.Name, from: from.Name, total: max(1, total), at: s.Now}
-	s.Reality.rebuilds[r.Name] = s.grow(s.Reality.rebuilds[r.Name])
+	s.Reality.rebuilds[r.Name] = s.grow(rebuild{volume: v.Name, total: max(1, total), at: s.Now})
 }
 
 // syncRebuilds advances the rebuilds. Each starts when its node has a free slot, and becomes RW when it is complete.
 func (s *State) syncRebuilds(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica) {
-	source := s.source(e, replicas)
+	hasSource := slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return e.Status.ReplicaModeMap[r.Name] == lh.ModeRW && s.runs(r.Name) })
 	e.Status.RebuildStatus = map[string]lh.RebuildStatus{}
 
 	for _, r := range replicas {
 		mode := e.Status.ReplicaModeMap[r.Name]
-		if mode == lh.ModeRW || mode == lh.ModeERR || r.Spec.FailedAt != "" || !s.runs(r.Name) || source == nil {
+		if mode == lh.ModeRW || mode == lh.ModeERR || r.Spec.FailedAt != "" || !s.runs(r.Name) || !hasSource {
 			continue
 		}
 
@@ -82,23 +80,15 @@ func (s *State) syncRebuilds(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica)
 				continue
 			}
 
-			s.beginRebuild(v, r, source)
+			s.beginRebuild(v, r)
 			e.Status.ReplicaModeMap[r.Name] = lh.ModeWO
 		}
 
 		copying := s.Reality.rebuilds[r.Name]
-		status := lh.RebuildStatus{
-			IsRebuilding: true, State: "in_progress", FromReplicaAddress: address(source),
-			Progress: int(copying.done * 100 / max(1, copying.total)),
-		}
+		status := lh.RebuildStatus{IsRebuilding: true, State: "in_progress", Progress: int(copying.done * 100 / max(1, copying.total))}
 
-		switch {
-		case s.failsHalfWay(copying):
-			status = lh.RebuildStatus{State: "error", Error: "the copy failed", Progress: status.Progress, FromReplicaAddress: address(source)}
-			e.Status.ReplicaModeMap[r.Name] = lh.ModeERR
-			delete(s.Reality.rebuilds, r.Name)
-		case copying.done >= copying.total:
-			status = lh.RebuildStatus{State: "complete", Progress: 100, FromReplicaAddress: address(source)}
+		if copying.done >= copying.total {
+			status = lh.RebuildStatus{State: "complete", Progress: 100}
 			e.Status.ReplicaModeMap[r.Name] = lh.ModeRW
 			delete(s.Reality.rebuilds, r.Name)
 		}
@@ -119,17 +109,6 @@ func (s *State) isRebuilding(volume string) bool {
 	}
 
 	return false
-}
-
-// source returns a complete replica to rebuild from.
-func (s *State) source(e *lh.Engine, replicas []*lh.Replica) *lh.Replica {
-	for _, r := range replicas {
-		if e.Status.ReplicaModeMap[r.Name] == lh.ModeRW && s.runs(r.Name) {
-			return r
-		}
-	}
-
-	return nil
 }
 
 func (s *State) runs(name string) bool {

@@ -28,7 +28,7 @@ func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 		return
 	}
 
-	if affinity == "" && len(s.candidates(newReplica(v, e, ""), replicas, v)) == 0 {
+	if affinity == "" && len(s.candidates(v, "")) == 0 {
 		s.setScheduled(v, lh.ConditionFalse, lh.ReasonReplicaSchedulingFailure, "no disk takes one more replica")
 
 		return
@@ -72,10 +72,6 @@ func (s *State) missing(v *lh.Volume, replicas []*lh.Replica) int {
 		}
 	}
 
-	if usable == v.Spec.NumberOfReplicas {
-		return s.unbalanced(v)
-	}
-
 	return v.Spec.NumberOfReplicas - usable
 }
 
@@ -104,8 +100,8 @@ func (s *State) cleanUp(v *lh.Volume, e *lh.Engine) {
 		s.removeUnplaced(v, replicas)
 	}
 
-	if healthy > v.Spec.NumberOfReplicas && !s.removeEvicted(replicas) && !s.removeRemote(v, e) {
-		s.removeCrowded(v)
+	if healthy > v.Spec.NumberOfReplicas && !s.removeEvicted(replicas) {
+		s.removeRemote(v, e)
 	}
 }
 
@@ -132,10 +128,6 @@ func (s *State) useless(v *lh.Volume, r *lh.Replica, healthy int) bool {
 		return false
 	}
 
-	if v.Spec.DataEngine == lh.DataEngineV2 && s.setting(SettingV2FastRebuild, lh.DataEngineV2) != "true" {
-		return true
-	}
-
 	timeout := time.Duration(v.Spec.StaleReplicaTimeout) * time.Minute
 	if timeout > 0 {
 		s.wakeAt(s.Now.Add(timeout - s.since(r.Spec.FailedAt)))
@@ -146,14 +138,6 @@ func (s *State) useless(v *lh.Volume, r *lh.Replica, healthy int) bool {
 
 func migrating(v *lh.Volume) bool {
 	return v.Spec.MigrationNodeID != "" || v.Status.CurrentMigrationNodeID != ""
-}
-
-func cloning(v *lh.Volume) bool {
-	return v.Status.CloneStatus.State != "" && v.Status.CloneStatus.State != "completed"
-}
-
-func sharded(v *lh.Volume) bool {
-	return v.Spec.DataLayout != nil && v.Spec.DataLayout.Type == lh.LayoutSharded
 }
 
 func bestEffortLocal(v *lh.Volume) bool { return v.Spec.DataLocality == lh.DataLocalityBestEffort }

@@ -67,8 +67,8 @@ func (s *State) syncShareManager(v *lh.Volume, sm *lh.ShareManager) {
 	}
 
 	// A server that lost its pod restarts on a schedulable node, never on a cordoned one.
-	if pod == nil || !pod.DeletionTimestamp.IsZero() || !s.alive(sm.Status.OwnerID) {
-		if pod != nil && !s.alive(sm.Status.OwnerID) && s.downOrDeleted(sm.Status.OwnerID) {
+	if pod == nil || !pod.DeletionTimestamp.IsZero() || !s.Alive(sm.Status.OwnerID) {
+		if pod != nil && !s.Alive(sm.Status.OwnerID) && s.downOrDeleted(sm.Status.OwnerID) {
 			delete(s.Pods, shareManagerPod(v.Name))
 
 			pod = nil

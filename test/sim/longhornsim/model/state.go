@@ -26,15 +26,16 @@ type State struct {
 
 	BackingImages     map[string]*lh.BackingImage
 	Engines           map[string]*lh.Engine
-	EngineImages      map[string]*lh.EngineImage
 	InstanceManagers  map[string]*lh.InstanceManager
 	Nodes             map[string]*lh.Node
 	Replicas          map[string]*lh.Replica
-	Shards            map[string]*lh.Shard
-	ShardGroups       map[string]*lh.ShardGroup
 	ShareManagers     map[string]*lh.ShareManager
 	Volumes           map[string]*lh.Volume
 	VolumeAttachments map[string]*lh.VolumeAttachment
+
+	// Shards and ShardGroups are not simulated. Tests add them for a dump.
+	Shards      map[string]*lh.Shard
+	ShardGroups map[string]*lh.ShardGroup
 
 	// Pods and Budgets are Longhorn's own pods and PodDisruptionBudgets.
 	Pods    map[string]*corev1.Pod
@@ -42,7 +43,7 @@ type State struct {
 
 	// KubeNodes are the Kubernetes Nodes, which the model only reads.
 	KubeNodes map[string]*corev1.Node
-	// Claims holds the PersistentVolumeClaim and pods that use each volume. The model only reads it.
+	// Claims holds the PersistentVolumeClaim of each volume. The model only reads it.
 	Claims map[string]lh.KubernetesStatus
 
 	// Reality is the state that no object records. It persists between steps.
@@ -58,8 +59,8 @@ func NewState(namespace string, reality *Reality, now time.Time) *State {
 		Now: now, Namespace: namespace, Reality: reality,
 		Settings:      map[string]string{},
 		BackingImages: map[string]*lh.BackingImage{}, Engines: map[string]*lh.Engine{},
-		EngineImages: map[string]*lh.EngineImage{}, InstanceManagers: map[string]*lh.InstanceManager{},
-		Nodes: map[string]*lh.Node{}, Replicas: map[string]*lh.Replica{},
+		InstanceManagers: map[string]*lh.InstanceManager{},
+		Nodes:            map[string]*lh.Node{}, Replicas: map[string]*lh.Replica{},
 		Shards: map[string]*lh.Shard{}, ShardGroups: map[string]*lh.ShardGroup{},
 		ShareManagers: map[string]*lh.ShareManager{}, Volumes: map[string]*lh.Volume{},
 		VolumeAttachments: map[string]*lh.VolumeAttachment{},
@@ -76,7 +77,7 @@ const maxSteps = 200
 // s.Wake is the time of the next timed event.
 func (s *State) Settle() bool {
 	for range maxSteps {
-		before := s.clone()
+		before := s.Clone()
 
 		s.Wake = time.Time{}
 		s.step()
@@ -104,7 +105,6 @@ func (s *State) step() {
 
 	s.syncNodes()
 	s.syncInstanceManagers()
-	s.syncEngineImages()
 	s.syncEvictionRequests()
 	s.syncShareManagers()
 	s.syncEvictionTickets()
@@ -117,8 +117,6 @@ func (s *State) step() {
 
 	s.syncInstances()
 	s.syncBackingImages()
-	s.syncShards()
-	s.syncSidecars()
 	s.syncBudgets()
 }
 
@@ -173,9 +171,9 @@ func (s *State) engineOf(volume string) *lh.Engine {
 	return nil
 }
 
-// instanceManager returns the instance manager of a node and a data engine, or nil.
-func (s *State) instanceManager(node string, engine lh.DataEngine) *lh.InstanceManager {
-	return s.InstanceManagers[InstanceManagerName(node, engine)]
+// instanceManager returns the instance manager of a node, or nil.
+func (s *State) instanceManager(node string) *lh.InstanceManager {
+	return s.InstanceManagers[InstanceManagerName(node, lh.DataEngineV1)]
 }
 
 // disk returns the node and the name of the disk that has a UUID, or nil.
@@ -219,12 +217,9 @@ func sorted[T any](all map[string]T) []T {
 func (s *State) same(o *State) bool {
 	return equality.Semantic.DeepEqual(s.BackingImages, o.BackingImages) &&
 		equality.Semantic.DeepEqual(s.Engines, o.Engines) &&
-		equality.Semantic.DeepEqual(s.EngineImages, o.EngineImages) &&
 		equality.Semantic.DeepEqual(s.InstanceManagers, o.InstanceManagers) &&
 		equality.Semantic.DeepEqual(s.Nodes, o.Nodes) &&
 		equality.Semantic.DeepEqual(s.Replicas, o.Replicas) &&
-		equality.Semantic.DeepEqual(s.Shards, o.Shards) &&
-		equality.Semantic.DeepEqual(s.ShardGroups, o.ShardGroups) &&
 		equality.Semantic.DeepEqual(s.ShareManagers, o.ShareManagers) &&
 		equality.Semantic.DeepEqual(s.Volumes, o.Volumes) &&
 		equality.Semantic.DeepEqual(s.VolumeAttachments, o.VolumeAttachments) &&
@@ -233,9 +228,10 @@ func (s *State) same(o *State) bool {
 		equality.Semantic.DeepEqual(s.Reality.changing(), o.Reality.changing())
 }
 
-func (s *State) clone() *State {
+// Clone returns a deep copy of the objects.
+func (s *State) Clone() *State {
 	c := *s
-	c.BackingImages, c.Engines, c.EngineImages = copied(s.BackingImages), copied(s.Engines), copied(s.EngineImages)
+	c.BackingImages, c.Engines = copied(s.BackingImages), copied(s.Engines)
 	c.InstanceManagers, c.Nodes, c.Replicas = copied(s.InstanceManagers), copied(s.Nodes), copied(s.Replicas)
 	c.Shards, c.ShardGroups, c.ShareManagers = copied(s.Shards), copied(s.ShardGroups), copied(s.ShareManagers)
 	c.Volumes, c.VolumeAttachments = copied(s.Volumes), copied(s.VolumeAttachments)
@@ -244,9 +240,6 @@ func (s *State) clone() *State {
 
 	return &c
 }
-
-// Clone returns a deep copy of the objects.
-func (s *State) Clone() *State { return s.clone() }
 
 func copied[T interface{ DeepCopy() T }](all map[string]T) map[string]T {
 	copies := make(map[string]T, len(all))

@@ -18,11 +18,11 @@ func (s *State) UsableCopies(volume string) []string {
 		n, name := s.disk(r.Spec.DiskID)
 		runs, same := s.Reality.sinceThen(r.Spec.NodeID)
 
-		if !availableHealthy(r) || !r.Spec.Active || !s.alive(r.Spec.NodeID) || !runs || n == nil {
+		if !availableHealthy(r) || !r.Spec.Active || !s.Alive(r.Spec.NodeID) || !runs || n == nil {
 			continue
 		}
 
-		_, uuid, _, there := s.Reality.physical(r.Spec.NodeID, n.Spec.Disks[name].Path)
+		uuid, _, there := s.Reality.physical(r.Spec.NodeID, n.Spec.Disks[name].Path)
 		if !there || uuid != r.Spec.DiskID {
 			continue
 		}
@@ -56,14 +56,6 @@ func (s *State) Unusable() []string {
 	var volumes []string
 
 	for _, v := range sorted(s.Volumes) {
-		if sharded(v) {
-			if group := s.ShardGroups[v.Name]; group != nil && group.Status.State == lh.ShardGroupOffline {
-				volumes = append(volumes, v.Name)
-			}
-
-			continue
-		}
-
 		if s.Used(v.Name) && len(s.UsableCopies(v.Name)) == 0 {
 			volumes = append(volumes, v.Name)
 		}
@@ -77,7 +69,7 @@ func (s *State) Inconsistent() []string {
 	faults := slices.Concat(s.wrongEngines(), s.wrongModes(), s.overfullDisks())
 
 	for _, im := range sorted(s.InstanceManagers) {
-		if im.Status.CurrentState == lh.ManagerRunning && s.Budgets[im.Name] == nil && !s.cordoned(im.Spec.NodeID) && !s.on(SettingClusterAutoscaler) {
+		if im.Status.CurrentState == lh.ManagerRunning && s.Budgets[im.Name] == nil && !s.cordoned(im.Spec.NodeID) {
 			faults = append(faults, fmt.Sprintf("instance manager %s of node %s has no disruption budget", im.Name, im.Spec.NodeID))
 		}
 	}

@@ -4,16 +4,11 @@ package model
 
 import (
 	"fmt"
-	"maps"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
-
-// DefaultImage is the image of the engine.
-const DefaultImage = "longhornio/longhorn-engine:v1.12.1"
 
 // syncVolume advances a volume by one step. Source: controller/volume_controller.go, syncVolume.
 func (s *State) syncVolume(v *lh.Volume) {
@@ -30,18 +25,7 @@ func (s *State) syncVolume(v *lh.Volume) {
 		return
 	}
 
-	// Source: webhook/resources/volume/mutator.go.
-	if v.Spec.Image == "" {
-		v.Spec.Image = DefaultImage
-	}
-
 	s.ensureAttachment(v)
-
-	if sharded(v) {
-		s.syncShardedVolume(v)
-
-		return
-	}
 
 	e := s.engineOf(v.Name)
 	if e == nil {
@@ -95,7 +79,7 @@ func (s *State) removeVolume(v *lh.Volume) {
 
 // newVolume creates the engine and all replicas.
 func (s *State) newVolume(v *lh.Volume) *lh.Engine {
-	v.Status.State, v.Status.Robustness, v.Status.CurrentImage = lh.VolumeCreating, lh.RobustnessUnknown, v.Spec.Image
+	v.Status.State, v.Status.Robustness = lh.VolumeCreating, lh.RobustnessUnknown
 	e := s.newVolumeEngine(v)
 
 	for range v.Spec.NumberOfReplicas {
@@ -110,9 +94,9 @@ func (s *State) newVolumeEngine(v *lh.Volume) *lh.Engine {
 		ObjectMeta: metav1.ObjectMeta{Name: v.Name + "-e-0", Namespace: s.Namespace, Labels: map[string]string{labelVolume: v.Name}},
 		Spec: lh.EngineSpec{
 			InstanceSpec: lh.InstanceSpec{
-				VolumeName: v.Name, VolumeSize: v.Spec.Size, Image: v.Spec.Image, DesireState: lh.InstanceStopped, DataEngine: v.Spec.DataEngine,
+				VolumeName: v.Name, VolumeSize: v.Spec.Size, DesireState: lh.InstanceStopped, DataEngine: v.Spec.DataEngine,
 			},
-			Active: true, Frontend: v.Spec.Frontend,
+			Active: true,
 		},
 		Status: lh.EngineStatus{InstanceStatus: lh.InstanceStatus{CurrentState: lh.InstanceStopped}},
 	}
@@ -135,9 +119,9 @@ func newReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	return &lh.Replica{
 		Spec: lh.ReplicaSpec{
 			InstanceSpec: lh.InstanceSpec{
-				VolumeName: v.Name, VolumeSize: v.Spec.Size, Image: v.Spec.Image, DesireState: lh.InstanceStopped, DataEngine: v.Spec.DataEngine,
+				VolumeName: v.Name, VolumeSize: v.Spec.Size, DesireState: lh.InstanceStopped, DataEngine: v.Spec.DataEngine,
 			},
-			EngineName: e.Name, Active: true, BackingImage: v.Spec.BackingImage, HardNodeAffinity: affinity,
+			EngineName: e.Name, Active: true, HardNodeAffinity: affinity,
 		},
 		Status: lh.ReplicaStatus{InstanceStatus: lh.InstanceStatus{CurrentState: lh.InstanceStopped}},
 	}
@@ -176,7 +160,7 @@ func (s *State) setScheduled(v *lh.Volume, status lh.ConditionStatus, reason, me
 
 // syncAttached reconciles the replicas of a volume whose engine is running. Source: ReconcileEngineReplicaState.
 func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
-	if v.Status.State == lh.VolumeAttached && !s.alive(v.Status.CurrentNodeID) {
+	if v.Status.State == lh.VolumeAttached && !s.Alive(v.Status.CurrentNodeID) {
 		// If the volume's node is down, change nothing until Kubernetes has noticed the outage.
 		if s.downOrDeleted(v.Status.CurrentNodeID) {
 			e.Status.CurrentState, v.Status.Robustness = lh.InstanceUnknown, lh.RobustnessUnknown
@@ -233,8 +217,6 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 
 // setRobustness sets a volume's robustness from its number of complete replicas, and replenishes missing ones.
 func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
-	busy := migrating(v) || v.Status.RestoreRequired || v.Status.ExpansionRequired || cloning(v)
-
 	switch {
 	case healthy == 0:
 		// The engine dies when its last replica fails.
@@ -243,17 +225,16 @@ func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 	case healthy >= v.Spec.NumberOfReplicas:
 		v.Status.Robustness, v.Status.LastDegradedAt = lh.RobustnessHealthy, ""
 
-		if !busy {
+		if !migrating(v) {
 			s.evict(v, e, s.replicasOf(v.Name), healthy)
 			s.bringHome(v, e)
-			s.balance(v, e)
 		}
 	default:
 		if v.Status.Robustness != lh.RobustnessDegraded {
 			v.Status.Robustness, v.Status.LastDegradedAt = lh.RobustnessDegraded, s.stamp()
 		}
 
-		if !busy {
+		if !migrating(v) {
 			s.replenish(v, e, "")
 		}
 	}
@@ -261,10 +242,10 @@ func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 
 // failBeforeRunning marks replicas that fail during attachment, before an engine can report it.
 func (s *State) failBeforeRunning(v *lh.Volume, e *lh.Engine) {
-	e.Status.ReplicaModeMap, e.Status.RebuildStatus, e.Status.CurrentReplicaAddressMap = nil, nil, nil
+	e.Status.ReplicaModeMap, e.Status.RebuildStatus = nil, nil
 
 	for _, r := range s.replicasOf(v.Name) {
-		died := r.Status.CurrentState == lh.InstanceRunning && !s.runs(r.Name) && s.alive(r.Spec.NodeID)
+		died := r.Status.CurrentState == lh.InstanceRunning && !s.runs(r.Name) && s.Alive(r.Spec.NodeID)
 		if r.Spec.FailedAt == "" && (died || r.Status.CurrentState == lh.InstanceError) {
 			s.failReplica(r)
 		}
@@ -297,14 +278,9 @@ func (s *State) syncModes(e *lh.Engine, replicas []*lh.Replica) {
 		e.Status.ReplicaModeMap = map[string]lh.ReplicaMode{}
 	}
 
-	e.Status.CurrentReplicaAddressMap = map[string]string{}
-	timeout, _ := time.ParseDuration(s.setting(SettingEngineReplicaTimeout, e.Spec.DataEngine) + "s") // the setting is a number
+	timeout := s.seconds(SettingEngineReplicaTimeout)
 
 	for _, r := range replicas {
-		if r.Spec.FailedAt == "" && r.Spec.NodeID != "" {
-			e.Status.CurrentReplicaAddressMap[r.Name] = address(r)
-		}
-
 		mode := e.Status.ReplicaModeMap[r.Name]
 		if mode == "" || mode == lh.ModeERR || s.runs(r.Name) {
 			continue
@@ -319,6 +295,4 @@ func (s *State) syncModes(e *lh.Engine, replicas []*lh.Replica) {
 
 		e.Status.ReplicaModeMap[r.Name] = lh.ModeERR
 	}
-
-	e.Spec.ReplicaAddressMap = maps.Clone(e.Status.CurrentReplicaAddressMap)
 }

@@ -11,8 +11,6 @@ const (
 	AttacherShareManager = "share-manager-controller"
 	AttacherEviction     = "volume-eviction-controller"
 	AttacherRebuilding   = "volume-rebuilding-controller"
-	AttacherBackup       = "backup-controller"
-	AttacherSnapshot     = "snapshot-controller"
 )
 
 // AttachmentTicket is a request to attach a volume to a node.
@@ -23,8 +21,6 @@ type AttachmentTicket struct {
 	Type string `json:"type"`
 	// NodeID is the node to attach the volume to.
 	NodeID string `json:"nodeID"`
-	// +optional
-	Parameters map[string]string `json:"parameters,omitempty"`
 	// +optional
 	Generation int64 `json:"generation,omitempty"`
 }
@@ -78,22 +74,16 @@ type VolumeAttachmentList struct {
 const (
 	FileReady      = "ready"
 	FileInProgress = "in-progress"
-	FileFailed     = "failed"
-	FileUnknown    = "unknown"
 )
 
 // BackingImageDiskFileSpec requests a copy of a backing image on one disk.
 type BackingImageDiskFileSpec struct {
 	// +optional
 	EvictionRequested bool `json:"evictionRequested,omitempty"`
-	// +optional
-	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
 // BackingImageSpec is the desired state of a backing image. Disks are identified by their UUIDs.
 type BackingImageSpec struct {
-	// +optional
-	SourceType string `json:"sourceType,omitempty"`
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	MinNumberOfCopies int `json:"minNumberOfCopies,omitempty"`
@@ -103,18 +93,12 @@ type BackingImageSpec struct {
 	NodeSelector []string `json:"nodeSelector,omitempty"`
 	// +optional
 	DiskSelector []string `json:"diskSelector,omitempty"`
-	// +optional
-	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
 // BackingImageDiskFileStatus is the observed state of a backing image's copy on one disk.
 type BackingImageDiskFileStatus struct {
 	// +optional
 	State string `json:"state,omitempty"`
-	// +optional
-	Progress int `json:"progress,omitempty"`
-	// +optional
-	LastStateTransitionTime string `json:"lastStateTransitionTime,omitempty"`
 }
 
 // BackingImageStatus is the observed state of a backing image.
@@ -123,11 +107,7 @@ type BackingImageStatus struct {
 	// +optional
 	DiskFileStatusMap map[string]BackingImageDiskFileStatus `json:"diskFileStatusMap,omitempty"`
 	// +optional
-	Size int64 `json:"size,omitempty"`
-	// +optional
 	RealSize int64 `json:"realSize,omitempty"`
-	// +optional
-	OwnerID string `json:"ownerID,omitempty"`
 }
 
 // BackingImage is an image from which volumes are created, with its copies.

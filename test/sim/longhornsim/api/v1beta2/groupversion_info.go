@@ -22,7 +22,6 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 	scheme.AddKnownTypes(GroupVersion,
 		&BackingImage{}, &BackingImageList{},
 		&Engine{}, &EngineList{},
-		&EngineImage{}, &EngineImageList{},
 		&InstanceManager{}, &InstanceManagerList{},
 		&Node{}, &NodeList{},
 		&Replica{}, &ReplicaList{},

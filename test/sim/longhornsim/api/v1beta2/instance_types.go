@@ -10,12 +10,10 @@ type InstanceState string
 
 // States of instances.
 const (
-	InstanceRunning  InstanceState = "running"
-	InstanceStopped  InstanceState = "stopped"
-	InstanceError    InstanceState = "error"
-	InstanceStarting InstanceState = "starting"
-	InstanceStopping InstanceState = "stopping"
-	InstanceUnknown  InstanceState = "unknown"
+	InstanceRunning InstanceState = "running"
+	InstanceStopped InstanceState = "stopped"
+	InstanceError   InstanceState = "error"
+	InstanceUnknown InstanceState = "unknown"
 )
 
 // ReplicaMode is how an engine uses a replica.
@@ -38,11 +36,7 @@ type InstanceSpec struct {
 	// +optional
 	NodeID string `json:"nodeID,omitempty"`
 	// +optional
-	Image string `json:"image,omitempty"`
-	// +optional
 	DesireState InstanceState `json:"desireState,omitempty"`
-	// +optional
-	SalvageRequested bool `json:"salvageRequested,omitempty"`
 	// +optional
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
@@ -56,18 +50,7 @@ type InstanceStatus struct {
 	// +optional
 	CurrentState InstanceState `json:"currentState,omitempty"`
 	// +optional
-	CurrentImage string `json:"currentImage,omitempty"`
-	// +optional
 	IP string `json:"ip,omitempty"`
-	// +optional
-	StorageIP string `json:"storageIP,omitempty"`
-	// +optional
-	Port int `json:"port,omitempty"`
-	// +optional
-	Started bool `json:"started,omitempty"`
-	// +nullable
-	// +optional
-	Conditions []Condition `json:"conditions,omitempty"`
 }
 
 // ReplicaSpec is the desired state of a replica.
@@ -90,12 +73,6 @@ type ReplicaSpec struct {
 	// +optional
 	DiskID string `json:"diskID,omitempty"`
 	// +optional
-	DiskPath string `json:"diskPath,omitempty"`
-	// +optional
-	DataDirectoryName string `json:"dataDirectoryName,omitempty"`
-	// +optional
-	BackingImage string `json:"backingImage,omitempty"`
-	// +optional
 	Active bool `json:"active,omitempty"`
 	// +optional
 	HardNodeAffinity string `json:"hardNodeAffinity,omitempty"`
@@ -103,9 +80,6 @@ type ReplicaSpec struct {
 	RebuildRetryCount int `json:"rebuildRetryCount,omitempty"`
 	// +optional
 	EvictionRequested bool `json:"evictionRequested,omitempty"`
-	// LinkedCloneSrcReplicaName is the source replica of a linked clone. It was added in Longhorn 1.12.1.
-	// +optional
-	LinkedCloneSrcReplicaName string `json:"linkedCloneSrcReplicaName,omitempty"`
 }
 
 // ReplicaStatus is the observed state of a replica.
@@ -142,19 +116,11 @@ type EngineSpec struct {
 	InstanceSpec `json:",inline"`
 
 	// +optional
-	Frontend string `json:"frontend,omitempty"`
-	// +optional
-	ReplicaAddressMap map[string]string `json:"replicaAddressMap,omitempty"`
-	// +optional
-	DisableFrontend bool `json:"disableFrontend,omitempty"`
-	// +optional
 	Active bool `json:"active,omitempty"`
 }
 
 // RebuildStatus is the progress of one replica's rebuild.
 type RebuildStatus struct {
-	// +optional
-	Error string `json:"error,omitempty"`
 	// +optional
 	IsRebuilding bool `json:"isRebuilding,omitempty"`
 	// Progress in percent.
@@ -162,25 +128,15 @@ type RebuildStatus struct {
 	Progress int `json:"progress,omitempty"`
 	// +optional
 	State string `json:"state,omitempty"`
-	// +optional
-	FromReplicaAddress string `json:"fromReplicaAddress,omitempty"`
 }
 
 // EngineStatus is the observed state of an engine.
 type EngineStatus struct {
 	InstanceStatus `json:",inline"`
 
-	// +kubebuilder:validation:Type=string
-	// +optional
-	CurrentSize int64 `json:"currentSize,string,omitempty"`
-	// +nullable
-	// +optional
-	CurrentReplicaAddressMap map[string]string `json:"currentReplicaAddressMap,omitempty"`
 	// +nullable
 	// +optional
 	ReplicaModeMap map[string]ReplicaMode `json:"replicaModeMap,omitempty"`
-	// +optional
-	Endpoint string `json:"endpoint,omitempty"`
 	// RebuildStatus holds the progress of each rebuild, by replica address.
 	// +nullable
 	// +optional

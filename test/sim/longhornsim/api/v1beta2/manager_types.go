@@ -35,27 +35,13 @@ type InstanceManagerSpec struct {
 // InstanceProcess is a running engine or replica.
 type InstanceProcess struct {
 	// +optional
-	Spec InstanceProcessSpec `json:"spec,omitempty"`
-	// +optional
 	Status InstanceProcessStatus `json:"status,omitempty"`
-}
-
-// InstanceProcessSpec names a process.
-type InstanceProcessSpec struct {
-	// +optional
-	Name string `json:"name,omitempty"`
-	// +optional
-	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
 // InstanceProcessStatus is the observed state of an engine or replica process.
 type InstanceProcessStatus struct {
 	// +optional
 	State InstanceState `json:"state,omitempty"`
-	// +optional
-	PortStart int `json:"portStart,omitempty"`
-	// +optional
-	Type string `json:"type,omitempty"`
 }
 
 // InstanceManagerStatus is the observed state of an instance manager.
@@ -70,9 +56,6 @@ type InstanceManagerStatus struct {
 	// +nullable
 	// +optional
 	InstanceReplicas map[string]InstanceProcess `json:"instanceReplicas,omitempty"`
-	// +nullable
-	// +optional
-	InstanceEngineFrontends map[string]InstanceProcess `json:"instanceEngineFrontends,omitempty"`
 	// +optional
 	IP string `json:"ip,omitempty"`
 }
@@ -99,45 +82,6 @@ type InstanceManagerList struct {
 	metav1.ListMeta `json:"metadata,omitempty"`
 
 	Items []InstanceManager `json:"items"`
-}
-
-// EngineImageSpec names the image with the engine binary.
-type EngineImageSpec struct {
-	// +kubebuilder:validation:MinLength=1
-	Image string `json:"image"`
-}
-
-// EngineImageStatus reports the nodes on which the engine binary is deployed.
-type EngineImageStatus struct {
-	// +optional
-	OwnerID string `json:"ownerID,omitempty"`
-	// +optional
-	State string `json:"state,omitempty"`
-	// +nullable
-	// +optional
-	NodeDeploymentMap map[string]bool `json:"nodeDeploymentMap,omitempty"`
-}
-
-// EngineImage is a version of the engine binary.
-// +kubebuilder:object:root=true
-// +kubebuilder:resource:shortName=lhei
-// +kubebuilder:subresource:status
-// +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.state`
-type EngineImage struct {
-	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
-
-	Spec   EngineImageSpec   `json:"spec,omitempty"`
-	Status EngineImageStatus `json:"status,omitempty"`
-}
-
-// EngineImageList is a list of EngineImages.
-// +kubebuilder:object:root=true
-type EngineImageList struct {
-	metav1.TypeMeta `json:",inline"`
-	metav1.ListMeta `json:"metadata,omitempty"`
-
-	Items []EngineImage `json:"items"`
 }
 
 // ShareManagerSpec names the image of the NFS server.

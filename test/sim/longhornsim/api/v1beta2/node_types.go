@@ -71,15 +71,7 @@ type DiskStatus struct {
 	// +optional
 	DiskUUID string `json:"diskUUID,omitempty"`
 	// +optional
-	DiskName string `json:"diskName,omitempty"`
-	// +optional
-	DiskPath string `json:"diskPath,omitempty"`
-	// +optional
 	Type string `json:"diskType,omitempty"`
-	// +optional
-	DiskDriver string `json:"diskDriver,omitempty"`
-	// +optional
-	FSType string `json:"filesystemType,omitempty"`
 	// +optional
 	InstanceManagerName string `json:"instanceManagerName,omitempty"`
 }
@@ -96,10 +88,6 @@ type NodeSpec struct {
 	// EvictionRequested moves the replicas off all of the node's disks.
 	// +optional
 	EvictionRequested bool `json:"evictionRequested"`
-	// +optional
-	Tags []string `json:"tags,omitempty"`
-	// +optional
-	InstanceManagerCPURequest int `json:"instanceManagerCPURequest,omitempty"`
 }
 
 // NodeStatus is the observed state of a Longhorn node.
@@ -110,13 +98,6 @@ type NodeStatus struct {
 	// +nullable
 	// +optional
 	DiskStatus map[string]DiskStatus `json:"diskStatus,omitempty"`
-	// +optional
-	Region string `json:"region,omitempty"`
-	// +optional
-	Zone string `json:"zone,omitempty"`
-	// AutoEvicting is true if replicas are being evicted because of the drain policy rather than a user's request.
-	// +optional
-	AutoEvicting bool `json:"autoEvicting,omitempty"`
 }
 
 // Node is Longhorn's record of the Kubernetes Node with the same name.
@@ -143,26 +124,16 @@ type NodeList struct {
 	Items []Node `json:"items"`
 }
 
-// SettingStatus reports whether a setting has taken effect.
-type SettingStatus struct {
-	// +optional
-	Applied bool `json:"applied,omitempty"`
-}
-
 // Setting is one of Longhorn's settings, by its name.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhs
-// +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name="Value",type=string,JSONPath=`.value`
-// +kubebuilder:printcolumn:name="Applied",type=boolean,JSONPath=`.status.applied`
 type Setting struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
 	// Value is a word or a number, or JSON with a value for each data engine.
 	Value string `json:"value"`
-	// +optional
-	Status SettingStatus `json:"status,omitempty"`
 }
 
 // SettingList is a list of Settings.

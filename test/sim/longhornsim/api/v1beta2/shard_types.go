@@ -5,17 +5,7 @@ package v1beta2
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 // States of shards and of their groups.
-const (
-	ShardNormal    = "normal"
-	ShardFailed    = "failed"
-	ShardReplacing = "replacing"
-
-	ShardGroupHealthy    = "healthy"
-	ShardGroupDegraded   = "degraded"
-	ShardGroupOffline    = "offline"
-	ShardGroupRebuilding = "rebuilding"
-	ShardGroupGrowing    = "growing"
-)
+const ()
 
 // ShardSpec is the desired state of one shard of an erasure-coded volume (Longhorn 1.12.1, experimental).
 type ShardSpec struct {
@@ -23,12 +13,6 @@ type ShardSpec struct {
 	NodeID string `json:"nodeID,omitempty"`
 	// +optional
 	ShardGroupName string `json:"shardGroupName,omitempty"`
-	// +optional
-	SlotIndex int `json:"slotIndex,omitempty"`
-	// +optional
-	DiskUUID string `json:"diskUUID,omitempty"`
-	// +optional
-	EvictionRequested bool `json:"evictionRequested,omitempty"`
 }
 
 // ShardStatus is the observed state of a shard.
@@ -72,12 +56,6 @@ type ShardGroupSpec struct {
 type ShardGroupStatus struct {
 	// +optional
 	State string `json:"state,omitempty"`
-	// +optional
-	FailedCount int `json:"failedCount,omitempty"`
-	// +optional
-	EvictingSlots []int `json:"evictingSlots,omitempty"`
-	// +optional
-	RebuildInProgress bool `json:"rebuildInProgress,omitempty"`
 }
 
 // ShardGroup is the set of shards of an erasure-coded volume.

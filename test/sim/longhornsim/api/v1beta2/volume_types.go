@@ -11,7 +11,6 @@ type DataEngine string
 // Data engines.
 const (
 	DataEngineV1 DataEngine = "v1"
-	DataEngineV2 DataEngine = "v2"
 )
 
 // VolumeState is the state of a volume.
@@ -48,23 +47,15 @@ const (
 	DataLocalityBestEffort  = "best-effort"
 	DataLocalityStrictLocal = "strict-local"
 
-	AutoBalanceDisabled    = "disabled"
-	AutoBalanceLeastEffort = "least-effort"
-	AutoBalanceBestEffort  = "best-effort"
+	AccessReadWriteOnce = "rwo"
+	AccessReadWriteMany = "rwx"
 
-	AccessReadWriteOnce    = "rwo"
-	AccessReadWriteOncePod = "rwop"
-	AccessReadWriteMany    = "rwx"
-
-	LayoutReplicated = "replicated"
-	LayoutSharded    = "sharded"
+	LayoutSharded = "sharded"
 )
 
 // Conditions of volumes, and their reasons.
 const (
-	VolumeConditionScheduled         = "Scheduled"
-	VolumeConditionRestore           = "Restore"
-	VolumeConditionOfflineRebuilding = "OfflineRebuilding"
+	VolumeConditionScheduled = "Scheduled"
 
 	ReasonReplicaSchedulingFailure      = "ReplicaSchedulingFailure"
 	ReasonLocalReplicaSchedulingFailure = "LocalReplicaSchedulingFailure"
@@ -75,10 +66,6 @@ type DataLayout struct {
 	// +kubebuilder:validation:Enum=replicated;sharded
 	// +optional
 	Type string `json:"type,omitempty"`
-	// +optional
-	DataChunks int `json:"dataChunks,omitempty"`
-	// +optional
-	ParityChunks int `json:"parityChunks,omitempty"`
 }
 
 // VolumeSpec is the desired state of a volume.
@@ -87,16 +74,6 @@ type VolumeSpec struct {
 	// +kubebuilder:validation:Type=string
 	// +optional
 	Size int64 `json:"size,string,omitempty"`
-	// +kubebuilder:validation:Enum=blockdev;iscsi;nvmf;ublk;""
-	// +optional
-	Frontend string `json:"frontend,omitempty"`
-	// +optional
-	FromBackup string `json:"fromBackup,omitempty"`
-	// +optional
-	DataSource string `json:"dataSource,omitempty"`
-	// +kubebuilder:validation:Enum="";full-copy;linked-clone
-	// +optional
-	CloneMode string `json:"cloneMode,omitempty"`
 	// +kubebuilder:validation:Enum=disabled;best-effort;strict-local
 	// +optional
 	DataLocality string `json:"dataLocality,omitempty"`
@@ -108,43 +85,17 @@ type VolumeSpec struct {
 	NodeID string `json:"nodeID,omitempty"`
 	// +optional
 	MigrationNodeID string `json:"migrationNodeID,omitempty"`
-	// EngineNodeID was added in Longhorn 1.12.
-	// +optional
-	EngineNodeID string `json:"engineNodeID,omitempty"`
-	// +optional
-	Image string `json:"image,omitempty"`
-	// +optional
-	BackingImage string `json:"backingImage,omitempty"`
-	// Standby's JSON name starts with a capital letter in Longhorn's API too.
-	// +optional
-	Standby bool `json:"Standby,omitempty"` //nolint:tagliatelle // the name of Longhorn's field
 	// +optional
 	DiskSelector []string `json:"diskSelector,omitempty"`
 	// +optional
 	NodeSelector []string `json:"nodeSelector,omitempty"`
-	// +optional
-	DisableFrontend bool `json:"disableFrontend,omitempty"`
 	// +kubebuilder:validation:Enum=rwo;rwop;rwx
 	// +optional
 	AccessMode string `json:"accessMode,omitempty"`
 	// +optional
 	Migratable bool `json:"migratable,omitempty"`
 	// +optional
-	Encrypted bool `json:"encrypted,omitempty"`
-	// +optional
 	NumberOfReplicas int `json:"numberOfReplicas,omitempty"`
-	// +kubebuilder:validation:Enum=ignored;disabled;least-effort;best-effort
-	// +optional
-	ReplicaAutoBalance string `json:"replicaAutoBalance,omitempty"`
-	// +kubebuilder:validation:Enum=ignored;enabled;disabled
-	// +optional
-	ReplicaSoftAntiAffinity string `json:"replicaSoftAntiAffinity,omitempty"`
-	// +kubebuilder:validation:Enum=ignored;enabled;disabled
-	// +optional
-	ReplicaZoneSoftAntiAffinity string `json:"replicaZoneSoftAntiAffinity,omitempty"`
-	// +kubebuilder:validation:Enum=ignored;enabled;disabled
-	// +optional
-	ReplicaDiskSoftAntiAffinity string `json:"replicaDiskSoftAntiAffinity,omitempty"`
 	// +kubebuilder:validation:Enum=ignored;enabled;disabled
 	// +optional
 	OfflineRebuilding string `json:"offlineRebuilding,omitempty"`
@@ -154,44 +105,12 @@ type VolumeSpec struct {
 	DataLayout *DataLayout `json:"dataLayout,omitempty"`
 }
 
-// WorkloadStatus is a pod that uses a volume.
-type WorkloadStatus struct {
-	// +optional
-	PodName string `json:"podName,omitempty"`
-	// +optional
-	PodStatus string `json:"podStatus,omitempty"`
-	// +optional
-	WorkloadName string `json:"workloadName,omitempty"`
-	// +optional
-	WorkloadType string `json:"workloadType,omitempty"`
-}
-
 // KubernetesStatus holds a volume's PersistentVolume, claim and workloads.
 type KubernetesStatus struct {
-	// +optional
-	PVName string `json:"pvName,omitempty"`
-	// +optional
-	PVStatus string `json:"pvStatus,omitempty"`
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
 	// +optional
 	PVCName string `json:"pvcName,omitempty"`
-	// +optional
-	LastPVCRefAt string `json:"lastPVCRefAt,omitempty"`
-	// +optional
-	WorkloadsStatus []WorkloadStatus `json:"workloadsStatus,omitempty"`
-	// +optional
-	LastPodRefAt string `json:"lastPodRefAt,omitempty"`
-}
-
-// VolumeCloneStatus is the progress of a clone.
-type VolumeCloneStatus struct {
-	// +optional
-	SourceVolume string `json:"sourceVolume,omitempty"`
-	// +optional
-	Snapshot string `json:"snapshot,omitempty"`
-	// +optional
-	State string `json:"state,omitempty"`
 }
 
 // VolumeStatus is the observed state of a volume.
@@ -206,28 +125,13 @@ type VolumeStatus struct {
 	CurrentNodeID string `json:"currentNodeID,omitempty"`
 	// +optional
 	CurrentMigrationNodeID string `json:"currentMigrationNodeID,omitempty"`
-	// CurrentEngineNodeID was added in Longhorn 1.12.
-	// +optional
-	CurrentEngineNodeID string `json:"currentEngineNodeID,omitempty"`
-	// +optional
-	CurrentImage string `json:"currentImage,omitempty"`
 	// +optional
 	KubernetesStatus KubernetesStatus `json:"kubernetesStatus,omitempty"`
 	// +nullable
 	// +optional
 	Conditions []Condition `json:"conditions,omitempty"`
 	// +optional
-	FrontendDisabled bool `json:"frontendDisabled,omitempty"`
-	// +optional
-	RestoreRequired bool `json:"restoreRequired,omitempty"`
-	// +optional
-	CloneStatus VolumeCloneStatus `json:"cloneStatus,omitempty"`
-	// +optional
-	RemountRequestedAt string `json:"remountRequestedAt,omitempty"`
-	// +optional
 	ExpansionRequired bool `json:"expansionRequired,omitempty"`
-	// +optional
-	IsStandby bool `json:"isStandby,omitempty"`
 	// ActualSize is how many bytes of the volume are in use.
 	// +optional
 	ActualSize int64 `json:"actualSize,omitempty"`

@@ -43,25 +43,11 @@ spec:
             description: BackingImageSpec is the desired state of a backing image.
               Disks are identified by their UUIDs.
             properties:
-              dataEngine:
-                description: DataEngine is the version of Longhorn's data path that
-                  a volume uses.
-                enum:
-                - v1
-                - v2
-                type: string
               diskFileSpecMap:
                 additionalProperties:
                   description: BackingImageDiskFileSpec requests a copy of a backing
                     image on one disk.
                   properties:
-                    dataEngine:
-                      description: DataEngine is the version of Longhorn's data path
-                        that a volume uses.
-                      enum:
-                      - v1
-                      - v2
-                      type: string
                     evictionRequested:
                       type: boolean
                   type: object
@@ -77,8 +63,6 @@ spec:
                 items:
                   type: string
                 type: array
-              sourceType:
-                type: string
             type: object
           status:
             description: BackingImageStatus is the observed state of a backing image.
@@ -88,21 +72,12 @@ spec:
                   description: BackingImageDiskFileStatus is the observed state of
                     a backing image's copy on one disk.
                   properties:
-                    lastStateTransitionTime:
-                      type: string
-                    progress:
-                      type: integer
                     state:
                       type: string
                   type: object
                 nullable: true
                 type: object
-              ownerID:
-                type: string
               realSize:
-                format: int64
-                type: integer
-              size:
                 format: int64
                 type: integer
             type: object

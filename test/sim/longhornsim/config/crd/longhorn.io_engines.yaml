@@ -70,20 +70,8 @@ spec:
                 - unknown
                 - ""
                 type: string
-              disableFrontend:
-                type: boolean
-              frontend:
-                type: string
-              image:
-                type: string
               nodeID:
                 type: string
-              replicaAddressMap:
-                additionalProperties:
-                  type: string
-                type: object
-              salvageRequested:
-                type: boolean
               volumeName:
                 type: string
               volumeSize:
@@ -93,49 +81,6 @@ spec:
           status:
             description: EngineStatus is the observed state of an engine.
             properties:
-              conditions:
-                items:
-                  description: Condition is Longhorn's own condition type, in which
-                    times are strings.
-                  properties:
-                    lastProbeTime:
-                      description: LastProbeTime is empty, or a time as RFC 3339.
-                      type: string
-                    lastTransitionTime:
-                      description: LastTransitionTime is a time as RFC 3339.
-                      type: string
-                    message:
-                      description: Message is a human-readable explanation.
-                      type: string
-                    reason:
-                      description: Reason is a one-word cause of the status.
-                      type: string
-                    status:
-                      description: Status is True, False or Unknown.
-                      type: string
-                    type:
-                      description: Type of the condition.
-                      type: string
-                  required:
-                  - lastProbeTime
-                  - lastTransitionTime
-                  - message
-                  - reason
-                  - status
-                  - type
-                  type: object
-                nullable: true
-                type: array
-              currentImage:
-                type: string
-              currentReplicaAddressMap:
-                additionalProperties:
-                  type: string
-                nullable: true
-                type: object
-              currentSize:
-                format: int64
-                type: string
               currentState:
                 description: InstanceState is the state of an engine's or a replica's
                   process.
@@ -148,24 +93,16 @@ spec:
                 - unknown
                 - ""
                 type: string
-              endpoint:
-                type: string
               instanceManagerName:
                 type: string
               ip:
                 type: string
               ownerID:
                 type: string
-              port:
-                type: integer
               rebuildStatus:
                 additionalProperties:
                   description: RebuildStatus is the progress of one replica's rebuild.
                   properties:
-                    error:
-                      type: string
-                    fromReplicaAddress:
-                      type: string
                     isRebuilding:
                       type: boolean
                     progress:
@@ -184,10 +121,6 @@ spec:
                   type: string
                 nullable: true
                 type: object
-              started:
-                type: boolean
-              storageIP:
-                type: string
             type: object
         type: object
     served: true

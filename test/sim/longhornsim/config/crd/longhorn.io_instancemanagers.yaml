@@ -77,70 +77,14 @@ spec:
               currentState:
                 description: InstanceManagerState is the state of an instance manager.
                 type: string
-              instanceEngineFrontends:
-                additionalProperties:
-                  description: InstanceProcess is a running engine or replica.
-                  properties:
-                    spec:
-                      description: InstanceProcessSpec names a process.
-                      properties:
-                        dataEngine:
-                          description: DataEngine is the version of Longhorn's data
-                            path that a volume uses.
-                          enum:
-                          - v1
-                          - v2
-                          type: string
-                        name:
-                          type: string
-                      type: object
-                    status:
-                      description: InstanceProcessStatus is the observed state of
-                        an engine or replica process.
-                      properties:
-                        portStart:
-                          type: integer
-                        state:
-                          description: InstanceState is the state of an engine's or
-                            a replica's process.
-                          enum:
-                          - running
-                          - stopped
-                          - error
-                          - starting
-                          - stopping
-                          - unknown
-                          - ""
-                          type: string
-                        type:
-                          type: string
-                      type: object
-                  type: object
-                nullable: true
-                type: object
               instanceEngines:
                 additionalProperties:
                   description: InstanceProcess is a running engine or replica.
                   properties:
-                    spec:
-                      description: InstanceProcessSpec names a process.
-                      properties:
-                        dataEngine:
-                          description: DataEngine is the version of Longhorn's data
-                            path that a volume uses.
-                          enum:
-                          - v1
-                          - v2
-                          type: string
-                        name:
-                          type: string
-                      type: object
                     status:
                       description: InstanceProcessStatus is the observed state of
                         an engine or replica process.
                       properties:
-                        portStart:
-                          type: integer
                         state:
                           description: InstanceState is the state of an engine's or
                             a replica's process.
@@ -152,8 +96,6 @@ spec:
                           - stopping
                           - unknown
                           - ""
-                          type: string
-                        type:
                           type: string
                       type: object
                   type: object
@@ -163,25 +105,10 @@ spec:
                 additionalProperties:
                   description: InstanceProcess is a running engine or replica.
                   properties:
-                    spec:
-                      description: InstanceProcessSpec names a process.
-                      properties:
-                        dataEngine:
-                          description: DataEngine is the version of Longhorn's data
-                            path that a volume uses.
-                          enum:
-                          - v1
-                          - v2
-                          type: string
-                        name:
-                          type: string
-                      type: object
                     status:
                       description: InstanceProcessStatus is the observed state of
                         an engine or replica process.
                       properties:
-                        portStart:
-                          type: integer
                         state:
                           description: InstanceState is the state of an engine's or
                             a replica's process.
@@ -193,8 +120,6 @@ spec:
                           - stopping
                           - unknown
                           - ""
-                          type: string
-                        type:
                           type: string
                       type: object
                   type: object

@@ -91,22 +91,12 @@ spec:
                 description: EvictionRequested moves the replicas off all of the node's
                   disks.
                 type: boolean
-              instanceManagerCPURequest:
-                type: integer
               name:
                 type: string
-              tags:
-                items:
-                  type: string
-                type: array
             type: object
           status:
             description: NodeStatus is the observed state of a Longhorn node.
             properties:
-              autoEvicting:
-                description: AutoEvicting is true if replicas are being evicted because
-                  of the drain policy rather than a user's request.
-                type: boolean
               conditions:
                 items:
                   description: Condition is Longhorn's own condition type, in which
@@ -178,17 +168,9 @@ spec:
                         type: object
                       nullable: true
                       type: array
-                    diskDriver:
-                      type: string
-                    diskName:
-                      type: string
-                    diskPath:
-                      type: string
                     diskType:
                       type: string
                     diskUUID:
-                      type: string
-                    filesystemType:
                       type: string
                     instanceManagerName:
                       type: string
@@ -218,10 +200,6 @@ spec:
                   type: object
                 nullable: true
                 type: object
-              region:
-                type: string
-              zone:
-                type: string
             type: object
         type: object
     served: true

@@ -53,10 +53,6 @@ spec:
             properties:
               active:
                 type: boolean
-              backingImage:
-                type: string
-              dataDirectoryName:
-                type: string
               dataEngine:
                 description: DataEngine is the version of Longhorn's data path that
                   a volume uses.
@@ -79,8 +75,6 @@ spec:
               diskID:
                 description: DiskID is the UUID of the disk.
                 type: string
-              diskPath:
-                type: string
               engineName:
                 type: string
               evictionRequested:
@@ -94,22 +88,14 @@ spec:
                 description: HealthyAt is when the replica became complete. It is
                   empty during a rebuild.
                 type: string
-              image:
-                type: string
               lastFailedAt:
                 type: string
               lastHealthyAt:
-                type: string
-              linkedCloneSrcReplicaName:
-                description: LinkedCloneSrcReplicaName is the source replica of a
-                  linked clone. It was added in Longhorn 1.12.1.
                 type: string
               nodeID:
                 type: string
               rebuildRetryCount:
                 type: integer
-              salvageRequested:
-                type: boolean
               volumeName:
                 type: string
               volumeSize:
@@ -119,41 +105,6 @@ spec:
           status:
             description: ReplicaStatus is the observed state of a replica.
             properties:
-              conditions:
-                items:
-                  description: Condition is Longhorn's own condition type, in which
-                    times are strings.
-                  properties:
-                    lastProbeTime:
-                      description: LastProbeTime is empty, or a time as RFC 3339.
-                      type: string
-                    lastTransitionTime:
-                      description: LastTransitionTime is a time as RFC 3339.
-                      type: string
-                    message:
-                      description: Message is a human-readable explanation.
-                      type: string
-                    reason:
-                      description: Reason is a one-word cause of the status.
-                      type: string
-                    status:
-                      description: Status is True, False or Unknown.
-                      type: string
-                    type:
-                      description: Type of the condition.
-                      type: string
-                  required:
-                  - lastProbeTime
-                  - lastTransitionTime
-                  - message
-                  - reason
-                  - status
-                  - type
-                  type: object
-                nullable: true
-                type: array
-              currentImage:
-                type: string
               currentState:
                 description: InstanceState is the state of an engine's or a replica's
                   process.
@@ -171,12 +122,6 @@ spec:
               ip:
                 type: string
               ownerID:
-                type: string
-              port:
-                type: integer
-              started:
-                type: boolean
-              storageIP:
                 type: string
             type: object
         type: object

@@ -20,9 +20,6 @@ spec:
     - jsonPath: .value
       name: Value
       type: string
-    - jsonPath: .status.applied
-      name: Applied
-      type: boolean
     name: v1beta2
     schema:
       openAPIV3Schema:
@@ -45,12 +42,6 @@ spec:
             type: string
           metadata:
             type: object
-          status:
-            description: SettingStatus reports whether a setting has taken effect.
-            properties:
-              applied:
-                type: boolean
-            type: object
           value:
             description: Value is a word or a number, or JSON with a value for each
               data engine.
@@ -60,5 +51,4 @@ spec:
         type: object
     served: true
     storage: true
-    subresources:
-      status: {}
+    subresources: {}

@@ -51,14 +51,6 @@ spec:
           status:
             description: ShardGroupStatus is the observed state of a volume's shards.
             properties:
-              evictingSlots:
-                items:
-                  type: integer
-                type: array
-              failedCount:
-                type: integer
-              rebuildInProgress:
-                type: boolean
               state:
                 type: string
             type: object

@@ -42,16 +42,10 @@ spec:
             description: ShardSpec is the desired state of one shard of an erasure-coded
               volume (Longhorn 1.12.1, experimental).
             properties:
-              diskUUID:
-                type: string
-              evictionRequested:
-                type: boolean
               nodeID:
                 type: string
               shardGroupName:
                 type: string
-              slotIndex:
-                type: integer
             type: object
           status:
             description: ShardStatus is the observed state of a shard.

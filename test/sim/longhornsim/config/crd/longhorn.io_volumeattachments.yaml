@@ -56,10 +56,6 @@ spec:
                     nodeID:
                       description: NodeID is the node to attach the volume to.
                       type: string
-                    parameters:
-                      additionalProperties:
-                        type: string
-                      type: object
                     type:
                       description: Type is the type of client that requests the attachment.
                       type: string

@@ -54,23 +54,11 @@ spec:
           spec:
             description: VolumeSpec is the desired state of a volume.
             properties:
-              Standby:
-                description: Standby's JSON name starts with a capital letter in Longhorn's
-                  API too.
-                type: boolean
               accessMode:
                 enum:
                 - rwo
                 - rwop
                 - rwx
-                type: string
-              backingImage:
-                type: string
-              cloneMode:
-                enum:
-                - ""
-                - full-copy
-                - linked-clone
                 type: string
               dataEngine:
                 description: DataEngine is the version of Longhorn's data path that
@@ -83,10 +71,6 @@ spec:
                 description: DataLayout describes how a volume's data is distributed
                   over the nodes (Longhorn 1.12.1, experimental).
                 properties:
-                  dataChunks:
-                    type: integer
-                  parityChunks:
-                    type: integer
                   type:
                     enum:
                     - replicated
@@ -99,31 +83,10 @@ spec:
                 - best-effort
                 - strict-local
                 type: string
-              dataSource:
-                type: string
-              disableFrontend:
-                type: boolean
               diskSelector:
                 items:
                   type: string
                 type: array
-              encrypted:
-                type: boolean
-              engineNodeID:
-                description: EngineNodeID was added in Longhorn 1.12.
-                type: string
-              fromBackup:
-                type: string
-              frontend:
-                enum:
-                - blockdev
-                - iscsi
-                - nvmf
-                - ublk
-                - ""
-                type: string
-              image:
-                type: string
               migratable:
                 type: boolean
               migrationNodeID:
@@ -144,31 +107,6 @@ spec:
                 - enabled
                 - disabled
                 type: string
-              replicaAutoBalance:
-                enum:
-                - ignored
-                - disabled
-                - least-effort
-                - best-effort
-                type: string
-              replicaDiskSoftAntiAffinity:
-                enum:
-                - ignored
-                - enabled
-                - disabled
-                type: string
-              replicaSoftAntiAffinity:
-                enum:
-                - ignored
-                - enabled
-                - disabled
-                type: string
-              replicaZoneSoftAntiAffinity:
-                enum:
-                - ignored
-                - enabled
-                - disabled
-                type: string
               size:
                 description: Size in bytes.
                 format: int64
@@ -184,16 +122,6 @@ spec:
                 description: ActualSize is how many bytes of the volume are in use.
                 format: int64
                 type: integer
-              cloneStatus:
-                description: VolumeCloneStatus is the progress of a clone.
-                properties:
-                  snapshot:
-                    type: string
-                  sourceVolume:
-                    type: string
-                  state:
-                    type: string
-                type: object
               conditions:
                 items:
                   description: Condition is Longhorn's own condition type, in which
@@ -227,60 +155,25 @@ spec:
                   type: object
                 nullable: true
                 type: array
-              currentEngineNodeID:
-                description: CurrentEngineNodeID was added in Longhorn 1.12.
-                type: string
-              currentImage:
-                type: string
               currentMigrationNodeID:
                 type: string
               currentNodeID:
                 type: string
               expansionRequired:
                 type: boolean
-              frontendDisabled:
-                type: boolean
-              isStandby:
-                type: boolean
               kubernetesStatus:
                 description: KubernetesStatus holds a volume's PersistentVolume, claim
                   and workloads.
                 properties:
-                  lastPVCRefAt:
-                    type: string
-                  lastPodRefAt:
-                    type: string
                   namespace:
-                    type: string
-                  pvName:
-                    type: string
-                  pvStatus:
                     type: string
                   pvcName:
                     type: string
-                  workloadsStatus:
-                    items:
-                      description: WorkloadStatus is a pod that uses a volume.
-                      properties:
-                        podName:
-                          type: string
-                        podStatus:
-                          type: string
-                        workloadName:
-                          type: string
-                        workloadType:
-                          type: string
-                      type: object
-                    type: array
                 type: object
               lastDegradedAt:
                 type: string
               ownerID:
                 type: string
-              remountRequestedAt:
-                type: string
-              restoreRequired:
-                type: boolean
               robustness:
                 description: Robustness is the health of a volume.
                 type: string
