@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/util/cert"
 	"k8s.io/utils/ptr"
+	kubeadmbootstrapv1 "sigs.k8s.io/cluster-api/api/bootstrap/kubeadm/v1beta2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/certs"
@@ -191,7 +192,10 @@ func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte
 		return nil, fmt.Errorf("secret %s: key %q: not a private key", authority.Name, secret.TLSKeyDataName)
 	}
 
-	config, err := kubeconfig.New(cluster.Name, serverOf(cluster), certificate, key)
+	// The key type of Talos' own kubeconfig. The default, RSA, would dominate the cost of each probe of an API server.
+	keyType := kubeconfig.KeyEncryptionAlgorithm(kubeadmbootstrapv1.EncryptionAlgorithmECDSAP256)
+
+	config, err := kubeconfig.New(cluster.Name, serverOf(cluster), certificate, key, keyType)
 	if err != nil {
 		return nil, fmt.Errorf("generate kubeconfig: %w", err)
 	}
