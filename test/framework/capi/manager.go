@@ -42,10 +42,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/management"
 )
 
+// syncPeriod is shorter than a scenario's timeout. Cluster API relies on its resync, by default every 10 minutes, after a missed event.
+const syncPeriod = 3 * time.Minute
+
 // The core manager's name and defaults.
 const (
 	name                  = "cluster-api-controller-manager"
-	syncPeriod            = 10 * time.Minute
 	concurrency           = 10
 	connectionGracePeriod = 50 * time.Second
 	conditionsGracePeriod = 5 * time.Minute

@@ -115,6 +115,8 @@ var cases = map[string]func(api){
 		a.Expect(apply("first", "spec: {color: red}")).To(Succeed())
 		a.Expect(a.read(a.widget)).To(Succeed())
 		a.Expect(a.widget.GetLabels()).To(BeEmpty())
+		a.Expect(a.Delete(a.ctx, a.widget)).To(Succeed())
+		a.Expect(apply("first", "metadata: {uid: "+string(a.widget.GetUID())+"}")).To(Satisfy(apierrors.IsConflict), "it is not created again")
 	},
 	"a finalizer holds a deletion, and dependents are then collected": func(a api) {
 		dependent := a.dependent()

@@ -72,7 +72,7 @@ func (s *Server) runControllers(ctx context.Context) {
 		case <-ticker.C:
 			s.monitorNodes()
 		case <-s.dirty:
-			delay(10 * latency)
+			delay(5 * latency)
 			s.collectGarbage()
 			s.aggregateRoles()
 			s.reportWorkloads()

@@ -28,9 +28,12 @@ import (
 
 // latency delays each write and each watch event. In virtual time, caches would otherwise never be stale, and a controller that writes in
 // a loop would stop the clock.
-const latency = 2 * time.Millisecond
+const latency = 10 * time.Millisecond
 
-func delay(duration time.Duration) { time.Sleep(duration) } //nolint:forbidigo // It simulates latency.
+// delay sleeps until the next multiple of a period. Each distinct instant makes the runtime visit all goroutines in virtual time.
+func delay(period time.Duration) {
+	time.Sleep(time.Until(time.Now().Truncate(period).Add(period))) //nolint:forbidigo // It simulates latency.
+}
 
 // Options configures a Server.
 type Options struct {

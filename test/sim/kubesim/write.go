@@ -51,6 +51,10 @@ func (s *Server) write(r *request) (*stored, error) {
 		return nil, err
 	}
 
+	if old == nil && r.applies() && object.GetUID() != "" {
+		return nil, apierrors.NewConflict(r.kind.resource, r.Name, errors.New("uid mismatch: no existing object was found"))
+	}
+
 	operation, before := admissionv1.Create, (*unstructured.Unstructured)(nil)
 	if old != nil {
 		operation, before = admissionv1.Update, old.Unstructured
