@@ -21,11 +21,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/graceful"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // Speedup is how many times faster than real nodes the simulated nodes must run to finish within the timeouts in OperationTiming. See
 // talossim.Node.UseDelays.
 const Speedup = 20
+
+// HealthInterval is how often the managers probe a healthy simulated node. Waiting costs nothing in virtual time, but probing does.
+var HealthInterval = tier.ByClock(time.Second, time.Minute/Speedup)
 
 // OperationTiming holds the timeouts of node operations for simulated nodes. They are longer than Speedup implies, to tolerate a busy host.
 var OperationTiming = nodeops.Timing{
@@ -38,6 +42,9 @@ var OperationTiming = nodeops.Timing{
 	Watch:          nodeops.DefaultTiming().Watch / Speedup,
 	Tolerance:      2 * time.Second,
 }
+
+// concurrency suffices for the scenarios that run at once. In virtual time, each idle worker slows the clock's advance.
+const concurrency = 25
 
 // constructor creates a provider's manager from the common options. fast selects timing for simulated machines.
 type constructor func(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error)
@@ -61,11 +68,10 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool,
 	set(&options.Options)
 
 	if fast {
-		// Poll every second, because simulated machines are faster than real ones. Probe healthy nodes every second too, so that redundant
-		// writes recur before a scenario declares a steady state.
-		options.PollInterval, options.HealthInterval = time.Second, time.Second
+		options.PollInterval, options.HealthInterval = time.Second, HealthInterval
 		options.ClusterCacheRetryInterval = time.Second
 		options.OperationTiming = OperationTiming
+		options.Concurrency, options.ClusterCacheConcurrency = concurrency, concurrency
 	}
 
 	options.SnapshotRoot = os.TempDir()
@@ -81,7 +87,8 @@ func newInfrastructureManager(ctx context.Context, config *rest.Config, fast boo
 	set(&options.Options)
 
 	if fast {
-		options.PollInterval, options.HealthInterval, options.Timing = time.Second/2, time.Second, HostTiming
+		options.PollInterval, options.HealthInterval, options.Timing = HealthInterval/2, HealthInterval, HostTiming
+		options.Concurrency = concurrency
 	}
 
 	return infrastructuresetup.NewManager(ctx, config, options, change)

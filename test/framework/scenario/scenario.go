@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -26,11 +27,14 @@ const (
 
 	// waitTimeout is the default timeout for waits.
 	waitTimeout = 4 * time.Minute
-	interval    = 100 * time.Millisecond
+)
 
-	// quiet is how long the managers must write nothing for the cluster to count as steady. It is long enough to catch a redundant write,
-	// which recurs either immediately, subject to rate limits, or with each node probe, once a second in these tests.
-	quiet = 3 * time.Second
+var (
+	interval = tier.ByClock(100*time.Millisecond, 250*time.Millisecond)
+
+	// Quiet is how long the managers must do nothing for that to count. A redundant write recurs either immediately, subject to rate
+	// limits, or with each probe of a node.
+	Quiet = 2*installation.HealthInterval + time.Second
 )
 
 // Scenario is one test in a Suite, with a dedicated namespace.

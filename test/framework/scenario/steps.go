@@ -76,6 +76,6 @@ func (s *Scenario) Steady() {
 	}
 
 	s.Expect(invariants.Steady(s.Ctx, invariants.Quiet{
-		Namespace: s.Namespace, Requests: requests, Transcript: s.transcript, For: quiet, Within: waitTimeout,
+		Namespace: s.Namespace, Requests: requests, Transcript: s.transcript, For: Quiet, Within: waitTimeout,
 	})).To(Succeed())
 }

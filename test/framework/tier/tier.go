@@ -34,6 +34,15 @@ func Pick[T any](short, long T) T {
 	return short
 }
 
+// ByClock returns one of two values, such as a polling interval, depending on whether the tests run in virtual time.
+func ByClock[T any](onRealClock, inVirtualTime T) T {
+	if Virtual {
+		return inVirtualTime
+	}
+
+	return onRealClock
+}
+
 // OnlyReal skips a scenario in virtual time, because it needs a real etcd or API server, or runs another program.
 func OnlyReal(t *testing.T) {
 	t.Helper()

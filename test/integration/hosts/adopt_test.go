@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/role"
@@ -26,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
@@ -242,7 +242,7 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 			list := &clusterv1.MachineList{}
 			g.Expect(r.Client.List(r.Ctx, list, client.InNamespace(r.Namespace))).To(Succeed())
 			g.Expect(list.Items).To(HaveLen(machines))
-		}, 2*time.Second).Should(Succeed())
+		}, scenario.Quiet).Should(Succeed())
 	}
 
 	in := func(name string) string { return filepath.Join(r.folder, name) }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -143,7 +143,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 
 		machine := l.removeWorker(firstWorker, 1)
 		l.AwaitCondition(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, metav1.ConditionFalse)
-		l.Consistently(worker.CallCount, 3*time.Second).WithArguments("Reset").Should(BeZero())
+		l.Consistently(worker.CallCount, scenario.Quiet).WithArguments("Reset").Should(BeZero())
 
 		stallRebuilds(false)
 		l.HostIs(firstWorker, available, infrastructurev1.AvailableReason)

@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/migrate"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -264,7 +265,7 @@ func (o *old) finish(controlPlanes int) {
 	o.Plans(controlplanev1.PlanUpToDateReason)
 
 	o.Expect(o.wiring()).NotTo(ContainSubstring("v1alpha3"))
-	o.Consistently(o.machineUIDs, 2*time.Second).Should(Equal(o.machines))
+	o.Consistently(o.machineUIDs, scenario.Quiet).Should(Equal(o.machines))
 	o.undisturbed()
 
 	for name := range o.machines {

@@ -172,7 +172,7 @@ func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
 		c.Node("w1").SetFaults(talossim.Faults{Unreachable: true})
 		c.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
 		c.reports(controlplanev1.NodesUnknownReason, "phase 1 of 3", "waiting for Machine w1: the node is unreachable")
-		c.Consistently(c.caPhase, 3*time.Second).Should(Equal(secrets.CAAccept))
+		c.Consistently(c.caPhase, scenario.Quiet).Should(Equal(secrets.CAAccept))
 	})
 	c.Step("the rotation finishes once the node is back", func() {
 		c.Node("w1").SetFaults(talossim.Faults{})

@@ -28,6 +28,7 @@ func (b *boot) newServer() *grpc.Server {
 	server := grpc.NewServer(
 		grpc.Creds(credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: b.handshake})),
 		grpc.MaxRecvMsgSize(constants.GRPCMaxMessageSize),
+		grpc.NumStreamWorkers(8), // enough for one probe, and cheaper than growing a stack for each call
 		grpc.UnaryInterceptor(b.unary),
 		grpc.StreamInterceptor(b.stream),
 	)
