@@ -29,16 +29,11 @@ func serverArgs(s *subject) []string {
 	return config.TypedSpec().Args
 }
 
-func (s *subject) applyNow(patch string) {
-	_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, patch))
-	s.Expect(err).NotTo(HaveOccurred())
-}
-
 var argumentClaims = []claim{
 	{
 		behavior: "admission plugins are added to Talos' own", source: sourceArguments,
 		check: func(_ *testing.T, s *subject) {
-			s.applyNow(serverPatch("enable-admission-plugins: 'AlwaysPullImages,NodeRestriction', profiling: 'true'"))
+			s.Expect(patchNow(s, serverPatch("enable-admission-plugins: 'AlwaysPullImages,NodeRestriction', profiling: 'true'"))).To(Succeed())
 			s.Expect(serverArgs(s)).To(ContainElements("--enable-admission-plugins=NodeRestriction,AlwaysPullImages", "--profiling=true"))
 		},
 	},
@@ -48,7 +43,7 @@ var argumentClaims = []claim{
 			s.Eventually(func() map[string]bool { return staticPods(s, s.node) }, wait, "5ms").Should(Equal(allPods))
 			for _, argument := range []string{"client-ca-file: /ca.crt", "tls-min-version: VersionTLS13"} {
 				before, args := podVersion(s, k8s.APIServerID), serverArgs(s)
-				s.applyNow(serverPatch(argument))
+				s.Expect(patchNow(s, serverPatch(argument))).To(Succeed())
 				s.Expect(podVersion(s, k8s.APIServerID)).To(Equal(before), argument)
 				s.Expect(serverArgs(s)).To(Equal(args), argument)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cosi-project/runtime/pkg/controller/generic"
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
 	. "github.com/onsi/gomega"
@@ -343,6 +344,14 @@ func stageOf(event state.Event) runtimeres.MachineStage {
 		return runtimeres.MachineStageUnknown
 	}
 	return machineStatus.TypedSpec().Stage
+}
+
+// resourceOf reads a resource that a reader may read from the node under test.
+func resourceOf[T generic.ResourceWithRD](s *subject, id string) T {
+	found, err := safe.StateGetByID[T](s.ctx, s.as(role.Reader).COSI, id)
+	s.Expect(err).NotTo(HaveOccurred())
+
+	return found
 }
 
 func ready(s *subject) bool {

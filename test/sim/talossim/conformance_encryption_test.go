@@ -5,7 +5,6 @@ package talossim_test
 import (
 	"testing"
 
-	"github.com/cosi-project/runtime/pkg/safe"
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -41,12 +40,6 @@ func bootWith(s *subject, patch string) {
 	s.Expect(s.node.Crash(s.ctx)).To(Succeed())
 }
 
-func statusOfVolume(s *subject, id string) *block.VolumeStatusSpec {
-	status, err := safe.StateGetByID[*block.VolumeStatus](s.ctx, s.as(role.Reader).COSI, id)
-	s.Expect(err).NotTo(HaveOccurred())
-	return status.TypedSpec()
-}
-
 var encryptionCases = []claim{
 	{
 		behavior: "keys are enrolled and removed when a volume opens, not when they are applied", source: sourceKeys,
@@ -56,10 +49,10 @@ var encryptionCases = []claim{
 			s.Expect(s.node.KeySlots("EPHEMERAL")).To(Equal([]int{0}))
 			s.Expect(s.node.Crash(s.ctx)).To(Succeed())
 			s.Expect(s.node.KeySlots("EPHEMERAL")).To(Equal([]int{0, 1}))
-			s.Expect(statusOfVolume(s, "EPHEMERAL").EncryptionSlot).To(HaveValue(Equal(0)))
+			s.Expect(volumeStatus(s, "EPHEMERAL").EncryptionSlot).To(HaveValue(Equal(0)))
 			bootWith(s, volumeKeys("EPHEMERAL", newKey))
 			s.Expect(s.node.KeySlots("EPHEMERAL")).To(Equal([]int{1}))
-			s.Expect(statusOfVolume(s, "EPHEMERAL").EncryptionSlot).To(HaveValue(Equal(1)))
+			s.Expect(volumeStatus(s, "EPHEMERAL").EncryptionSlot).To(HaveValue(Equal(1)))
 		},
 	},
 	{
@@ -68,11 +61,11 @@ var encryptionCases = []claim{
 		check: func(_ *testing.T, s *subject) {
 			for _, key := range []string{"{slot: 0, static: {passphrase: new}}", "{slot: 1, static: {passphrase: old}}"} {
 				bootWith(s, volumeKeys("EPHEMERAL", key))
-				s.Expect(statusOfVolume(s, "EPHEMERAL").Phase).To(Equal(block.VolumePhaseFailed))
+				s.Expect(volumeStatus(s, "EPHEMERAL").Phase).To(Equal(block.VolumePhaseFailed))
 				s.Expect(ready(s)).To(BeFalse())
 			}
 			bootWith(s, volumeKeys("EPHEMERAL", oldKey))
-			s.Expect(statusOfVolume(s, "EPHEMERAL").Phase).To(Equal(block.VolumePhaseReady))
+			s.Expect(volumeStatus(s, "EPHEMERAL").Phase).To(Equal(block.VolumePhaseReady))
 		},
 	},
 	{
@@ -81,7 +74,7 @@ var encryptionCases = []claim{
 		check: func(_ *testing.T, s *subject) {
 			s.node.SetFaults(talossim.Faults{TPMFails: true})
 			bootWith(s, volumeKeys("EPHEMERAL", oldKey+", {slot: 1, tpm: {}}"))
-			s.Expect(statusOfVolume(s, "EPHEMERAL")).To(And(HaveField("Phase", block.VolumePhaseReady), HaveField("EncryptionFailedSyncs", HaveLen(1))))
+			s.Expect(volumeStatus(s, "EPHEMERAL")).To(And(HaveField("Phase", block.VolumePhaseReady), HaveField("EncryptionFailedSyncs", HaveLen(1))))
 			s.Expect(s.node.KeySlots("EPHEMERAL")).To(Equal([]int{0}))
 		},
 	},
@@ -100,7 +93,7 @@ var encryptionCases = []claim{
 		options: encryptedWorker(volumeKeys("STATE", oldKey)),
 		check: func(_ *testing.T, s *subject) {
 			bootWith(s, volumeKeys("STATE", newKey))
-			s.Expect(statusOfVolume(s, "STATE").Phase).To(Equal(block.VolumePhaseReady))
+			s.Expect(volumeStatus(s, "STATE").Phase).To(Equal(block.VolumePhaseReady))
 			s.Expect(s.node.Crash(s.ctx)).To(MatchError(ContainSubstring("STATE: error opening encrypted volume")))
 		},
 	},

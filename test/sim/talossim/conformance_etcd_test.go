@@ -58,6 +58,17 @@ func files(s *subject, n *talossim.Node, root string) ([]string, error) {
 	}
 }
 
+// joinWith starts a second control-plane node that has the faults from its first boot.
+func joinWith(s *subject, faults talossim.Faults) *talossim.Node {
+	n, err := s.world.NewNode(talossim.NodeOptions{Name: "cp2"})
+	s.Expect(err).NotTo(HaveOccurred())
+	n.SetUserData(s.node.Config())
+	n.SetFaults(faults)
+	s.Expect(n.PowerOn(s.ctx)).To(Succeed())
+
+	return n
+}
+
 var three = subjectOptions{controlPlanes: 3}
 
 var etcdClaims = []claim{
@@ -173,11 +184,7 @@ var etcdClaims = []claim{
 		behavior: "a member that never starts stays without a name, and keeps others from joining", source: sourceStrict,
 		check: func(_ *testing.T, s *subject) {
 			config := s.node.Config()
-			stuck, err := s.world.NewNode(talossim.NodeOptions{Name: "cp2"})
-			s.Expect(err).NotTo(HaveOccurred())
-			stuck.SetUserData(config)
-			stuck.SetFaults(talossim.Faults{EtcdNeverStarts: true})
-			s.Expect(stuck.PowerOn(s.ctx)).To(Succeed())
+			stuck := joinWith(s, talossim.Faults{EtcdNeverStarts: true})
 			s.Eventually(func() int { return len(members(s, s.node)) }, wait, "5ms").Should(Equal(2))
 			third := s.start(talossim.NodeOptions{Name: "cp3"}, config)
 			for _, member := range members(s, s.node) {
@@ -244,11 +251,7 @@ var etcdClaims = []claim{
 	{
 		behavior: "a node that dies before its member has started reuses that member", source: sourceJoin,
 		check: func(_ *testing.T, s *subject) {
-			second, err := s.world.NewNode(talossim.NodeOptions{Name: "cp2"})
-			s.Expect(err).NotTo(HaveOccurred())
-			second.SetUserData(s.node.Config())
-			second.SetFaults(talossim.Faults{EtcdNeverStarts: true})
-			s.Expect(second.PowerOn(s.ctx)).To(Succeed())
+			second := joinWith(s, talossim.Faults{EtcdNeverStarts: true})
 			s.Eventually(second.EtcdMemberID, wait, "5ms").ShouldNot(BeZero())
 			given := second.EtcdMemberID()
 			s.Expect(files(s, second, constants.EtcdDataPath)).To(ConsistOf("."), "it has not started, and has no data")

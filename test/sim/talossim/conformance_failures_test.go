@@ -7,7 +7,6 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/client"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
@@ -49,12 +48,7 @@ var upgradeFailureCases = []claim{
 		options: subjectOptions{faults: talossim.Faults{InstallHeld: true}},
 		check: func(_ *testing.T, s *subject) {
 			c := s.as(role.Admin)
-			s.Expect(pull(s, c, newer114)).To(Succeed())
-			stream, err := c.LifecycleClient.Upgrade(s.ctx, &machine.LifecycleServiceUpgradeRequest{
-				Containerd: system(), Source: &machine.InstallArtifactsSource{ImageName: newer114},
-			})
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(stream.Recv()).NotTo(BeNil())
+			startInstaller(s, c)
 			s.Expect(c.Close()).To(Succeed())
 			probe := func() error { _, err := upgrade(s, s.as(role.Admin), ""); return err }
 			s.Expect(probe()).To(code(codes.FailedPrecondition))

@@ -52,11 +52,7 @@ var healthClaims = []claim{
 	{
 		behavior: "a learner's node is booting without static pods, also after a reboot before its promotion", source: sourceHealth + "; " + sourcePromote,
 		check: func(_ *testing.T, s *subject) {
-			learner, err := s.world.NewNode(talossim.NodeOptions{Name: "cp2"})
-			s.Expect(err).NotTo(HaveOccurred())
-			learner.SetUserData(s.node.Config())
-			learner.SetFaults(talossim.Faults{EtcdNeverCatchesUp: true})
-			s.Expect(learner.PowerOn(s.ctx)).To(Succeed())
+			learner := joinWith(s, talossim.Faults{EtcdNeverCatchesUp: true})
 			of := s.asOf(learner)
 			s.Eventually(func() string { return statusOf(of) }, wait, "5ms").Should(Equal("booting false [services: etcd not healthy]"))
 			s.Expect(staticPods(s, learner)).To(BeEmpty())

@@ -248,11 +248,7 @@ var etcdInputClaims = []claim{
 	{
 		behavior: "a learner serves only status and snapshots", source: sourceLearner,
 		check: func(_ *testing.T, s *subject) {
-			learner, err := s.world.NewNode(talossim.NodeOptions{Name: "cp2"})
-			s.Expect(err).NotTo(HaveOccurred())
-			learner.SetUserData(s.node.Config())
-			learner.SetFaults(talossim.Faults{EtcdNeverCatchesUp: true})
-			s.Expect(learner.PowerOn(s.ctx)).To(Succeed())
+			learner := joinWith(s, talossim.Faults{EtcdNeverCatchesUp: true})
 			c := s.client(learner, role.Admin)
 			s.Eventually(func() error { _, err := c.EtcdStatus(s.ctx); return err }, wait, "5ms").Should(Succeed())
 			s.Expect(snapshot(s, c)).NotTo(BeEmpty())
@@ -360,11 +356,7 @@ var installerClaims = []claim{
 			config := s.config(machinetype.TypeControlPlane, `{machine: {kubelet: {image: "ghcr.io/siderolabs/kubelet:v1.30.4"}}}`)
 			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
 			s.Expect(err).NotTo(HaveOccurred())
-			before := s.node.BootID()
-			_, err = s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
-			s.Expect(s.node.Version()).To(Equal("v1.13.0"))
+			legacyUpgrade(s)
 			s.Expect(pull(s, s.as(role.Admin), image114)).To(Succeed())
 			s.Expect(upgrade(s, s.as(role.Admin), image114)).To(Equal(int32(1)))
 		},

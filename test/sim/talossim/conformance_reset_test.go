@@ -7,7 +7,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 
@@ -84,8 +83,7 @@ var resetClaims = []claim{
 	{
 		behavior: "resetting only user disks keeps the system", source: sourceReset, options: subjectOptions{disks: twoDisks},
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, volumePatch))
-			s.Expect(err).NotTo(HaveOccurred())
+			s.Expect(patchNow(s, volumePatch)).To(Succeed())
 			before, system, user := s.node.BootID(), volumeStatus(s, "EPHEMERAL").PartitionUUID, volumeStatus(s, "u-longhorn").PartitionUUID
 			s.Expect(reset(s, &machine.ResetRequest{Reboot: true, Mode: machine.ResetRequest_USER_DISKS, UserDisksToWipe: []string{"/dev/nvme0n1"}})).To(Succeed())
 			rebooted(s, before)

@@ -45,41 +45,27 @@ var twoDisks = []talossim.Disk{
 }
 
 func volumeStatus(s *subject, id string) *block.VolumeStatusSpec {
-	volume, err := safe.StateGetByID[*block.VolumeStatus](s.ctx, s.as(role.Reader).COSI, id)
-	s.Expect(err).NotTo(HaveOccurred())
-	return volume.TypedSpec()
+	return resourceOf[*block.VolumeStatus](s, id).TypedSpec()
 }
 
 func podVersion(s *subject, id string) string {
-	static, err := safe.StateGetByID[*k8s.StaticPod](s.ctx, s.as(role.Reader).COSI, id)
-	s.Expect(err).NotTo(HaveOccurred())
+	static := resourceOf[*k8s.StaticPod](s, id)
 	annotations := static.TypedSpec().Pod["metadata"].(map[string]any)["annotations"].(map[string]any) //nolint:forcetypeassert // a pod has both
 	return annotations["talos.dev/config-version"].(string)                                            //nolint:forcetypeassert // as above
 }
 
 func schedulerVersion(s *subject, id string) string {
-	config, err := safe.StateGetByID[*k8s.SchedulerConfig](s.ctx, s.as(role.Reader).COSI, id)
-	s.Expect(err).NotTo(HaveOccurred())
-	return config.Metadata().Version().String()
+	return resourceOf[*k8s.SchedulerConfig](s, id).Metadata().Version().String()
 }
 
 var resourceClaims = []claim{
 	{
 		behavior: "readers can read name, type and addresses", source: sourceResources, harmless: true,
 		check: func(_ *testing.T, s *subject) {
-			c := s.as(role.Reader).COSI
-			nodename, err := safe.StateGetByID[*k8s.Nodename](s.ctx, c, k8s.NodenameID)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(nodename.TypedSpec().Nodename).NotTo(BeEmpty())
-			machineType, err := safe.StateGetByID[*configres.MachineType](s.ctx, c, configres.MachineTypeID)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(machineType.MachineType()).To(Equal(machinetype.TypeControlPlane))
-			addresses, err := safe.StateGetByID[*network.NodeAddress](s.ctx, c, network.NodeAddressCurrentID)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(addresses.TypedSpec().Addresses).NotTo(BeEmpty())
-			cache, err := safe.StateGetByID[*cri.ImageCacheConfig](s.ctx, c, cri.ImageCacheConfigID)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(cache.TypedSpec().Status).NotTo(Equal(cri.ImageCacheStatusUnknown))
+			s.Expect(resourceOf[*k8s.Nodename](s, k8s.NodenameID).TypedSpec().Nodename).NotTo(BeEmpty())
+			s.Expect(resourceOf[*configres.MachineType](s, configres.MachineTypeID).MachineType()).To(Equal(machinetype.TypeControlPlane))
+			s.Expect(resourceOf[*network.NodeAddress](s, network.NodeAddressCurrentID).TypedSpec().Addresses).NotTo(BeEmpty())
+			s.Expect(resourceOf[*cri.ImageCacheConfig](s, cri.ImageCacheConfigID).TypedSpec().Status).NotTo(Equal(cri.ImageCacheStatusUnknown))
 		},
 	},
 	{
@@ -152,8 +138,7 @@ var resourceClaims = []claim{
 		behavior: "changing a component's config changes only its own version", source: sourceStaticPods,
 		check: func(_ *testing.T, s *subject) {
 			before, manager := podVersion(s, k8s.SchedulerID), podVersion(s, k8s.ControllerManagerID)
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, schedulerPatch))
-			s.Expect(err).NotTo(HaveOccurred())
+			s.Expect(patchNow(s, schedulerPatch)).To(Succeed())
 			s.Eventually(func() string { return podVersion(s, k8s.SchedulerID) }, wait, "5ms").ShouldNot(Equal(before))
 			s.Expect(podVersion(s, k8s.SchedulerID)).To(Equal(schedulerVersion(s, k8s.FinalSchedulerConfigID)))
 			s.Expect(podVersion(s, k8s.ControllerManagerID)).To(Equal(manager))
@@ -176,19 +161,15 @@ var resourceClaims = []claim{
 		behavior: "a user volume is created on the first matching disk, and mounted", source: sourceVolumes,
 		options: subjectOptions{disks: twoDisks},
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, volumePatch))
-			s.Expect(err).NotTo(HaveOccurred())
+			s.Expect(patchNow(s, volumePatch)).To(Succeed())
 			volume := volumeStatus(s, "u-longhorn")
 			s.Expect(volume.Phase).To(Equal(block.VolumePhaseReady))
 			s.Expect(volume.ParentLocation).To(Equal("/dev/nvme0n1"))
 			s.Expect(volume.Size).To(BeNumerically("==", 100<<30))
-			mount, err := safe.StateGetByID[*block.MountStatus](s.ctx, s.as(role.Reader).COSI, "u-longhorn")
-			s.Expect(err).NotTo(HaveOccurred())
+			mount := resourceOf[*block.MountStatus](s, "u-longhorn")
 			s.Expect(mount.TypedSpec().Target).To(Equal("/var/mnt/longhorn"))
 
-			before := s.node.BootID()
-			s.Expect(s.as(role.Admin).Reboot(s.ctx)).To(Succeed())
-			rebooted(s, before)
+			reboot(s)
 			s.Expect(volumeStatus(s, "u-longhorn").PartitionUUID).To(Equal(volume.PartitionUUID), "data outlives a reboot")
 		},
 	},
@@ -196,8 +177,7 @@ var resourceClaims = []claim{
 		behavior: "a volume that fits on no disk reports a failure", source: sourceVolumes,
 		options: subjectOptions{disks: twoDisks},
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, hugePatch))
-			s.Expect(err).NotTo(HaveOccurred())
+			s.Expect(patchNow(s, hugePatch)).To(Succeed())
 			volume := volumeStatus(s, "u-huge")
 			s.Expect(volume.Phase).To(Equal(block.VolumePhaseFailed))
 			s.Expect(volume.ErrorMessage).NotTo(BeEmpty())
@@ -229,8 +209,7 @@ var resourceClaims = []claim{
 			config := append(s.config(machinetype.TypeControlPlane), []byte("---\n"+modernPatch)...)
 			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
 			s.Expect(err).NotTo(HaveOccurred())
-			parameter, err := safe.StateGetByID[*runtimeres.KernelParamStatus](s.ctx, s.as(role.Reader).COSI, "proc.sys.net.ipv4.ip_forward")
-			s.Expect(err).NotTo(HaveOccurred())
+			parameter := resourceOf[*runtimeres.KernelParamStatus](s, "proc.sys.net.ipv4.ip_forward")
 			s.Expect(parameter.TypedSpec().Current).To(Equal("1"))
 		},
 	},

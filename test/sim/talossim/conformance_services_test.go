@@ -16,7 +16,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/client"
-	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/resources/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/role"
@@ -115,8 +114,7 @@ var serviceClaims = []claim{
 		options: subjectOptions{bare: true},
 		check: func(_ *testing.T, s *subject) {
 			stage := func() string {
-				status, err := safe.StateGetByID[*runtimeres.MachineStatus](s.ctx, s.as(role.Reader).COSI, runtimeres.MachineStatusID)
-				s.Expect(err).NotTo(HaveOccurred())
+				status := resourceOf[*runtimeres.MachineStatus](s, runtimeres.MachineStatusID)
 				return status.TypedSpec().Stage.String()
 			}
 			s.Consistently(stage, "100ms", "20ms").Should(Equal("booting"))
@@ -199,8 +197,7 @@ var serviceClaims = []claim{
 		check: func(_ *testing.T, s *subject) {
 			ch := events(s)
 			for _, patch := range []string{schedulerPatch, kubeletPatch} {
-				_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, patch))
-				s.Expect(err).NotTo(HaveOccurred())
+				s.Expect(patchNow(s, patch)).To(Succeed())
 			}
 			s.Eventually(ch, wait).Should(Receive(WithTransform(serviceOf, Equal("kubelet STOPPING"))))
 		},

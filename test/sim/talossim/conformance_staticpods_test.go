@@ -7,8 +7,6 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/safe"
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/role"
@@ -39,8 +37,7 @@ func movesOnly(change, patch, annotation string) claim {
 		check: func(_ *testing.T, s *subject) {
 			before := apiServerVersions(s)
 
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, patch))
-			s.Expect(err).NotTo(HaveOccurred())
+			s.Expect(patchNow(s, patch)).To(Succeed())
 			s.Eventually(func() string { return apiServerVersions(s)[annotation] }, wait).ShouldNot(Equal(before[annotation]))
 
 			after := apiServerVersions(s)

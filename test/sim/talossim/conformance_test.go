@@ -3,6 +3,7 @@
 package talossim_test
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"strings"
@@ -83,11 +84,11 @@ const (
 	newest   = "ghcr.io/siderolabs/installer:v1.14.3"
 )
 
-var clusters struct {
+var clusters = struct {
 	sync.Mutex
 
 	byContract map[string]*talossim.Cluster
-}
+}{byContract: map[string]*talossim.Cluster{}}
 
 // clusterOf returns the Cluster for a config contract. Its secrets are generated once and shared, because key generation dominates the test
 // time.
@@ -95,9 +96,6 @@ func clusterOf(t *testing.T, contract string) *talossim.Cluster {
 	t.Helper()
 	clusters.Lock()
 	defer clusters.Unlock()
-	if clusters.byContract == nil {
-		clusters.byContract = map[string]*talossim.Cluster{}
-	}
 	if clusters.byContract[contract] == nil {
 		cluster, err := talossim.NewCluster("sim", "https://127.0.0.1:6443", contract, "v1.35.0")
 		NewWithT(t).Expect(err).NotTo(HaveOccurred())
@@ -114,17 +112,8 @@ func newSubject(t *testing.T, options subjectOptions) *subject {
 		Schematics:    map[string][]string{schematic: {"siderolabs/iscsi-tools"}},
 		MissingImages: []string{"ghcr.io/siderolabs/installer:v1.14.9"},
 	})}
-	if options.image == "" {
-		options.image = image114
-	}
-	if options.contract == "" {
-		options.contract = "v1.14"
-		for image, contract := range map[string]string{image112: "v1.12", image113: "v1.13"} {
-			if options.image == image {
-				options.contract = contract
-			}
-		}
-	}
+	options.image = cmp.Or(options.image, image114)
+	options.contract = cmp.Or(options.contract, map[string]string{image112: "v1.12", image113: "v1.13"}[options.image], "v1.14")
 	s.cluster = clusterOf(t, options.contract)
 
 	planes := max(1, options.controlPlanes)

@@ -63,6 +63,31 @@ func pullAndUpgrade(s *subject, image string) {
 	s.Expect(exit).To(BeZero())
 }
 
+// startInstaller returns once the node has begun to install newer114.
+func startInstaller(s *subject, c *client.Client) {
+	s.Expect(pull(s, c, newer114)).To(Succeed())
+
+	stream, err := c.LifecycleClient.Upgrade(s.ctx, &machine.LifecycleServiceUpgradeRequest{
+		Containerd: system(), Source: &machine.InstallArtifactsSource{ImageName: newer114},
+	})
+	s.Expect(err).NotTo(HaveOccurred())
+	s.Expect(stream.Recv()).NotTo(BeNil())
+}
+
+// legacyUpgrade upgrades the node to image113 with the legacy call, and waits for its reboot.
+func legacyUpgrade(s *subject, options ...client.UpgradeOption) {
+	before := s.node.BootID()
+	s.Expect(s.as(role.Admin).UpgradeWithOptions(s.ctx, append(options, client.WithUpgradeImage(image113))...)).NotTo(BeNil())
+	rebooted(s, before)
+	s.Expect(s.node.Version()).To(Equal("v1.13.0"))
+}
+
+func rollBack(s *subject) {
+	before := s.node.BootID()
+	s.Expect(s.as(role.Admin).Rollback(s.ctx)).To(Succeed())
+	rebooted(s, before)
+}
+
 func reboot(s *subject) {
 	before := s.node.BootID()
 	s.Expect(s.as(role.Admin).Reboot(s.ctx)).To(Succeed())
@@ -129,9 +154,7 @@ var upgradeClaims = []claim{
 			s.Eventually(func() bool { return s.voter(s.node) }, wait, "5ms").Should(BeTrue())
 			s.Consistently(func() string { return statusOf(s) }, "100ms", "10ms").Should(
 				MatchRegexp(`^booting false \[services: .*kubelet not healthy.* nodeReady: .*\]$`), "a service that is not healthy is not up")
-			before := s.node.BootID()
-			s.Expect(s.as(role.Admin).Rollback(s.ctx)).To(Succeed())
-			rebooted(s, before)
+			rollBack(s)
 			s.Expect(s.node.Version()).To(Equal("v1.14.1"))
 		},
 	},
@@ -148,9 +171,7 @@ var upgradeClaims = []claim{
 			pullAndUpgrade(s, newest)
 			reboot(s)
 			s.Expect(s.node.Version()).To(Equal("v1.14.3"))
-			before := s.node.BootID()
-			s.Expect(s.as(role.Admin).Rollback(s.ctx)).To(Succeed())
-			rebooted(s, before)
+			rollBack(s)
 			s.Expect(s.node.Version()).To(Equal("v1.14.2"))
 		},
 	},
@@ -165,11 +186,7 @@ var upgradeClaims = []claim{
 	{
 		behavior: "the legacy call installs and reboots by itself", source: sourceUpgrade, options: subjectOptions{image: image112},
 		check: func(_ *testing.T, s *subject) {
-			before := s.node.BootID()
-			_, err := s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
-			s.Expect(s.node.Version()).To(Equal("v1.13.0"))
+			legacyUpgrade(s)
 		},
 	},
 	{
@@ -196,14 +213,8 @@ var upgradeClaims = []claim{
 		behavior: "only one at a time", source: "Talos source: internal/app/lifecycle, Service", options: subjectOptions{faults: talossim.Faults{InstallTakes: time.Hour}},
 		check: func(_ *testing.T, s *subject) {
 			c := s.as(role.Admin)
-			s.Expect(pull(s, c, newer114)).To(Succeed())
-			stream, err := c.LifecycleClient.Upgrade(s.ctx, &machine.LifecycleServiceUpgradeRequest{
-				Containerd: system(), Source: &machine.InstallArtifactsSource{ImageName: newer114},
-			})
-			s.Expect(err).NotTo(HaveOccurred())
-			_, err = stream.Recv()
-			s.Expect(err).NotTo(HaveOccurred())
-			_, err = upgrade(s, c, newer114)
+			startInstaller(s, c)
+			_, err := upgrade(s, c, newer114)
 			s.Expect(err).To(code(codes.FailedPrecondition))
 		},
 	},
@@ -212,13 +223,7 @@ var upgradeClaims = []claim{
 		options: subjectOptions{faults: talossim.Faults{InstallTakes: time.Hour}},
 		check: func(_ *testing.T, s *subject) {
 			c := s.as(role.Admin)
-			s.Expect(pull(s, c, newer114)).To(Succeed())
-			stream, err := c.LifecycleClient.Upgrade(s.ctx, &machine.LifecycleServiceUpgradeRequest{
-				Containerd: system(), Source: &machine.InstallArtifactsSource{ImageName: newer114},
-			})
-			s.Expect(err).NotTo(HaveOccurred())
-			_, err = stream.Recv()
-			s.Expect(err).NotTo(HaveOccurred())
+			startInstaller(s, c)
 			s.Expect(s.node.Crash(s.ctx)).To(Succeed())
 			s.Expect(s.node.Version()).To(Equal("v1.14.1"))
 		},
@@ -250,11 +255,7 @@ var upgradeClaims = []claim{
 		behavior: "the forced legacy call skips the etcd check", source: sourceUpgrade,
 		options: subjectOptions{image: image112, controlPlanes: 2},
 		check: func(_ *testing.T, s *subject) {
-			before := s.node.BootID()
-			_, err := s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113), client.WithUpgradeForce(true))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
-			s.Expect(s.node.Version()).To(Equal("v1.13.0"))
+			legacyUpgrade(s, client.WithUpgradeForce(true))
 		},
 	},
 	{
@@ -266,10 +267,7 @@ var upgradeClaims = []claim{
 			s.Expect(err).To(HaveOccurred())
 			s.Expect(s.nodes[2].PowerOn(s.ctx)).To(Succeed())
 			s.Eventually(func() bool { return s.voter(s.nodes[2]) }, wait, "5ms").Should(BeTrue())
-			before := s.node.BootID()
-			_, err = s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
+			legacyUpgrade(s)
 		},
 	},
 	{

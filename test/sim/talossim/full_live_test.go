@@ -18,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	apiwatch "k8s.io/apimachinery/pkg/watch"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/watch"
 
@@ -28,7 +29,7 @@ import (
 type liveCluster struct {
 	*subject
 
-	kubeconfig []byte
+	admin      *rest.Config
 	kubernetes *coreclient.CoreV1Client
 }
 

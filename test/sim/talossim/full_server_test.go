@@ -17,7 +17,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -58,15 +57,18 @@ func (l *liveCluster) checkFrontProxy(n *talossim.Node) {
 	l.Expect(l.ask(n, "/api/v1/nodes", headers)).To(Or(Equal(http.StatusUnauthorized), Equal(http.StatusForbidden)))
 }
 
-// checkEncryption checks that etcd holds a Secret, but not its plaintext.
-func (l *liveCluster) checkEncryption() {
-	const name, value = "encrypted-at-rest", "nobody reads this in a snapshot"
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string][]byte{"key": []byte(value)}}
+// storedName is the name of the Secret and the ConfigMap that checkEncryption creates.
+const storedName = "encrypted-at-rest"
+
+// checkEncryption checks that etcd holds a Secret, but not its plaintext. It returns the snapshot.
+func (l *liveCluster) checkEncryption() string {
+	const value = "nobody reads this in a snapshot"
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: storedName}, Data: map[string][]byte{"key": []byte(value)}}
 	l.Eventually(func() error {
 		_, err := l.kubernetes.Secrets(metav1.NamespaceDefault).Create(l.ctx, secret, metav1.CreateOptions{})
 		return created(err)
 	}, fullWait, "200ms").Should(Succeed())
-	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{"key": "everybody reads this"}}
+	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: storedName}, Data: map[string]string{"key": "everybody reads this"}}
 	l.Eventually(func() error {
 		_, err := l.kubernetes.ConfigMaps(metav1.NamespaceDefault).Create(l.ctx, config, metav1.CreateOptions{})
 		return created(err)
@@ -76,8 +78,10 @@ func (l *liveCluster) checkEncryption() {
 		stored = snapshot(l.subject, l.as(role.EtcdBackup))
 		return stored
 	}, fullWait, "200ms").Should(ContainSubstring("everybody reads this"), "a member may be behind the one that has just been written to")
-	l.Expect(stored).To(And(ContainSubstring("/registry/secrets/default/"+name), ContainSubstring("k8s:enc:")))
+	l.Expect(stored).To(And(ContainSubstring("/registry/secrets/default/"+storedName), ContainSubstring("k8s:enc:")))
 	l.Expect(stored).NotTo(ContainSubstring(value))
+
+	return stored
 }
 
 // created treats AlreadyExists as success, because the response to an earlier attempt may have been lost.
@@ -90,8 +94,7 @@ func created(err error) error {
 
 // direct returns admin access to one API server.
 func (l *liveCluster) direct(n *talossim.Node) *rest.Config {
-	config, err := clientcmd.RESTConfigFromKubeConfig(l.kubeconfig)
-	l.Expect(err).NotTo(HaveOccurred())
+	config := rest.CopyConfig(l.admin)
 	config.Host = "https://" + net.JoinHostPort(n.Address(), "6443")
 	return config
 }

@@ -3,20 +3,16 @@
 package talossim_test
 
 import (
-	"context"
-	"fmt"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -25,82 +21,46 @@ import (
 // fullWait bounds a wait for real components, which share two cores with other tests.
 const fullWait = 3 * time.Minute
 
-// The cluster has three control-plane nodes and two workers, with real etcd members and API servers.
-func TestFullClusterComesUpFromMachineConfigs(t *testing.T) {
-	tier.OnlyLong(t)
+// The cluster has two workers, and control-plane nodes with real etcd members and API servers. Only the long form has three of them. The
+// conformance cases check the same etcd operations on the model.
+func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing.T) {
+	s, config := startKubernetes(t, talossim.Options{Full: true, DrainTimeout: fullWait}, tier.Pick(1, 3), extraPatch)
+	w1, w2 := s.startLabeledWorker("w1"), s.startLabeledWorker("w2")
+	live := &liveCluster{subject: s, admin: config, kubernetes: coreclient.NewForConfigOrDie(config)}
+	s.awaitNodes(live.kubernetes.Nodes())
 
-	ctx, cancel := context.WithTimeout(t.Context(), 4*fullWait)
-	defer cancel()
-	world := talossim.ForTest(t, talossim.Options{Full: true, DrainTimeout: fullWait})
-	s := &subject{WithT: NewWithT(t), ctx: ctx, world: world}
-	endpoint, err := world.NewEndpoint("6443")
-	s.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() { _ = endpoint.Close() })
-	s.cluster = clusterOf(t, "v1.14").At(endpoint.URL())
+	// A Node can be ready before Talos has set its labels.
+	s.Eventually(live.kubernetes.Nodes().Get, fullWait, "200ms").WithArguments(s.ctx, "cp1", metav1.GetOptions{}).Should(And(
+		HaveField("Labels", HaveKey("node-role.kubernetes.io/control-plane")),
+		HaveField("Spec.Taints", ContainElement(HaveField("Key", "node-role.kubernetes.io/control-plane")))))
+	s.Eventually(live.kubernetes.Nodes().Get, fullWait, "200ms").WithArguments(s.ctx, "w1", metav1.GetOptions{}).Should(And(
+		HaveField("Labels", HaveKeyWithValue("example.com/disk", "fast")),
+		HaveField("Status.NodeInfo.KubeletVersion", "v1.35.0"), HaveField("Status.NodeInfo.BootID", w1.BootID())))
+	s.Eventually(appsclient.NewForConfigOrDie(config).DaemonSets("kube-system").Get, fullWait, "200ms").
+		WithArguments(s.ctx, "kube-proxy", metav1.GetOptions{}).Should(HaveField("Status.NumberReady", BeEquivalentTo(len(s.world.Nodes()))))
 
-	begin := time.Now()
-	controlPlane := s.config(machinetype.TypeControlPlane, extraPatch)
-	worker := s.config(machinetype.TypeWorker, "apiVersion: v1alpha1\nkind: KubeNodeConfig\nlabels: {example.com/disk: fast}\n")
-	for i := range 3 {
-		s.nodes = append(s.nodes, s.start(talossim.NodeOptions{Name: fmt.Sprintf("cp%d", i+1)}, controlPlane))
-	}
-	for i := range 2 {
-		s.start(talossim.NodeOptions{Name: fmt.Sprintf("w%d", i+1)}, worker)
-	}
-	s.node = s.nodes[0]
-	s.Expect(s.as(role.Admin).Bootstrap(ctx, &machine.BootstrapRequest{})).To(Succeed())
-
-	kubeconfig, err := s.as(role.Admin).Kubeconfig(ctx)
-	s.Expect(err).NotTo(HaveOccurred())
-	config, err := clientcmd.RESTConfigFromKubeConfig(kubeconfig)
-	s.Expect(err).NotTo(HaveOccurred())
-	kubernetes, err := coreclient.NewForConfig(config)
-	s.Expect(err).NotTo(HaveOccurred())
-	readyNodes := func() map[string]corev1.Node {
-		nodes := map[string]corev1.Node{}
-		list, err := kubernetes.Nodes().List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return nodes
-		}
-		for _, node := range list.Items {
-			for _, condition := range node.Status.Conditions {
-				if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionTrue {
-					nodes[node.Name] = node
-				}
-			}
-		}
-		return nodes
-	}
-	var nodes map[string]corev1.Node
-	s.Eventually(func(g Gomega) {
-		for _, n := range world.Nodes() {
-			g.Expect(n.Failure()).NotTo(HaveOccurred())
-		}
-		nodes = readyNodes()
-		g.Expect(nodes).To(HaveLen(5))
-		// Check the labels while still polling, because a Node can be ready before Talos has set them.
-		g.Expect(nodes["cp1"].Labels).To(HaveKey("node-role.kubernetes.io/control-plane"))
-		g.Expect(nodes["w1"].Labels).To(HaveKeyWithValue("example.com/disk", "fast"))
-	}, fullWait, "200ms").Should(Succeed())
-	t.Logf("five nodes ready after %s", time.Since(begin).Round(100*time.Millisecond))
-
-	s.Expect(nodes["cp1"].Spec.Taints).To(ContainElement(HaveField("Key", "node-role.kubernetes.io/control-plane")))
-	s.Expect(nodes["w1"].Status.NodeInfo.KubeletVersion).To(Equal("v1.35.0"))
-	s.Expect(nodes["w1"].Status.NodeInfo.BootID).To(Equal(world.Nodes()[3].BootID()))
-	live := &liveCluster{subject: s, kubeconfig: kubeconfig, kubernetes: kubernetes}
 	// Wait for each node's own API server, because a control-plane Node can become ready through the other API servers before its own is
 	// running.
 	for _, n := range s.nodes {
 		s.Eventually(func() string { return live.provenVersion(n) }, fullWait, "200ms").ShouldNot(BeEmpty())
 	}
-	live.checkFrontProxy(s.nodes[1])
-	live.checkEncryption()
+
+	live.checkFrontProxy(s.nodes[len(s.nodes)/2])
+	stored := live.checkEncryption()
 	live.checkAPIServer()
-	live.checkNodeRestriction(s.nodes[0], "w1", "w2")
-	live.checkKubelet(world.Nodes()[3])
-	live.checkLegacyUpgrade(world.Nodes()[4])
-	s.checkRealEtcd()
-	live.checkEtcdArguments(s.nodes[0])
+	live.checkNodeRestriction(s.node, "w1", "w2")
+	live.checkKubelet(w1)
+	live.checkLegacyUpgrade(w2)
+
+	if tier.Long() {
+		s.checkRealEtcd()
+	}
+
+	live.checkEtcdArguments(s.node)
+
+	recoverOnNewNode(s, stored)
+	s.Eventually(live.kubernetes.ConfigMaps(metav1.NamespaceDefault).Get, fullWait, "200ms").
+		WithArguments(s.ctx, storedName, metav1.GetOptions{}).ShouldNot(BeNil())
 }
 
 // checkForfeit makes the leader transfer leadership. Leadership may move while the test looks for the leader, and a non-leader returns no

@@ -14,11 +14,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
-	"github.com/siderolabs/talos/pkg/machinery/role"
 
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -27,8 +23,6 @@ const orphanDirectory = "ICHOR_TALOSSIM_TEST_DIRECTORY"
 
 // A test process with real etcd members and API servers dies in several ways, without closing its simulation.
 func TestKilledTestLeavesNoProcesses(t *testing.T) {
-	tier.OnlyLong(t)
-
 	if dir := os.Getenv(orphanDirectory); dir != "" {
 		panicOnRequest(t, dir)
 	}
@@ -62,13 +56,7 @@ func TestKilledTestLeavesNoProcesses(t *testing.T) {
 
 // panicOnRequest runs a control-plane machine and panics on request.
 func panicOnRequest(t *testing.T, dir string) {
-	world := talossim.ForTest(t, talossim.Options{Full: true, Dir: dir})
-	s := &subject{WithT: NewWithT(t), ctx: t.Context(), world: world}
-	endpoint, err := world.NewEndpoint("6443")
-	s.Expect(err).NotTo(HaveOccurred())
-	s.cluster = clusterOf(t, "v1.14").At(endpoint.URL())
-	s.node = s.start(talossim.NodeOptions{Name: "cp1"}, s.config(machinetype.TypeControlPlane))
-	s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{})).To(Succeed())
+	startKubernetes(t, talossim.Options{Full: true, Dir: dir}, 1)
 	_, _ = bufio.NewReader(os.Stdin).ReadString('\n')
 	panic("as a test does that has a fault")
 }
