@@ -95,7 +95,7 @@ func TestRealTalos(t *testing.T) {
 	r.all(table)
 }
 
-// Running the steps on the simulator keeps them working between runs on real machines.
+// Running the steps on the simulator keeps them working between runs on real machines. CI does so in virtual time.
 func TestRealMachineStepsAlsoPassOnTheSimulator(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -107,7 +107,9 @@ func TestRealMachineStepsAlsoPassOnTheSimulator(t *testing.T) {
 	r.vip = r.Simulate(infrav1.FidelityFull)
 
 	for _, name := range []string{"c-cp-1", "c-cp-2", "c-cp-3", "c-worker-1"} {
-		r.addresses = append(r.addresses, r.Boot(talossim.NodeOptions{Name: name}).Address())
+		node := r.Boot(talossim.NodeOptions{Name: name})
+		node.SetFaults(talossim.Faults{DeadServer: deadMirrorHost})
+		r.addresses = append(r.addresses, node.Address())
 	}
 
 	r.all(steps)

@@ -33,6 +33,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 const (
@@ -280,6 +281,10 @@ func (r *run) scaleDown() {
 }
 
 func (r *run) restore() {
+	if tier.Virtual {
+		r.T.Skip("only a snapshot of a real etcd contains keys")
+	}
+
 	r.useSpare()
 
 	// Pause the invariants that are checked on the simulator: a restore discards etcd, and all control-plane nodes with it.

@@ -29,16 +29,17 @@ import (
 )
 
 const (
-	insistAnnotation = "controlplane.ichor.maesh.dev/insist"
-
 	controlPlaneRole = "layer: Role, role: ControlPlane, "
 	workerRole       = "layer: Role, role: Worker, "
+
+	// deadMirrorHost is the node itself, which serves no registry.
+	deadMirrorHost = "127.0.0.1"
 
 	// talosTimeout bounds one call of the test to a node.
 	talosTimeout = 10 * time.Second
 )
 
-var insistID = regexp.MustCompile(regexp.QuoteMeta(insistAnnotation) + `=([\w-]+)`)
+var insistID = regexp.MustCompile(`clusterctl ichor insist ([\w-]+)`)
 
 // change describes a TalosConfigPatch. The steps in this file use harmful changes that leave every process healthy.
 type change struct {
@@ -111,7 +112,7 @@ func (r *run) deadMirror() {
 	}
 
 	r.takesBack(change{name: "dead-mirror", spec: `layer: Cluster, priority: 10, deletions: [` + strings.Join(deletions, ", ") + `],
-documents: [{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://127.0.0.1:5999"}], skipFallback: true}}]`})
+documents: [{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://` + deadMirrorHost + `:5999"}], skipFallback: true}}]`})
 }
 
 // validFlag rolls out a valid component flag. It keeps the patch, because later steps would have to wait for its removal.
@@ -246,7 +247,7 @@ func (r *run) insistOn(c change) map[string]string {
 
 	id := r.isTakenBack(c, previous)
 
-	r.Patch(object, controlPlane, func() { metav1.SetMetaDataAnnotation(&object.ObjectMeta, insistAnnotation, id) })
+	r.Patch(object, controlPlane, func() { metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.InsistAnnotation, id) })
 	r.Eventually(r.readConfigs).ShouldNot(Equal(previous))
 	r.reachesControlPlane(previous)
 
