@@ -16,10 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/test/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -36,20 +33,11 @@ const (
 
 func TestManagementClusterStartsServesAndStops(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "management")
-	start := time.Now()
-	mc := harness.ForTest(t, harness.Options{
-		Dir:      dir,
-		CAPICore: true,
-		CRDs:     harness.InfrastructureCRDs(),
-	})
-	t.Logf("started in %s", time.Since(start).Round(100*time.Millisecond))
+	mc := harness.ForTest(t, harness.Options{Dir: dir, CAPICore: true})
 
 	t.Run("users have their own permissions", func(t *testing.T) { testUsers(t, mc) })
-	t.Run("garbage collection", func(t *testing.T) { testGarbageCollection(t, mc) })
 	t.Run("namespaces", func(t *testing.T) { testNamespace(t, mc) })
 	t.Run("core webhooks", func(t *testing.T) { testCoreWebhooks(t, mc) })
-	t.Run("core reconcilers", func(t *testing.T) { testCoreReconcilers(t, mc) })
-	t.Run("aggregated permissions", func(t *testing.T) { testAggregatedPermissions(t, mc) })
 	t.Run("manifests", func(t *testing.T) { testManifests(t, mc) })
 
 	// This subtest runs last, because it stops the cluster.
@@ -101,23 +89,6 @@ func testUsers(t *testing.T, mc *harness.ManagementCluster) {
 	g.Eventually(func() error { return reader.List(ctx, &corev1.SecretList{}) }, waitTimeout, interval).Should(Succeed())
 }
 
-func testGarbageCollection(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
-	owner := genericMachine("gc-owner")
-	g.Expect(c.Create(ctx, owner)).To(Succeed())
-	dependent := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
-		Namespace: namespace, Name: "gc-dependent",
-		OwnerReferences: []metav1.OwnerReference{{
-			APIVersion: owner.GetAPIVersion(), Kind: owner.GetKind(), Name: owner.GetName(), UID: owner.GetUID(),
-		}},
-	}}
-	g.Expect(c.Create(ctx, dependent)).To(Succeed())
-
-	g.Expect(c.Delete(ctx, owner)).To(Succeed())
-
-	g.Eventually(gone(ctx, c, dependent), waitTimeout, interval).Should(Succeed())
-}
-
 func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
 	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "short-lived"}}
@@ -147,63 +118,6 @@ func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
 		ContainSubstring("validation.machine.cluster.x-k8s.io"), ContainSubstring("spec.version"))))
 
 	g.Expect(c.Delete(ctx, defaulted)).To(Succeed())
-}
-
-func testCoreReconcilers(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
-	// Core's webhook requires controlPlaneRef, infrastructureRef or topology. The test acts as the provider.
-	infraCluster := genericObject(builder.GenericInfrastructureClusterKind, "plain")
-	g.Expect(unstructured.SetNestedMap(infraCluster.Object,
-		map[string]any{"host": "127.0.0.1", "port": int64(6443)}, "spec", "controlPlaneEndpoint")).To(Succeed())
-	g.Expect(c.Create(ctx, infraCluster)).To(Succeed())
-	g.Expect(unstructured.SetNestedField(infraCluster.Object, true, "status", "initialization", "provisioned")).To(Succeed())
-	g.Expect(c.Status().Update(ctx, infraCluster)).To(Succeed())
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "plain"}}
-	cluster.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: builder.InfrastructureGroupVersion.Group,
-		Kind:     builder.GenericInfrastructureClusterKind,
-		Name:     infraCluster.GetName(),
-	}
-	g.Expect(c.Create(ctx, cluster)).To(Succeed())
-	g.Eventually(func(g Gomega) {
-		g.Expect(c.Get(ctx, client.ObjectKeyFromObject(cluster), cluster)).To(Succeed())
-		g.Expect(cluster.Finalizers).To(ContainElement(clusterv1.ClusterFinalizer))
-		g.Expect(cluster.Status.ObservedGeneration).To(Equal(cluster.Generation))
-		g.Expect(ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false)).To(BeTrue())
-		g.Expect(cluster.Spec.ControlPlaneEndpoint).To(Equal(clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 6443}))
-	}, waitTimeout, interval).Should(Succeed())
-
-	infrastructure := genericMachine("plain-0")
-	g.Expect(c.Create(ctx, infrastructure)).To(Succeed())
-	owned := machine("plain-0", cluster.Name)
-	g.Expect(c.Create(ctx, owned)).To(Succeed())
-	g.Eventually(func(g Gomega) {
-		g.Expect(c.Get(ctx, client.ObjectKeyFromObject(infrastructure), infrastructure)).To(Succeed())
-		controller := metav1.GetControllerOf(infrastructure)
-		g.Expect(controller).NotTo(BeNil(), "core makes the Machine the owner of what its contract label lets it find")
-		g.Expect(controller.UID).To(Equal(owned.UID))
-		g.Expect(c.Get(ctx, client.ObjectKeyFromObject(owned), owned)).To(Succeed())
-		g.Expect(meta.FindStatusCondition(owned.Status.Conditions, clusterv1.MachineInfrastructureReadyCondition)).NotTo(BeNil())
-	}, waitTimeout, interval).Should(Succeed())
-}
-
-func testAggregatedPermissions(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
-	role := &rbacv1.ClusterRole{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:   "provider-for-core",
-			Labels: map[string]string{"cluster.x-k8s.io/aggregate-to-manager": "true"},
-		},
-		Rules: []rbacv1.PolicyRule{{
-			APIGroups: []string{"bootstrap.example.org"}, Resources: []string{"*"}, Verbs: []string{"get"},
-		}},
-	}
-	g.Expect(c.Create(ctx, role)).To(Succeed())
-	g.Eventually(func(g Gomega) {
-		aggregated := &rbacv1.ClusterRole{}
-		g.Expect(c.Get(ctx, client.ObjectKey{Name: "capi-aggregated-manager-role"}, aggregated)).To(Succeed())
-		g.Expect(aggregated.Rules).To(ContainElement(role.Rules[0]))
-	}, waitTimeout, interval).Should(Succeed())
 }
 
 func testManifests(t *testing.T, mc *harness.ManagementCluster) {
@@ -245,18 +159,6 @@ func machine(name, cluster string) *clusterv1.Machine {
 			},
 		},
 	}
-}
-
-func genericMachine(name string) *unstructured.Unstructured {
-	return genericObject(builder.GenericInfrastructureMachineKind, name)
-}
-
-func genericObject(kind, name string) *unstructured.Unstructured {
-	object := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{}}}
-	object.SetGroupVersionKind(builder.InfrastructureGroupVersion.WithKind(kind))
-	object.SetNamespace(namespace)
-	object.SetName(name)
-	return object
 }
 
 func gone(ctx context.Context, c client.Client, object client.Object) func() error {

@@ -18,7 +18,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -198,8 +197,6 @@ func TestDestroyingTwoOfThreeEtcdMembersViolatesTheQuorumInvariant(t *testing.T)
 
 // The Watch reports a second etcd bootstrap in two ways: Bootstrap was called on several nodes, and two etcd clusters were created.
 func TestSecondBootstrapIsDetected(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, "cp1")
 
 	config, err := c.of.Config(machine.TypeControlPlane)
