@@ -70,6 +70,7 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool,
 	if fast {
 		options.PollInterval, options.HealthInterval = time.Second, HealthInterval
 		options.ClusterCacheRetryInterval = time.Second
+		options.RemoteConditionsGracePeriod = 2 * time.Minute
 		options.OperationTiming = OperationTiming
 		options.Concurrency, options.ClusterCacheConcurrency = concurrency, concurrency
 	}

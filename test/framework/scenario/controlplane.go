@@ -20,8 +20,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// graceTimeout is how long to wait for a status that reports an unreachable node. Such a condition changes only five minutes after the node
-// last responded.
+// graceTimeout is how long to wait for a status that changes only after a grace period, as for an unreachable node or an orphaned etcd member.
 const graceTimeout = 8 * time.Minute
 
 // ControlPlane fetches the namespace's only TalosControlPlane.
@@ -95,8 +94,7 @@ type ConditionObject interface {
 	conditions.Getter
 }
 
-// AwaitCondition waits until a condition has the given status and its message contains all the words. Its timeout covers the
-// five-minute grace period for unreachable nodes.
+// AwaitCondition waits until a condition has the given status and its message contains all the words.
 func (s *Scenario) AwaitCondition(object ConditionObject, name, condition string, status metav1.ConditionStatus, words ...string) {
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.Client.Get(s.Ctx, s.Key(name), object)).To(Succeed())
@@ -111,8 +109,7 @@ func (s *Scenario) AwaitCondition(object ConditionObject, name, condition string
 	}).WithTimeout(graceTimeout).Should(Succeed())
 }
 
-// Plans waits until the TalosControlPlane's plan has the given reason and its message contains all the words. Its timeout
-// covers the five-minute grace period for unreachable nodes.
+// Plans waits until the TalosControlPlane's plan has the given reason and its message contains all the words.
 func (s *Scenario) Plans(reason string, words ...string) {
 	s.Eventually(func(g Gomega) {
 		plan := s.ControlPlane().Status.Plan
@@ -131,10 +128,6 @@ func (s *Scenario) Power(name string, state infrav1.Power) {
 		reason = infrav1.PoweredOffReason
 	}
 
-	s.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
-
-	before := machine.DeepCopy()
-	machine.Spec.Power = state
-	s.Expect(s.Client.Patch(s.Ctx, machine, client.MergeFrom(before))).To(Succeed())
+	s.Patch(machine, name, func() { machine.Spec.Power = state })
 	s.Ready(name, reason)
 }

@@ -11,7 +11,10 @@ import (
 	"testing"
 )
 
-var long = flag.Bool("long", os.Getenv("ICHOR_TEST_LONG") != "", "also run the long tests (or set ICHOR_TEST_LONG)")
+var (
+	long    = flag.Bool("long", os.Getenv("ICHOR_TEST_LONG") != "", "also run the long tests (or set ICHOR_TEST_LONG)")
+	allReal = flag.Bool("real", false, "also run the scenarios of virtual time on the real clock, with real servers")
+)
 
 // Long reports whether the slow tests are enabled, as by make test-long. In virtual time, they always are.
 func Long() bool { return *long || Virtual }
@@ -54,7 +57,7 @@ func OnlyReal(t *testing.T) {
 	AlsoReal(t)
 }
 
-// AlsoReal makes a scenario run on real servers without -long. Call it before the scenario starts.
+// AlsoReal makes a scenario run on real servers without -real. Call it before the scenario starts.
 func AlsoReal(t *testing.T) {
 	t.Helper()
 	onRealServers.Store(topLevel(t), true)
@@ -74,14 +77,14 @@ func topLevel(t *testing.T) string {
 var virtualPreferred bool
 
 // PreferVirtual declares in TestMain that the package's scenarios run in virtual time. On the real clock, only those that call AlsoReal or
-// OnlyReal then run, unless the slow tests are enabled.
+// OnlyReal then run, unless -real is given.
 func PreferVirtual() { virtualPreferred = true }
 
 // Select skips a scenario that PreferVirtual leaves to virtual time.
 func Select(t *testing.T) {
 	t.Helper()
 
-	if _, onReal := onRealServers.Load(topLevel(t)); virtualPreferred && !onReal && !Long() {
-		t.Skip("runs in virtual time: run make test-virtual, or pass -long")
+	if _, onReal := onRealServers.Load(topLevel(t)); virtualPreferred && !onReal && !*allReal {
+		t.Skip("runs in virtual time: run make test-virtual, or pass -real")
 	}
 }

@@ -35,7 +35,7 @@ func (s *scenario) backUp() (objects backup) {
 	} {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
-		s.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+		s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 
 		objects = append(objects, list.Items...)
 	}
@@ -74,7 +74,7 @@ func (s *scenario) restore(to *stage.Stage, objects backup) {
 
 	cluster := &clusterv1.Cluster{}
 	s.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
-	s.Expect(to.Client.Create(s.ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.namespace}})).To(Succeed())
+	s.Expect(to.Client.Create(s.Ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.Namespace}})).To(Succeed())
 
 	uids := map[types.UID]types.UID{}
 
@@ -95,10 +95,10 @@ func (s *scenario) restore(to *stage.Stage, objects backup) {
 			s.Expect(unstructured.SetNestedField(object.Object, true, "spec", "paused")).To(Succeed())
 		}
 
-		s.Expect(to.Client.Create(s.ctx, object)).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
+		s.Expect(to.Client.Create(s.Ctx, object)).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 		uids[saved.GetUID()] = object.GetUID()
 	}
 
 	resume := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"paused":null}}`))
-	s.Expect(to.Client.Patch(s.ctx, cluster, resume)).To(Succeed())
+	s.Expect(to.Client.Patch(s.Ctx, cluster, resume)).To(Succeed())
 }

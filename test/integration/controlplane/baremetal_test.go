@@ -16,7 +16,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -27,7 +26,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 	t.Parallel()
 
 	metal := builder.Sim{
-		Fidelity: tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), Hosts: 5,
+		Fidelity: infrav1.FidelityFull, Hosts: 5,
 		MachineSpec: infrav1.SimMachineSpec{ProvisionedWhen: infrav1.ProvisionedWhenNodeRegistered},
 	}
 
@@ -71,7 +70,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 		s.settled(3)
 		s.Expect(names(s.Machines(5))).To(ConsistOf(machines))
 	})
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 func TestPendingKubeletCSRIsReported(t *testing.T) {
@@ -84,7 +83,7 @@ func TestPendingKubeletCSRIsReported(t *testing.T) {
 	s.AwaitCondition(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")
 	s.Node(name).SetFaults(talossim.Faults{})
 	s.settled(1)
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 func addressesOf(list []clusterv1.Machine) []string {
@@ -98,7 +97,7 @@ func addressesOf(list []clusterv1.Machine) []string {
 
 func (s *scenario) talosconfigEndpoints(g Gomega) []string {
 	secret := &corev1.Secret{}
-	g.Expect(s.Client.Get(s.ctx, s.key("c-talosconfig"), secret)).To(Succeed())
+	g.Expect(s.Client.Get(s.Ctx, s.Key("c-talosconfig"), secret)).To(Succeed())
 
 	talosconfig, err := clientconfig.FromBytes(secret.Data["talosconfig"])
 	g.Expect(err).NotTo(HaveOccurred())

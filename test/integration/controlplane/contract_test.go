@@ -35,8 +35,8 @@ func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	s.Create(clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 
-	tcp := s.controlPlane()
-	machine := s.machineList()[0]
+	tcp := s.ControlPlane()
+	machine := s.ControlPlaneMachines()[0]
 
 	s.Expect(machine.Labels).To(And(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"), HaveKeyWithValue(clusterv1.MachineControlPlaneNameLabel, "cp"),
 		HaveKey(clusterv1.MachineControlPlaneLabel)))
@@ -54,7 +54,7 @@ func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 
 	for _, object := range []client.Object{&bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}} {
 		s.Eventually(func(g Gomega) { // core sets the Machine as owner once it has seen it
-			g.Expect(s.Client.Get(s.ctx, s.key(machine.Name), object)).To(Succeed())
+			g.Expect(s.Client.Get(s.Ctx, s.Key(machine.Name), object)).To(Succeed())
 			g.Expect(metav1.IsControlledBy(object, &machine)).To(BeTrue(), "%T: %v", object, object.GetOwnerReferences())
 		}).Should(Succeed())
 		s.Expect(object.GetLabels()).To(And(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"), HaveKey(clusterv1.MachineControlPlaneLabel)))
@@ -62,13 +62,13 @@ func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	}
 
 	infrastructure := &infrav1.SimMachine{}
-	s.Expect(s.Client.Get(s.ctx, s.key(machine.Name), infrastructure)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(machine.Name), infrastructure)).To(Succeed())
 	s.Expect(infrastructure.Annotations).To(And(HaveKeyWithValue(clusterv1.TemplateClonedFromNameAnnotation, "cp"),
 		HaveKeyWithValue(clusterv1.TemplateClonedFromGroupKindAnnotation, "SimMachineTemplate.infrastructure.ichor.maesh.dev")))
 
 	s.reported()
 	s.templateOwned()
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // managersOf returns the field managers that use server-side apply.
@@ -88,7 +88,7 @@ func managersOf(object client.Object) []string {
 func (s *scenario) reported() {
 	s.t.Helper()
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	s.Expect(tcp.Status.Replicas).To(HaveValue(BeEquivalentTo(1)))
 	s.Expect(tcp.Status.ReadyReplicas).To(HaveValue(BeEquivalentTo(0)))
 	s.Expect(tcp.Status.AvailableReplicas).To(HaveValue(BeEquivalentTo(0)))
@@ -98,7 +98,7 @@ func (s *scenario) reported() {
 	s.Expect(tcp.Status.Initialization.ControlPlaneInitialized).To(BeNil(), "no API server has answered")
 
 	scale := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "autoscaling/v1", "kind": "Scale"}}
-	s.Expect(s.Client.SubResource("scale").Get(s.ctx, tcp, scale)).To(Succeed())
+	s.Expect(s.Client.SubResource("scale").Get(s.Ctx, tcp, scale)).To(Succeed())
 
 	selector, _, err := unstructured.NestedString(scale.Object, "status", "selector")
 	s.Expect(err).NotTo(HaveOccurred())
@@ -110,22 +110,22 @@ func (s *scenario) reported() {
 	s.Expect(err).NotTo(HaveOccurred())
 
 	selected := &clusterv1.MachineList{}
-	s.Expect(s.Client.List(s.ctx, selected, client.InNamespace(s.namespace), client.MatchingLabelsSelector{Selector: selects})).To(Succeed())
+	s.Expect(s.Client.List(s.Ctx, selected, client.InNamespace(s.Namespace), client.MatchingLabelsSelector{Selector: selects})).To(Succeed())
 	s.Expect(selected.Items).To(HaveLen(1))
 
 	s.Expect(tcp.Generation).To(BeEquivalentTo(1), "a controller changed the spec")
 
 	cluster := &clusterv1.Cluster{}
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 
-		mirrored, own := conditions.Get(cluster, clusterv1.ClusterControlPlaneAvailableCondition), conditions.Get(s.controlPlane(), controlplanev1.AvailableCondition)
+		mirrored, own := conditions.Get(cluster, clusterv1.ClusterControlPlaneAvailableCondition), conditions.Get(s.ControlPlane(), controlplanev1.AvailableCondition)
 		g.Expect(mirrored).NotTo(BeNil())
 		g.Expect([]any{mirrored.Status, mirrored.Reason, mirrored.Message}).To(Equal([]any{own.Status, own.Reason, own.Message}))
 	}).Should(Succeed())
 
 	kubeconfig := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.ctx, s.key("c-kubeconfig"), kubeconfig)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("c-kubeconfig"), kubeconfig)).To(Succeed())
 	s.Expect(kubeconfig.Type).To(Equal(clusterv1.ClusterSecretType))
 	s.Expect(metav1.IsControlledBy(kubeconfig, tcp)).To(BeTrue())
 }
@@ -135,7 +135,7 @@ func (s *scenario) templateOwned() {
 	s.t.Helper()
 
 	template := &infrav1.SimMachineTemplate{}
-	s.Expect(s.Client.Get(s.ctx, s.key("cp"), template)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("cp"), template)).To(Succeed())
 	s.Expect(template.OwnerReferences).To(HaveLen(1))
 	s.Expect(template.OwnerReferences[0].Kind).To(Equal("Cluster"))
 	s.Expect(ptr.Deref(template.OwnerReferences[0].Controller, false)).To(BeFalse())

@@ -26,11 +26,11 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 	s.t.Helper()
 
 	release := s.guard(name)
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: name}}
-	s.Expect(s.Client.Delete(s.ctx, machine)).To(Succeed())
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
+	s.Expect(s.Client.Delete(s.Ctx, machine)).To(Succeed())
 
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.ctx, s.key(name), machine)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
 		g.Expect(conditions.GetReason(machine, clusterv1.MachineDeletingCondition)).To(Equal(clusterv1.MachineDeletingDrainingNodeReason), play.Describe(machine))
 		g.Expect(conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)).To(ContainSubstring("guarded"))
 	}).Should(Succeed())
@@ -42,7 +42,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 		tcp.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(timeout))
 	})
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.ctx, s.key(name), machine)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
 		g.Expect(machine.Spec.Deletion.NodeDrainTimeoutSeconds).To(HaveValue(BeEquivalentTo(timeout)))
 	}).Should(Succeed())
 
@@ -55,7 +55,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 
 	release()
 	s.Gone(machine, name)
-	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
+	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 	s.Expect(s.Watch.Left(name)).To(BeTrue(), "the etcd member left after the drain")
 	s.Expect(s.Watch.NodeDeletedBy(name)).To(ContainSubstring("cluster-api"))
 }
@@ -64,7 +64,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 func (s *scenario) guard(node string) (release func()) {
 	s.t.Helper()
 
-	kubernetes, err := stage.Kubernetes(s.ctx, s.Client, s.key("c"))
+	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key("c"))
 	s.Expect(err).NotTo(HaveOccurred())
 
 	labels := map[string]string{"app": "guarded"}
@@ -76,14 +76,14 @@ func (s *scenario) guard(node string) (release func()) {
 		},
 	}
 	s.Eventually(func() error {
-		return kubernetes.Create(s.ctx, pod) // until the namespace has its service account
+		return kubernetes.Create(s.Ctx, pod) // until the namespace has its service account
 	}).Should(Succeed())
 
 	// Mark the pod as running, because a pod that is not running can be evicted regardless of its budget.
 	before := pod.DeepCopy()
 	pod.Status.Phase = corev1.PodRunning
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	s.Expect(kubernetes.Status().Patch(s.ctx, pod, client.MergeFrom(before))).To(Succeed())
+	s.Expect(kubernetes.Status().Patch(s.Ctx, pod, client.MergeFrom(before))).To(Succeed())
 
 	budget := &policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "guarded"},
@@ -91,11 +91,11 @@ func (s *scenario) guard(node string) (release func()) {
 			MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: labels},
 		},
 	}
-	s.Expect(kubernetes.Create(s.ctx, budget)).To(Succeed())
+	s.Expect(kubernetes.Create(s.Ctx, budget)).To(Succeed())
 	s.Eventually(func(g Gomega) {
-		g.Expect(kubernetes.Get(s.ctx, client.ObjectKeyFromObject(budget), budget)).To(Succeed())
+		g.Expect(kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(budget), budget)).To(Succeed())
 		g.Expect(budget.Status.CurrentHealthy).To(BeEquivalentTo(1))
 	}).Should(Succeed())
 
-	return func() { s.Expect(kubernetes.Delete(s.ctx, budget)).To(Succeed()) }
+	return func() { s.Expect(kubernetes.Delete(s.Ctx, budget)).To(Succeed()) }
 }

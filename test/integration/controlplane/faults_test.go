@@ -38,7 +38,7 @@ func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testin
 	s.Delete(&clusterv1.Machine{}, leader)
 	s.Gone(&clusterv1.Machine{}, leader)
 	s.settled(3)
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // troubles lists faults to inject into one machine of a healthy control plane, with the expected messages. Faults that show only on a new
@@ -95,8 +95,8 @@ func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
 		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 	})
 
-	s.Eventually(s.machineList).Should(ConsistOf(HaveField("Labels", HaveKeyWithValue("tier", "gold"))))
-	s.Eventually(s.controlPlane).Should(HaveField("Status.Plan", And(HaveField("Action", "CreateMachine"), HaveField("Message", ContainSubstring("SimMachine")))))
+	s.Eventually(s.ControlPlaneMachines).Should(ConsistOf(HaveField("Labels", HaveKeyWithValue("tier", "gold"))))
+	s.Eventually(s.ControlPlane).Should(HaveField("Status.Plan", And(HaveField("Action", "CreateMachine"), HaveField("Message", ContainSubstring("SimMachine")))))
 }
 
 // Two TalosClusterConfigs could specify different ways to reach the nodes. The conflict is reported, and neither is used.
@@ -113,6 +113,6 @@ func TestConflictingClusterConfigsAreReported(t *testing.T) {
 	config.Spec.ClusterName = play.Cluster
 	s.Create(builder.These{config})
 
-	s.Eventually(s.controlPlane).Should(HaveField("Status.Plan.Message", ContainSubstring(conflict)))
+	s.Eventually(s.ControlPlane).Should(HaveField("Status.Plan.Message", ContainSubstring(conflict)))
 	s.AwaitCondition(&clusterv1.Machine{}, machine, controlplanev1.MachineTalosHealthyCondition, metav1.ConditionUnknown, conflict)
 }

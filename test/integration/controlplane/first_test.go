@@ -23,18 +23,18 @@ func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 
 	s.Create(clusterOn(infrav1.FidelityLight, neverBoots, 1))
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.machineList()).To(HaveLen(1))
-		g.Expect(s.controlPlane().Status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForMachineReason))
+		g.Expect(s.ControlPlaneMachines()).To(HaveLen(1))
+		g.Expect(s.ControlPlane().Status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForMachineReason))
 	}).Should(Succeed())
 
-	first := s.machineList()[0].Name
+	first := s.ControlPlaneMachines()[0].Name
 
 	s.Create(builder.These{builder.Sim{}.Template("better")})
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "better"
 	})
 	s.Steady()
-	s.Expect(names(s.machineList())).To(ConsistOf(first))
+	s.Expect(names(s.ControlPlaneMachines())).To(ConsistOf(first))
 
 	s.Create(builder.HealthCheck(play.Cluster, "cp"))
 
@@ -43,10 +43,10 @@ func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 	s.Gone(machine, first)
 	s.bootstrappedOnce()
 
-	second := s.machineList()
+	second := s.ControlPlaneMachines()
 	s.Expect(second).To(HaveLen(1))
 	s.Expect(second[0].Annotations[controlplanev1.RemediationForAnnotation]).To(ContainSubstring(first))
-	s.Expect(s.controlPlane().Status.LastRemediation.Machine).To(Equal(first))
-	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
-	s.deleteCluster()
+	s.Expect(s.ControlPlane().Status.LastRemediation.Machine).To(Equal(first))
+	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
+	s.DeleteCluster()
 }

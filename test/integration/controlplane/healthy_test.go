@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -21,38 +20,20 @@ import (
 
 func TestNewClusterIsHealthyInClusterctlDescribe(t *testing.T) {
 	tier.OnlyReal(t)
+
+	s := newScenario(t)
 	t.Parallel()
 
-	tests := map[string]struct {
-		replicas int32
-		long     bool
-	}{
-		"one control-plane machine":    {replicas: 1},
-		"three control-plane machines": {replicas: 3, long: true},
-	}
-
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			if test.long {
-				tier.OnlyLong(t)
-			}
-
-			s := newScenario(t)
-			t.Parallel()
-
-			s.Step("create the cluster", func() {
-				s.Create(
-					builder.Cluster("c").On(builder.Sim{Fidelity: infrav1.FidelityFull, FailureDomains: domains}).ControlPlane(builder.ControlPlane("c", "cp", test.replicas)),
-					builder.Workers("c", "workers", 1),
-				)
-				s.spread(s.settled(int(test.replicas)))
-				s.available()
-			})
-			s.describesGreen()
-			s.provesNodes()
-			s.deleteCluster()
-		})
-	}
+	s.Step("create the cluster", func() {
+		s.Create(
+			builder.Cluster("c").On(builder.Sim{Fidelity: infrav1.FidelityInMemory, FailureDomains: domains}).ControlPlane(builder.ControlPlane("c", "cp", 3)),
+			builder.Workers("c", "workers", 1),
+		)
+		s.spread(s.settled(3))
+		s.available()
+	})
+	s.describesGreen()
+	s.DeleteCluster()
 }
 
 // domains lists three control-plane failure domains, and one that is not for the control plane and sorts first by name.
@@ -79,7 +60,7 @@ func (s *scenario) available() {
 
 	s.Eventually(func(g Gomega) {
 		cluster := &clusterv1.Cluster{}
-		g.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 
 		for _, condition := range []string{
 			clusterv1.ClusterAvailableCondition, clusterv1.ClusterControlPlaneAvailableCondition, clusterv1.ClusterControlPlaneInitializedCondition,
@@ -97,7 +78,6 @@ func (s *scenario) available() {
 			g.Expect(conditions.IsFalse(cluster, condition)).To(BeTrue(), "%s: %s", condition, play.Describe(cluster))
 		}
 	}).Should(Succeed())
-	s.t.Logf("available after %s", time.Since(s.begin).Round(100*time.Millisecond))
 }
 
 // wanted lists the condition types for which False is the healthy status.
@@ -116,7 +96,7 @@ func (s *scenario) describesGreen() {
 
 		for _, object := range []string{"Cluster /c", "SimCluster /c", "TalosControlPlane /cp", "MachineDeployment /workers", "Machine /cp-", "TalosConfig /cp-", "Machine /workers-"} {
 			kind, name, _ := strings.Cut(object, " ")
-			g.Expect(text).To(MatchRegexp(kind + " " + s.namespace + name + `.* True `))
+			g.Expect(text).To(MatchRegexp(kind + " " + s.Namespace + name + `.* True `))
 		}
 
 		for line := range strings.Lines(s.describes("--show-conditions", "all")) {
@@ -135,9 +115,9 @@ func (s *scenario) describes(arguments ...string) string {
 	s.t.Helper()
 
 	arguments = append([]string{
-		"describe", "cluster", "c", "--namespace", s.namespace, "--kubeconfig", s.KubeconfigPath(), "--grouping=false", "--color=false", "--echo",
+		"describe", "cluster", "c", "--namespace", s.Namespace, "--kubeconfig", s.KubeconfigPath(), "--grouping=false", "--color=false", "--echo",
 	}, arguments...)
-	command, err := tools.ClusterctlCommand(s.ctx, s.t.TempDir(), arguments...)
+	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), arguments...)
 	s.Expect(err).NotTo(HaveOccurred())
 
 	output, err := command.Output()

@@ -72,7 +72,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 					o.end()
 				}
 
-				s.Expect(time.Since(begin)).To(BeNumerically("<", 3*waitTimeout), "plan: %+v", s.controlPlane().Status.Plan)
+				s.Expect(time.Since(begin)).To(BeNumerically("<", 3*waitTimeout), "plan: %+v", s.ControlPlane().Status.Plan)
 				s.Expect(s.Bootstraps()).To(BeNumerically("<=", 1))
 			}
 
@@ -89,7 +89,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 			s.Expect(o.count).To(BeNumerically(">", 0), "how often a node was unreachable")
 
 			early += o.early
-			s.deleteCluster()
+			s.DeleteCluster()
 		})
 	}
 
@@ -149,7 +149,7 @@ func (o *outages) begin() bool {
 
 	var nodes []*talossim.Node
 
-	for _, m := range o.s.Farm.Machines(o.s.key("c")) {
+	for _, m := range o.s.Farm.Machines(o.s.Key("c")) {
 		if m.Node.On() {
 			nodes = append(nodes, m.Node)
 		}
@@ -184,7 +184,7 @@ func (o *outages) end() {
 
 // isUp reports whether the control plane's status shows that it has come up.
 func (s *scenario) isUp(replicas int32) bool {
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	up := tcp.Status.AvailableReplicas
 
 	return tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason && up != nil && *up == replicas
@@ -196,11 +196,11 @@ func (s *scenario) tidy(replicas int) {
 
 	s.Eventually(func(g Gomega) {
 		for _, list := range []client.ObjectList{&bootstrapv1.TalosConfigList{}, &infrav1.SimMachineList{}} {
-			g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+			g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 			g.Expect(list).To(HaveField("Items", HaveLen(replicas)))
 		}
 
-		for _, machine := range s.machineList() {
+		for _, machine := range s.ControlPlaneMachines() {
 			g.Expect(machine.Annotations).To(HaveKey(controlplanev1.EtcdMembersAnnotation))
 			g.Expect(machine.Annotations).To(HaveKey(controlplanev1.PreTerminateHookAnnotation))
 		}
@@ -213,9 +213,9 @@ func (s *scenario) recorded() {
 
 	s.Eventually(func(g Gomega) {
 		bundle := &corev1.Secret{}
-		g.Expect(s.Client.Get(s.ctx, s.key(secrets.BundleName("c")), bundle)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key(secrets.BundleName("c")), bundle)).To(Succeed())
 
-		for _, object := range []client.Object{bundle, s.controlPlane()} {
+		for _, object := range []client.Object{bundle, s.ControlPlane()} {
 			value, set := object.GetAnnotations()[controlplanev1.BootstrapAnnotation]
 			g.Expect(rollout.ParseBootstrapMark(value, set).Record.Done).To(BeTrue(), "%T: %s", object, value)
 		}

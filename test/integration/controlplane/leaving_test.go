@@ -54,7 +54,7 @@ func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 			spoil(node)
 			s.goesAlone(second, member)
 
-			s.Eventually(func() []string { return names(s.machineList()) }).Should(And(HaveLen(3), Not(ContainElement(second))), "no replacement was created")
+			s.Eventually(func() []string { return names(s.ControlPlaneMachines()) }).Should(And(HaveLen(3), Not(ContainElement(second))), "no replacement was created")
 			s.countBootstraps()
 			s.goes()
 		})
@@ -82,7 +82,7 @@ func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
 	coming := ""
 
 	s.Eventually(func(g Gomega) {
-		list := s.machineList()
+		list := s.ControlPlaneMachines()
 		g.Expect(list).To(HaveLen(2))
 
 		coming = list[1].Name
@@ -101,7 +101,7 @@ func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
 	s.Expect(node.EtcdMemberID()).To(BeZero())
 
 	s.Expect(names(s.settled(3))).To(And(ContainElement(first), Not(ContainElement(coming))))
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // goesAlone deletes a Machine, and checks that its infrastructure remains while its etcd member is listed.
@@ -109,33 +109,33 @@ func (s *scenario) goesAlone(name string, member uint64) {
 	s.t.Helper()
 
 	machine := &clusterv1.Machine{}
-	s.Expect(s.Client.Get(s.ctx, s.key(name), machine)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
 
 	before := machine.DeepCopy()
 	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeNodeDrainingAnnotation, "")
 	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
-	s.Expect(s.Client.Patch(s.ctx, machine, client.MergeFrom(before))).To(Succeed())
-	s.Expect(s.Client.Delete(s.ctx, machine)).To(Succeed())
+	s.Expect(s.Client.Patch(s.Ctx, machine, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Delete(s.Ctx, machine)).To(Succeed())
 
 	first := s.Node(s.first())
 
 	s.Eventually(func(g Gomega) {
 		infrastructure := &infrav1.SimMachine{}
-		err := s.Client.Get(s.ctx, s.key(name), infrastructure)
+		err := s.Client.Get(s.Ctx, s.Key(name), infrastructure)
 		going := apierrors.IsNotFound(err) || !infrastructure.DeletionTimestamp.IsZero()
 
-		view, asked := first.AskEtcd(s.ctx)
+		view, asked := first.AskEtcd(s.Ctx)
 		if asked == nil && going {
 			for _, each := range view.Members {
 				s.Expect(each.GetId()).NotTo(Equal(member), "the machine is deleted while its member is listed")
 			}
 		}
 
-		g.Expect(apierrors.IsNotFound(s.Client.Get(s.ctx, s.key(name), machine))).To(BeTrue(), "Machine %s is there", name)
+		g.Expect(apierrors.IsNotFound(s.Client.Get(s.Ctx, s.Key(name), machine))).To(BeTrue(), "Machine %s is there", name)
 	}).Should(Succeed())
 
 	s.Eventually(func(g Gomega) {
-		view, err := first.AskEtcd(s.ctx)
+		view, err := first.AskEtcd(s.Ctx)
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(slices.ContainsFunc(view.Members, func(m *machineapi.EtcdMember) bool { return m.GetId() == member })).To(BeFalse())
 	}).Should(Succeed())

@@ -24,10 +24,10 @@ func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) 
 	s.Create(builder.Patch("c", "maps", builder.Sysctl("vm.max_map_count", "262144")), clusterOf(infrav1.FidelityLight, 1), builder.Workers("c", "workers", 0))
 	s.comesUp()
 
-	name := s.machineList()[0].Name
+	name := s.ControlPlaneMachines()[0].Name
 	run := func(exit int, args ...string) string {
 		streams, _, out, messages := genericiooptions.NewTestIOStreams()
-		args = slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.namespace})
+		args = slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})
 		s.Expect(cli.Main(args, "test", streams)).To(Equal(exit), "%s%s", messages, out)
 
 		return messages.String() + out.String()
@@ -35,9 +35,9 @@ func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) 
 
 	s.Expect(run(0, "render", "--machine", name, "--show-secrets")).To(HaveSuffix(s.configOf(name)))
 	s.Expect(run(0, "render", "--machine", name)).NotTo(HaveSuffix(s.configOf(name)), "secrets are masked")
-	s.Expect(run(0, "explain", "--machine", name, "SysctlConfig")).To(ContainSubstring("TalosConfigPatch " + s.namespace + "/maps"))
+	s.Expect(run(0, "explain", "--machine", name, "SysctlConfig")).To(ContainSubstring("TalosConfigPatch " + s.Namespace + "/maps"))
 	s.Expect(run(0, "validate")).To(And(ContainSubstring("0 errors"), ContainSubstring("3 machine configs valid")))
 	s.Expect(run(0, "images")).To(ContainSubstring("kube-apiserver:" + builder.KubernetesVersion))
 	s.Expect(run(cli.ExitUsage, "validate", "--as", "nobody")).To(ContainSubstring("list Clusters in namespace"))
-	s.deleteCluster()
+	s.DeleteCluster()
 }

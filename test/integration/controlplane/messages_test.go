@@ -26,7 +26,7 @@ var update = flag.Bool("update", false, "regenerate the golden files")
 // machineCondition returns the text of a Machine's condition.
 func (s *scenario) machineCondition(name, condition string) string {
 	machine := &clusterv1.Machine{}
-	if err := s.Client.Get(s.ctx, s.key(name), machine); err != nil {
+	if err := s.Client.Get(s.Ctx, s.Key(name), machine); err != nil {
 		return err.Error()
 	}
 
@@ -52,7 +52,7 @@ func (s *scenario) awaitReport(of situation) {
 	}
 
 	s.Eventually(func() string { return s.machineCondition(about, of.condition) }).Should(And(HavePrefix(string(of.status)), containing(of.message)))
-	s.Eventually(func() string { return s.controlPlane().Status.Plan.Message }).Should(containing(of.plan))
+	s.Eventually(func() string { return s.ControlPlane().Status.Plan.Message }).Should(containing(of.plan))
 }
 
 func containing(words []string) types.GomegaMatcher {
@@ -94,7 +94,7 @@ func (s *scenario) golden(path string, plan bool) {
 func (s *scenario) allMessages(plan bool) string {
 	var out strings.Builder
 
-	list, anonymous := s.machineList(), s.anonymizer()
+	list, anonymous := s.ControlPlaneMachines(), s.anonymizer()
 	slices.SortFunc(list, func(a, b clusterv1.Machine) int {
 		return strings.Compare(anonymous.Replace(a.Name), anonymous.Replace(b.Name))
 	})
@@ -110,7 +110,7 @@ func (s *scenario) allMessages(plan bool) string {
 		}
 	}
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	fmt.Fprintf(&out, "TalosControlPlane\n")
 
 	for _, condition := range []string{
@@ -129,11 +129,11 @@ func (s *scenario) allMessages(plan bool) string {
 // anonymizer replaces names, addresses and member IDs with stable ones.
 func (s *scenario) anonymizer() *strings.Replacer {
 	cluster := &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 
 	first, pairs := s.first(), []string{cluster.Spec.ControlPlaneEndpoint.String(), "ENDPOINT"}
 
-	for _, machine := range s.Stage.Machines(s.key("c")) {
+	for _, machine := range s.Stage.Machines(s.Key("c")) {
 		name := machine.Node.Name()
 		if name == first {
 			pairs = append(pairs, name, "first")

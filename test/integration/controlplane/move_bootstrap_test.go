@@ -45,7 +45,7 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 
 	// Start the target management cluster before any parallel test runs. On an overloaded host, Cluster API's cache lags so far that it
 	// deletes the infrastructure of a new Machine as an orphan.
-	target, err := stage.Start(context.WithoutCancel(s.ctx), stage.Options{Farm: suite.Farm, Audit: true})
+	target, err := stage.Start(context.WithoutCancel(s.Ctx), stage.Options{Farm: suite.Farm, Audit: true})
 	s.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(func() { NewWithT(t).Expect(target.Stop()).To(Succeed()) })
 	t.Parallel()
@@ -117,7 +117,7 @@ func (s *scenario) moveOncePaused(target *stage.Stage) {
 
 	s.Eventually(func(g Gomega) {
 		configs := &bootstrapv1.TalosConfigList{}
-		g.Expect(s.Client.List(s.ctx, configs, client.InNamespace(s.namespace))).To(Succeed())
+		g.Expect(s.Client.List(s.Ctx, configs, client.InNamespace(s.Namespace))).To(Succeed())
 		g.Expect(configs.Items).NotTo(BeEmpty())
 
 		for i := range configs.Items {
@@ -135,9 +135,9 @@ func (s *scenario) regeneratedNothing() {
 
 	requests, err := s.Requests(installation.Bootstrap.User())
 	s.Expect(err).NotTo(HaveOccurred())
-	s.Expect(requests).To(ContainElement(HaveField("Namespace", s.namespace)))
+	s.Expect(requests).To(ContainElement(HaveField("Namespace", s.Namespace)))
 	s.Expect(requests).NotTo(ContainElement(And(
-		HaveField("Namespace", s.namespace),
+		HaveField("Namespace", s.Namespace),
 		HaveField("Resource", BeElementOf("secrets", "configmaps", "events")),
 		HaveField("Verb", Not(BeElementOf("get", "list", "watch"))),
 		HaveField("Code", BeNumerically("<", 400)),
@@ -158,7 +158,7 @@ func (s *scenario) fingerprints(g Gomega) map[string]string {
 	for _, kind := range movedKinds {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
-		g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+		g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 
 		for _, object := range list.Items {
 			if parts := preservedParts(&object); parts != nil {

@@ -72,13 +72,13 @@ func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
 
 			moved := s.at(there)
 			moved.Eventually(func(g Gomega) {
-				tcp := moved.controlPlane()
+				tcp := moved.ControlPlane()
 				g.Expect(tcp.Status.Plan.Action).To(Equal("Wait"), play.Describe(tcp))
 				g.Expect(tcp.Status.Plan.Reason).To(Equal(test.reason), play.Describe(tcp))
 			}).Should(Succeed())
 			moved.Consistently(func(g Gomega) {
-				g.Expect(moved.controlPlane().Status.Plan.Action).To(Equal("Wait"))
-				g.Expect(names(moved.machineList())).To(ConsistOf(all))
+				g.Expect(moved.ControlPlane().Status.Plan.Action).To(Equal("Wait"))
+				g.Expect(names(moved.ControlPlaneMachines())).To(ConsistOf(all))
 				g.Expect(s.Bootstraps()).To(Equal(1))
 			}).WithTimeout(awayFor).Should(Succeed())
 
@@ -127,10 +127,10 @@ func (s *scenario) startMove(to *stage.Stage) <-chan error {
 	s.t.Helper()
 
 	for _, each := range []*stage.Stage{s.Stage, to} {
-		s.Expect(installation.LabelCRDs(s.ctx, each.ManagementCluster.Client())).To(Succeed())
+		s.Expect(installation.LabelCRDs(s.Ctx, each.ManagementCluster.Client())).To(Succeed())
 	}
 
-	command, err := tools.ClusterctlCommand(s.ctx, s.t.TempDir(), "move", "--namespace", s.namespace,
+	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "move", "--namespace", s.Namespace,
 		"--kubeconfig", s.KubeconfigPath(), "--to-kubeconfig", to.KubeconfigPath())
 	s.Expect(err).NotTo(HaveOccurred())
 

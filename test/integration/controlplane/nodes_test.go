@@ -23,7 +23,7 @@ import (
 func (s *scenario) provesNodes() {
 	s.t.Helper()
 
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.Ctx)
 	mgr, err := ctrl.NewManager(s.Config(), ctrl.Options{
 		Scheme: setup.NewScheme(), Metrics: metricsserver.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: new(true)},
 	})
@@ -40,7 +40,7 @@ func (s *scenario) provesNodes() {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "nobodys"}}
 
 	s.Eventually(func() error {
-		kubernetes, err := clusters.GetUncachedClient(ctx, s.key("c"))
+		kubernetes, err := clusters.GetUncachedClient(ctx, s.Key("c"))
 		if err != nil {
 			return err
 		}
@@ -54,11 +54,11 @@ func (s *scenario) provesNodes() {
 	cancel()
 	s.Expect(<-ended).To(Succeed())
 
-	watch := invariants.Start(s.ctx, invariants.Options{
+	watch := invariants.Start(s.Ctx, invariants.Options{
 		Nodes: func() []*talossim.Node { return nil }, Transcript: func() string { return "" }, Bootstraps: func() int { return 0 },
 		AuditLogs: s.World().AuditLogs,
 	})
 	defer watch.Stop()
 
-	s.Expect(watch.Check(s.ctx)).To(MatchError(MatchRegexp("invariant nodes: .*ichor-controlplane-manager.* deletes the Node nobodys")))
+	s.Expect(watch.Check(s.Ctx)).To(MatchError(MatchRegexp("invariant nodes: .*ichor-controlplane-manager.* deletes the Node nobodys")))
 }

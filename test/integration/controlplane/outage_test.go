@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package scenario_test
+package controlplane_test
 
 import (
 	"testing"
@@ -11,14 +11,14 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/scenario"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // The control plane reports a powered-off machine and an etcd alarm, recovers from each, and can then scale down.
 func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
-	s := suite.New(t)
+	s := newScenario(t)
 	t.Parallel()
 
 	cp := &controlplanev1.TalosControlPlane{}
@@ -26,24 +26,22 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 	var machines []string
 
 	s.Step("create the cluster", func() {
-		s.Create(builder.Cluster(scenario.Cluster).InMemory().ControlPlane(builder.ControlPlane(scenario.Cluster, "cp", 3)))
-
-		for _, machine := range s.Settled(3) {
-			machines = append(machines, machine.Name)
-		}
-
-		s.NodesAreReady(3)
+		s.Create(builder.Cluster(play.Cluster).ControlPlane(builder.ControlPlane(play.Cluster, "cp", 3)), builder.Workers(play.Cluster, "workers", 1))
+		machines = names(s.Settled(3))
+		s.NodesAreReady(4)
 	})
 	s.Step("cut the power of a machine", func() {
 		s.Power(machines[1], infrav1.PowerOff)
-		s.NodesAreReady(3, machines[1])
+		s.NodesAreReady(4, machines[1])
 		s.AwaitCondition(cp, "cp", controlplanev1.MachinesReadyCondition, metav1.ConditionFalse, machines[1])
+		s.AwaitCondition(cp, "cp", controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionUnknown, machines[1])
+		s.AwaitCondition(cp, "cp", controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionUnknown, machines[1])
 		s.AwaitCondition(cp, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	})
 	s.Step("power on again", func() {
 		s.Power(machines[1], infrav1.PowerOn)
 		s.Settled(3)
-		s.NodesAreReady(3)
+		s.NodesAreReady(4)
 	})
 	s.Step("raise an alarm", func() {
 		s.Expect(s.Node(machines[0]).RaiseEtcdAlarm(machineapi.EtcdMemberAlarm_NOSPACE)).To(Succeed())
@@ -51,7 +49,7 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 		s.Plans(controlplanev1.PlanMachineUnhealthyReason, "NOSPACE")
 	})
 	s.Step("disarm the alarm", func() {
-		c, err := stage.Talos(s.Ctx, s.Client, s.Key(scenario.Cluster), s.Node(machines[0]).Address())
+		c, err := stage.Talos(s.Ctx, s.Client, s.Key(play.Cluster), s.Node(machines[0]).Address())
 		s.Expect(err).NotTo(HaveOccurred())
 		_, err = c.EtcdAlarmDisarm(s.Ctx)
 		s.Expect(err).NotTo(HaveOccurred())
@@ -61,7 +59,7 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 	s.Step("scale down", func() {
 		s.Patch(cp, "cp", func() { cp.Spec.Replicas = new(int32(1)) })
 		s.Voters(s.Settled(1), 1)
-		s.NodesAreReady(1)
+		s.NodesAreReady(2)
 	})
 	s.Steady()
 	s.DeleteCluster()

@@ -62,14 +62,14 @@ func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 	s.t.Helper()
 
 	s.Eventually(func() bool {
-		plan := s.controlPlane().Status.Plan
+		plan := s.ControlPlane().Status.Plan
 		asks = plan.Reason == controlplanev1.PlanBootstrapMachineGoneReason && time.Since(plan.Since.Time) > time.Minute
 
 		return asks || s.isUp(replicas)
 	}).WithTimeout(5 * waitTimeout).Should(BeTrue())
 
 	if !asks {
-		s.Expect(s.machineList()).To(HaveLen(int(replicas)))
+		s.Expect(s.ControlPlaneMachines()).To(HaveLen(int(replicas)))
 		s.recorded()
 		s.countBootstraps()
 
@@ -77,7 +77,7 @@ func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 	}
 
 	chosen := s.bootstrapRecord().Machine
-	s.Expect(names(s.machineList())).NotTo(ContainElement(chosen))
+	s.Expect(names(s.ControlPlaneMachines())).NotTo(ContainElement(chosen))
 	s.Plans(controlplanev1.PlanBootstrapMachineGoneReason, chosen, controlplanev1.EtcdLostAnnotation)
 	s.Expect(s.Bootstraps()).To(BeNumerically("<=", 1))
 
@@ -85,7 +85,7 @@ func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 }
 
 func (s *scenario) bootstrapRecord() rollout.BootstrapRecord {
-	value, set := s.controlPlane().Annotations[controlplanev1.BootstrapAnnotation]
+	value, set := s.ControlPlane().Annotations[controlplanev1.BootstrapAnnotation]
 
 	return rollout.ParseBootstrapMark(value, set).Record
 }
@@ -113,7 +113,7 @@ func (f *bootstrapFaults) run(cluster builder.Builder) {
 	})
 
 	if f.rng.IntN(2) == 0 {
-		stop, err := f.s.StartSecondManager(f.s.ctx, installation.ControlPlane)
+		stop, err := f.s.StartSecondManager(f.s.Ctx, installation.ControlPlane)
 		f.s.Expect(err).NotTo(HaveOccurred())
 
 		defer func() { f.s.Expect(stop()).To(Succeed()) }()
@@ -139,9 +139,9 @@ func (f *bootstrapFaults) run(cluster builder.Builder) {
 		}
 	}
 
-	for _, machine := range f.s.Stage.Machines(f.s.key(play.Cluster)) {
+	for _, machine := range f.s.Stage.Machines(f.s.Key(play.Cluster)) {
 		machine.Node.SetFaults(talossim.Faults{})
-		_ = machine.Node.PowerOn(f.s.ctx) // fails for a deleted Machine
+		_ = machine.Node.PowerOn(f.s.Ctx) // fails for a deleted Machine
 	}
 }
 
@@ -168,7 +168,7 @@ func (f *bootstrapFaults) inject(request play.Request) play.Fate {
 }
 
 func (f *bootstrapFaults) disturbNode() {
-	machines := f.s.Stage.Machines(f.s.key(play.Cluster))
+	machines := f.s.Stage.Machines(f.s.Key(play.Cluster))
 	if len(machines) == 0 {
 		return
 	}
@@ -192,7 +192,7 @@ func (f *bootstrapFaults) disturbNode() {
 
 // restoreElsewhere restores the current objects, or an earlier backup with the same Machines. The old manager finishes its reconcile.
 func (f *bootstrapFaults) restoreElsewhere() {
-	deleting := slices.ContainsFunc(f.s.machineList(), func(m clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() })
+	deleting := slices.ContainsFunc(f.s.ControlPlaneMachines(), func(m clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() })
 	if f.target == nil || deleting || f.rng.IntN(3) > 0 {
 		return
 	}
@@ -208,12 +208,12 @@ func (f *bootstrapFaults) restoreElsewhere() {
 }
 
 func (f *bootstrapFaults) deleteMachine() {
-	machines := f.s.machineList()
+	machines := f.s.ControlPlaneMachines()
 	if len(machines) == 0 || f.rng.IntN(4) > 0 {
 		return
 	}
 
 	machine := &machines[f.rng.IntN(len(machines))]
 	f.s.t.Logf("delete Machine %s", machine.Name)
-	f.s.Expect(client.IgnoreNotFound(f.s.Client.Delete(f.s.ctx, machine))).To(Succeed())
+	f.s.Expect(client.IgnoreNotFound(f.s.Client.Delete(f.s.Ctx, machine))).To(Succeed())
 }

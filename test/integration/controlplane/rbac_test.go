@@ -41,13 +41,13 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 
 	// The manager keeps retrying to create the Machine.
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.controlPlane().Status.Plan.Message).To(ContainSubstring("no Machine here"))
+		g.Expect(s.ControlPlane().Status.Plan.Message).To(ContainSubstring("no Machine here"))
 	}).Should(Succeed())
-	s.Expect(s.machineList()).To(BeEmpty())
+	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
 	for _, list := range []client.ObjectList{&bootstrapv1.TalosConfigList{}, &infrav1.SimMachineList{}} {
 		s.Eventually(func(g Gomega) {
-			g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+			g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 			g.Expect(list).To(HaveField("Items", Or(BeEmpty(), HaveLen(1))), "the rejected Machine's dependents are deleted, except those of the current attempt")
 		}).Should(Succeed())
 	}
@@ -60,11 +60,11 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 	})
-	s.Eventually(func(g Gomega) { g.Expect(s.machineList()[0].Labels).To(HaveKey("tier")) }).Should(Succeed())
+	s.Eventually(func(g Gomega) { g.Expect(s.ControlPlaneMachines()[0].Labels).To(HaveKey("tier")) }).Should(Succeed())
 
 	s.protectStorage()
 	s.orphan()
-	s.deleteCluster()
+	s.DeleteCluster()
 
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
@@ -83,7 +83,7 @@ func (s *scenario) protectStorage() {
 	s.Create(builder.These{storage}, builder.Machine(play.Cluster, "worker").Label("pool", "storage"))
 	s.AwaitCondition(storage, storage.Name, bootstrapv1.TalosStorageReadyCondition, metav1.ConditionFalse, "worker")
 	s.Eventually(func() error {
-		return s.Client.Get(s.ctx, s.key(play.Cluster+"-longhorn"), &clusterv1.MachineDrainRule{})
+		return s.Client.Get(s.Ctx, s.Key(play.Cluster+"-longhorn"), &clusterv1.MachineDrainRule{})
 	}).Should(Succeed())
 	s.Delete(&clusterv1.Machine{}, "worker")
 }
@@ -93,23 +93,23 @@ func (s *scenario) refuseMachines(on bool) {
 	s.t.Helper()
 
 	namespace := &corev1.Namespace{}
-	s.Expect(s.Client.Get(s.ctx, client.ObjectKey{Name: s.namespace}, namespace)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, client.ObjectKey{Name: s.Namespace}, namespace)).To(Succeed())
 	before := namespace.DeepCopy()
 
 	if !on {
 		delete(namespace.Labels, refuse)
-		s.Expect(s.Client.Patch(s.ctx, namespace, client.MergeFrom(before))).To(Succeed())
+		s.Expect(s.Client.Patch(s.Ctx, namespace, client.MergeFrom(before))).To(Succeed())
 
 		return
 	}
 
 	metav1.SetMetaDataLabel(&namespace.ObjectMeta, refuse, "")
-	s.Expect(s.Client.Patch(s.ctx, namespace, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Patch(s.Ctx, namespace, client.MergeFrom(before))).To(Succeed())
 
-	named := metav1.ObjectMeta{Name: "no-machines-" + s.namespace}
+	named := metav1.ObjectMeta{Name: "no-machines-" + s.Namespace}
 	policy := &admissionv1.ValidatingAdmissionPolicy{ObjectMeta: named, Spec: admissionv1.ValidatingAdmissionPolicySpec{
 		MatchConstraints: &admissionv1.MatchResources{
-			NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{refuse: "", corev1.LabelMetadataName: s.namespace}},
+			NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{refuse: "", corev1.LabelMetadataName: s.Namespace}},
 			ResourceRules: []admissionv1.NamedRuleWithOperations{{RuleWithOperations: admissionv1.RuleWithOperations{
 				Operations: []admissionv1.OperationType{admissionv1.Create},
 				Rule: admissionv1.Rule{
@@ -124,19 +124,19 @@ func (s *scenario) refuseMachines(on bool) {
 	}}
 
 	for _, object := range []client.Object{policy, binding} {
-		s.Expect(s.Client.Create(s.ctx, object)).To(Succeed())
+		s.Expect(s.Client.Create(s.Ctx, object)).To(Succeed())
 		s.t.Cleanup(func() { NewWithT(s.t).Expect(s.Client.Delete(context.Background(), object)).To(Succeed()) })
 	}
 
 	// Probe with a Machine until the change to the admission policy has taken effect.
 	probe := &clusterv1.Machine{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "probe"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "probe"},
 		Spec: clusterv1.MachineSpec{
 			ClusterName: "another", Bootstrap: clusterv1.Bootstrap{DataSecretName: new("none")},
 			InfrastructureRef: clusterv1.ContractVersionedObjectReference{APIGroup: infrav1.GroupVersion.Group, Kind: "SimMachine", Name: "probe"},
 		},
 	}
-	s.Eventually(func() error { return s.Client.Create(s.ctx, probe.DeepCopy(), client.DryRunAll) }).Should(MatchError(ContainSubstring("no Machine here")))
+	s.Eventually(func() error { return s.Client.Create(s.Ctx, probe.DeepCopy(), client.DryRunAll) }).Should(MatchError(ContainSubstring("no Machine here")))
 }
 
 // acceptOwnAuthority makes the nodes accept an extra CA from a user's Secret. It uses the cluster's Kubernetes CA, which signs no Talos
@@ -145,9 +145,9 @@ func (s *scenario) acceptOwnAuthority() {
 	s.t.Helper()
 
 	authority := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.ctx, s.key(secret.Name("c", secret.ClusterCA)), authority)).To(Succeed())
-	s.Expect(s.Client.Create(s.ctx, &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "accepted"},
+	s.Expect(s.Client.Get(s.Ctx, s.Key(secret.Name("c", secret.ClusterCA)), authority)).To(Succeed())
+	s.Expect(s.Client.Create(s.Ctx, &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "accepted"},
 		Data:       map[string][]byte{"talos.crt": authority.Data[secret.TLSCrtDataName]},
 	})).To(Succeed())
 
@@ -160,9 +160,9 @@ func (s *scenario) orphan() {
 	s.t.Helper()
 
 	machine := &clusterv1.Machine{}
-	s.Patch(machine, s.machineList()[0].Name, func() { machine.OwnerReferences = nil })
+	s.Patch(machine, s.ControlPlaneMachines()[0].Name, func() { machine.OwnerReferences = nil })
 	s.Eventually(func(g Gomega) {
-		found := s.machineList()[0]
+		found := s.ControlPlaneMachines()[0]
 		g.Expect(metav1.GetControllerOf(&found)).To(HaveValue(HaveField("Kind", "TalosControlPlane")))
 	}).Should(Succeed())
 }

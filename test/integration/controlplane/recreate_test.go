@@ -26,20 +26,20 @@ func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) 
 	s.Create(cluster)
 
 	first := s.settled(1)[0].Name
-	tcp := s.controlPlane()
-	s.Expect(s.Client.Delete(s.ctx, tcp)).To(Succeed())
-	s.Eventually(func() bool { return apierrors.IsNotFound(s.Client.Get(s.ctx, s.key("cp"), tcp)) }).Should(BeTrue())
-	s.Expect(s.machineList()).To(BeEmpty())
+	tcp := s.ControlPlane()
+	s.Expect(s.Client.Delete(s.Ctx, tcp)).To(Succeed())
+	s.Eventually(func() bool { return apierrors.IsNotFound(s.Client.Get(s.Ctx, s.Key("cp"), tcp)) }).Should(BeTrue())
+	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
 	s.Watch.Pause(invariants.Bootstrap) // never resumed: a second bootstrap is expected
 
 	again := &controlplanev1.TalosControlPlane{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "cp", Labels: tcp.Labels, OwnerReferences: tcp.OwnerReferences}, Spec: tcp.Spec,
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "cp", Labels: tcp.Labels, OwnerReferences: tcp.OwnerReferences}, Spec: tcp.Spec,
 	}
-	s.Expect(s.Client.Create(s.ctx, again)).To(Succeed())
+	s.Expect(s.Client.Create(s.Ctx, again)).To(Succeed())
 	s.Plans(controlplanev1.PlanControlPlaneLostReason, controlplanev1.EtcdLostAnnotation, first)
 	s.Steady()
-	s.Expect(s.machineList()).To(BeEmpty())
+	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.EtcdLostAnnotation, first)
@@ -48,5 +48,5 @@ func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) 
 	s.Expect(s.Settled(1)[0].Name).NotTo(Equal(first))
 	s.Expect(s.Bootstraps()).To(Equal(2), "number of etcd clusters created")
 	s.Steady()
-	s.deleteCluster()
+	s.DeleteCluster()
 }

@@ -37,25 +37,25 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	old, file := names(s.settled(3)), filepath.Join(t.TempDir(), "snapshot")
 	etcd := func(exit int, args ...string) string {
 		streams, _, out, messages := genericiooptions.NewTestIOStreams()
-		args = slices.Concat([]string{"clusterctl-ichor", "etcd"}, args, []string{file, "--kubeconfig", s.KubeconfigPath(), "-n", s.namespace})
+		args = slices.Concat([]string{"clusterctl-ichor", "etcd"}, args, []string{file, "--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})
 		s.Expect(cli.Main(args, "test", streams)).To(Equal(exit), "%s%s", out, messages)
 
 		return out.String() + messages.String()
 	}
 
-	kubernetes, err := stage.Kubernetes(s.ctx, s.Client, s.key("c"))
+	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key("c"))
 	s.Expect(err).NotTo(HaveOccurred())
 
 	before := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "before"}}
 	after := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "after"}}
 
-	s.Expect(kubernetes.Create(s.ctx, before)).To(Succeed())
+	s.Expect(kubernetes.Create(s.Ctx, before)).To(Succeed())
 	etcd(cli.ExitFine, "snapshot")
-	s.Expect(kubernetes.Create(s.ctx, after)).To(Succeed())
+	s.Expect(kubernetes.Create(s.Ctx, after)).To(Succeed())
 
 	_, confirmation, _ := strings.Cut(strings.TrimSpace(etcd(cli.ExitFindings, "restore")), "again with ")
 	s.Expect(confirmation).To(HavePrefix("--confirm="))
-	s.Expect(s.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
+	s.Expect(s.ControlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 
 	// Pause the invariants that a restore violates: it discards etcd, and all nodes with it.
 	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap, invariants.Leaves} {
@@ -70,7 +70,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		// On a busy computer, the timeout can end the command at an earlier point. The next run continues from there.
 		s.Eventually(func(g Gomega) {
 			g.Expect(etcd(cli.ExitFindings, "restore", confirmation, "--timeout=15s")).To(ContainSubstring("not deleted yet"))
-			g.Expect(names(s.machineList())).To(Equal(old[:1]))
+			g.Expect(names(s.ControlPlaneMachines())).To(Equal(old[:1]))
 		}).Should(Succeed())
 		s.Plans(controlplanev1.PlanWaitingForRestoreReason, "run it again")
 	})
@@ -81,8 +81,8 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		s.Expect(names(s.Settled(3))).NotTo(ContainElement(BeElementOf(old)))
 	})
 
-	s.Eventually(func() error { return kubernetes.Get(s.ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
-	s.Expect(kubernetes.Get(s.ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
+	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
+	s.Expect(kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
 	s.Expect(etcd(cli.ExitFindings, "restore", confirmation)).To(ContainSubstring("again with --confirm="), "the confirmation is used up")
-	s.deleteCluster()
+	s.DeleteCluster()
 }

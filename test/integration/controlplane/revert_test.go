@@ -10,7 +10,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -30,8 +29,8 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 		reason   string
 		message  []string
 
-		// votes is true if the upgrade's failed machine is an etcd voter when the version is reverted. long marks a slow case.
-		votes, long bool
+		// votes is true if the upgrade's failed machine is an etcd voter when the version is reverted. again repeats the upgrade.
+		votes, again bool
 	}{
 		"it never boots": {
 			fidelity: infrav1.FidelityInMemory, faults: neverBoots.Faults,
@@ -39,20 +38,16 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 		},
 		"it stays a learner": {
 			fidelity: infrav1.FidelityFull, faults: infrav1.Faults{EtcdNeverCatchesUp: true},
-			reason: controlplanev1.PlanWaitingForMachineReason, message: []string{"is a learner"}, long: true, // its kubelet still registers a Node
+			reason: controlplanev1.PlanWaitingForMachineReason, message: []string{"is a learner"}, again: true, // its kubelet still registers a Node
 		},
 		"it votes, and its kubelet is unhealthy": {
 			fidelity: infrav1.FidelityFull, faults: infrav1.Faults{NeverReady: ":" + builder.TalosVersion},
-			reason: controlplanev1.PlanMachineUnhealthyReason, message: []string{"TalosHealthy", "kubelet"}, votes: true, long: true,
+			reason: controlplanev1.PlanMachineUnhealthyReason, message: []string{"TalosHealthy", "kubelet"}, votes: true, again: true,
 		},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if test.long {
-				tier.OnlyLong(t)
-			}
-
 			s := newScenario(t)
 			t.Parallel()
 
@@ -68,19 +63,19 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 			s.held(append([]string{fresh}, old...))
 
 			if test.votes {
-				s.Voters(s.machineList(), 4)
+				s.Voters(s.ControlPlaneMachines(), 4)
 			}
 
 			s.upgrade(earlier, "cp")
 			s.Gone(&clusterv1.Machine{}, fresh)
 			s.Expect(names(s.settled(3))).To(ConsistOf(old))
 
-			if test.long {
+			if test.again {
 				s.upgrade(builder.KubernetesVersion, "cp")
 				s.Expect(names(s.settled(3))).NotTo(ContainElements(old))
 			}
 
-			s.deleteCluster()
+			s.DeleteCluster()
 		})
 	}
 }

@@ -4,7 +4,6 @@ package controlplane_test
 
 import (
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	"google.golang.org/grpc/codes"
@@ -27,7 +26,7 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 1))
+	s.Create(clusterOf(infrav1.FidelityFull, 1))
 	first := s.settled(1)
 	s.quiet()
 
@@ -41,7 +40,7 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s.change(replicas(1))
 	s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(s.settled(1))))
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it replaced.
@@ -51,16 +50,11 @@ func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 3))
+	s.Create(clusterOf(infrav1.FidelityFull, 3))
 
 	all := s.settled(3)
 	leader := s.leader(all)
-
-	if tier.Long() {
-		s.deleteGuarded(leader, all)
-	} else {
-		s.Delete(&clusterv1.Machine{}, leader) // The in-memory API has no disruption budgets.
-	}
+	s.deleteGuarded(leader, all)
 
 	after := s.settled(3)
 	s.Expect(names(after)).NotTo(ContainElement(leader))
@@ -69,14 +63,14 @@ func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 
 	dead := after[len(after)-1].Name
 	s.Node(dead).PowerOff()
-	s.Eventually(func(g Gomega) { g.Expect(names(s.machineList())).NotTo(ContainElement(dead)) }).Should(Succeed())
+	s.Eventually(func(g Gomega) { g.Expect(names(s.ControlPlaneMachines())).NotTo(ContainElement(dead)) }).Should(Succeed())
 	s.settled(3)
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	s.Expect(tcp.Status.LastRemediation.Machine).To(Equal(dead))
 	s.Expect(tcp.Annotations).NotTo(HaveKey(controlplanev1.RemediationInProgressAnnotation))
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // The rollouts are triggered by a new Kubernetes version and then by a new infrastructure template.
@@ -84,7 +78,7 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 3))
+	s.Create(clusterOf(infrav1.FidelityFull, 3))
 	before := names(s.settled(3))
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Version = "v1.36.2" })
@@ -106,7 +100,7 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 		s.Expect(before).NotTo(ContainElement(name))
 	}
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
@@ -123,7 +117,8 @@ func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
 		s.settled(int(n))
 	}
 
-	s.deleteCluster()
+	s.provesNodes()
+	s.DeleteCluster()
 }
 
 // The simulated machine runs no Kubernetes and waits for its API server indefinitely, which does not prevent in-place changes.
@@ -153,7 +148,7 @@ func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
 			g.Expect(object.GetAnnotations()).To(HaveKeyWithValue("example.com/note", "x"))
 		}
 
-		machine := s.machineList()[0]
+		machine := s.ControlPlaneMachines()[0]
 		g.Expect(machine.Spec.Deletion.NodeDrainTimeoutSeconds).To(HaveValue(BeEquivalentTo(60)))
 		g.Expect(machine.Spec.Taints).To(HaveLen(1))
 		g.Expect(machine.Spec.ReadinessGates).To(ContainElement(clusterv1.MachineReadinessGate{ConditionType: "example.com/checked"}))
@@ -173,14 +168,14 @@ func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
 			g.Expect(object.GetLabels()).To(HaveKey(clusterv1.MachineControlPlaneLabel))
 		}
 
-		machine := s.machineList()[0]
+		machine := s.ControlPlaneMachines()[0]
 		g.Expect(machine.Spec.Deletion.NodeDrainTimeoutSeconds).To(BeNil())
 		g.Expect(machine.Spec.Taints).To(BeEmpty())
 		g.Expect(machine.Annotations).To(HaveKey(controlplanev1.PreTerminateHookAnnotation))
 	}).Should(Succeed())
 
-	s.Expect(s.machineList()).To(HaveLen(1), "nothing was rolled out")
-	s.deleteCluster()
+	s.Expect(s.ControlPlaneMachines()).To(HaveLen(1), "nothing was rolled out")
+	s.DeleteCluster()
 }
 
 // contract: a control plane can be deleted from any state.
@@ -200,10 +195,6 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if test.noTemplate {
-				tier.OnlyLong(t)
-			}
-
 			s := newScenario(t)
 			t.Parallel()
 
@@ -224,19 +215,19 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 
 			s.Create(objects)
 
-			s.Eventually(func(g Gomega) { g.Expect(s.controlPlane().Status.Plan.Reason).To(Equal(reason)) }).Should(Succeed())
+			s.Eventually(func(g Gomega) { g.Expect(s.ControlPlane().Status.Plan.Reason).To(Equal(reason)) }).Should(Succeed())
 
 			if test.noTemplate {
-				s.Expect(s.controlPlane().Status.Plan.Message).To(ContainSubstring("SimMachineTemplate cp does not exist"))
+				s.Expect(s.ControlPlane().Status.Plan.Message).To(ContainSubstring("SimMachineTemplate cp does not exist"))
 			}
 
 			if reason == controlplanev1.PlanWaitingForMachineReason {
-				s.Expect(s.machineList()).To(HaveLen(1))
+				s.Expect(s.ControlPlaneMachines()).To(HaveLen(1))
 			} else {
-				s.Expect(s.machineList()).To(BeEmpty())
+				s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 			}
 
-			s.deleteCluster()
+			s.DeleteCluster()
 		})
 	}
 }
@@ -254,25 +245,25 @@ func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
 
 	pause(true)
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanPausedReason))
 		g.Expect(play.Describe(tcp)).To(ContainSubstring("Paused=True"))
 	}).Should(Succeed())
 
-	before := s.controlPlane().ResourceVersion
+	before := s.ControlPlane().ResourceVersion
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 	})
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.ResourceVersion).NotTo(Equal(before))
 		g.Expect(tcp.Status.ObservedGeneration).To(Equal(tcp.Generation))
 	}).Should(Succeed())
-	s.Consistently(func() map[string]string { return s.machineList()[0].Labels }).WithTimeout(3 * time.Second).ShouldNot(HaveKey("tier"))
+	s.Consistently(func() map[string]string { return s.ControlPlaneMachines()[0].Labels }).WithTimeout(play.Quiet).ShouldNot(HaveKey("tier"))
 
 	pause(false)
-	s.Eventually(func() map[string]string { return s.machineList()[0].Labels }).Should(HaveKey("tier"))
-	s.deleteCluster()
+	s.Eventually(func() map[string]string { return s.ControlPlaneMachines()[0].Labels }).Should(HaveKey("tier"))
+	s.DeleteCluster()
 }
 
 // The response to Bootstrap is lost. The node then reports existing etcd data, so the controller treats the earlier call as successful and
@@ -284,14 +275,14 @@ func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {
 	t.Parallel()
 
 	s.Create(clusterOf(infrav1.FidelityLight, 1))
-	s.Eventually(func(g Gomega) { g.Expect(s.machineList()).To(HaveLen(1)) }).Should(Succeed())
+	s.Eventually(func(g Gomega) { g.Expect(s.ControlPlaneMachines()).To(HaveLen(1)) }).Should(Succeed())
 
-	name := s.machineList()[0].Name
+	name := s.ControlPlaneMachines()[0].Name
 
 	var node *talossim.Node
 
 	s.Eventually(func(g Gomega) {
-		machine, err := s.Machine(s.ctx, s.key(name))
+		machine, err := s.Machine(s.Ctx, s.Key(name))
 		g.Expect(err).NotTo(HaveOccurred())
 
 		node = machine.Node
@@ -300,5 +291,5 @@ func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {
 
 	s.bootstrappedOnce()
 	s.Expect(node.Calls()).To(ContainElement(And(HaveField("Method", "Bootstrap"), HaveField("Code", Not(Equal(codes.OK))))), "the answer was lost")
-	s.deleteCluster()
+	s.DeleteCluster()
 }

@@ -39,10 +39,10 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	waits := func() {
 		moved.Plans(controlplanev1.PlanServedElsewhereReason)
 		moved.Consistently(func(g Gomega) {
-			tcp := moved.controlPlane()
+			tcp := moved.ControlPlane()
 			g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanServedElsewhereReason))
 			g.Expect(conditions.GetReason(tcp, controlplanev1.InitializedCondition)).To(Equal(controlplanev1.ServedElsewhereReason))
-			g.Expect(moved.machineList()).To(BeEmpty())
+			g.Expect(moved.ControlPlaneMachines()).To(BeEmpty())
 			g.Expect(s.Bootstraps()).To(Equal(1))
 		}).WithTimeout(time.Minute).WithPolling(time.Second).Should(Succeed())
 		moved.AwaitCondition(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.InitializedCondition, metav1.ConditionFalse,
@@ -59,7 +59,7 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	})
 	moved.Settled(1)
 	s.Expect(s.Bootstraps()).To(Equal(2))
-	moved.deleteCluster()
+	moved.DeleteCluster()
 }
 
 // With secretsRef, the secrets are copied only for the first Machine, so no probe precedes it. Its node joins the running etcd by itself.
@@ -77,7 +77,7 @@ func TestFirstMachineBesideARunningControlPlaneJoinsItsEtcd(t *testing.T) {
 
 	moved.Plans(controlplanev1.PlanEtcdUnaccountedReason, original)
 	moved.Consistently(func(g Gomega) {
-		g.Expect(moved.machineList()).To(HaveLen(1))
+		g.Expect(moved.ControlPlaneMachines()).To(HaveLen(1))
 		g.Expect(s.Bootstraps()).To(Equal(1))
 	}).WithTimeout(time.Minute).WithPolling(time.Second).Should(Succeed())
 }
@@ -90,7 +90,7 @@ func (s *scenario) backUpWithoutMachines() backup {
 func (s *scenario) withSecretsRef(objects backup) backup {
 	supplied := unstructured.Unstructured{Object: map[string]any{}}
 	supplied.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
-	supplied.SetNamespace(s.namespace)
+	supplied.SetNamespace(s.Namespace)
 	supplied.SetName("supplied")
 
 	for _, object := range objects {

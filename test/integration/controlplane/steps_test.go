@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -29,15 +30,15 @@ func replicas(n int32) func(*controlplanev1.TalosControlPlane) {
 func (s *scenario) loseStatus() {
 	s.t.Helper()
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	before := tcp.DeepCopy()
 	tcp.Status = controlplanev1.TalosControlPlaneStatus{}
-	s.Expect(s.Client.Status().Patch(s.ctx, tcp, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Status().Patch(s.Ctx, tcp, client.MergeFrom(before))).To(Succeed())
 
-	for _, machine := range s.machineList() {
+	for _, machine := range s.ControlPlaneMachines() {
 		before := machine.DeepCopy()
 		machine.Status.Conditions = nil
-		s.Expect(s.Client.Status().Patch(s.ctx, &machine, client.MergeFrom(before))).To(Succeed())
+		s.Expect(s.Client.Status().Patch(s.Ctx, &machine, client.MergeFrom(before))).To(Succeed())
 	}
 }
 
@@ -46,10 +47,10 @@ func (s *scenario) quiet() {
 	s.t.Helper()
 
 	state := func() []string {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		all := []string{tcp.ResourceVersion}
 
-		for _, machine := range s.machineList() {
+		for _, machine := range s.ControlPlaneMachines() {
 			all = append(all, machine.Name, machine.ResourceVersion)
 		}
 
@@ -57,7 +58,7 @@ func (s *scenario) quiet() {
 	}
 	calls := func() int {
 		n := 0
-		for _, machine := range s.Stage.Machines(s.key("c")) {
+		for _, machine := range s.Stage.Machines(s.Key("c")) {
 			n += len(machine.Node.Calls())
 		}
 
@@ -76,13 +77,12 @@ func (s *scenario) quiet() {
 
 	asked, begin := calls(), time.Now()
 
-	s.Consistently(state).WithTimeout(8 * time.Second).WithPolling(time.Second).Should(Equal(before))
-	// In this test, the control-plane and the node operations controllers each probe a node once a second. make bench counts the calls at
-	// production intervals.
-	const callsPerSecond = 15 + 14
+	s.Consistently(state).WithTimeout(8 * installation.HealthInterval).WithPolling(time.Second).Should(Equal(before))
+	// The control-plane and the node operations controllers each probe a node once in each interval.
+	const callsPerInterval = 15 + 14
 
-	probes := 1 + int(time.Since(begin)/time.Second)
-	s.Expect(calls()-asked).To(BeNumerically("<=", callsPerSecond*probes*len(s.machineList())), "nodes are probed too often")
+	probes := 1 + int(time.Since(begin)/installation.HealthInterval)
+	s.Expect(calls()-asked).To(BeNumerically("<=", callsPerInterval*probes*len(s.ControlPlaneMachines())), "nodes are probed too often")
 }
 
 // renewKubeconfig corrupts the kubeconfig and waits for the repair. It then requests a rotation and expects exactly one.
@@ -90,8 +90,8 @@ func (s *scenario) renewKubeconfig() {
 	s.t.Helper()
 
 	object := &corev1.Secret{}
-	key := s.key(secret.Name("c", secret.Kubeconfig))
-	s.Expect(s.Client.Get(s.ctx, key, object)).To(Succeed())
+	key := s.Key(secret.Name("c", secret.Kubeconfig))
+	s.Expect(s.Client.Get(s.Ctx, key, object)).To(Succeed())
 	s.Expect(object.Type).To(Equal(clusterv1.ClusterSecretType))
 
 	config, err := clientcmd.Load(object.Data[secret.KubeconfigDataName])
@@ -102,10 +102,10 @@ func (s *scenario) renewKubeconfig() {
 	before := object.DeepCopy()
 	object.Data[secret.KubeconfigDataName], err = clientcmd.Write(*config)
 	s.Expect(err).NotTo(HaveOccurred())
-	s.Expect(s.Client.Patch(s.ctx, object, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Patch(s.Ctx, object, client.MergeFrom(before))).To(Succeed())
 
 	s.Eventually(func(g Gomega) {
-		content, err := kubeconfig.FromSecret(s.ctx, s.Client, s.key("c"))
+		content, err := kubeconfig.FromSecret(s.Ctx, s.Client, s.Key("c"))
 		g.Expect(err).NotTo(HaveOccurred())
 
 		config, err := clientcmd.Load(content)
@@ -113,13 +113,13 @@ func (s *scenario) renewKubeconfig() {
 		g.Expect(config.Clusters["c"].Server).To(Equal(server))
 	}).Should(Succeed())
 
-	s.Expect(s.Client.Get(s.ctx, key, object)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, key, object)).To(Succeed())
 	fixed := object.DeepCopy()
 	metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateAnnotation, "leaked")
-	s.Expect(s.Client.Patch(s.ctx, object, client.MergeFrom(fixed))).To(Succeed())
+	s.Expect(s.Client.Patch(s.Ctx, object, client.MergeFrom(fixed))).To(Succeed())
 
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.ctx, key, object)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, key, object)).To(Succeed())
 		g.Expect(object.Annotations).To(HaveKeyWithValue(controlplanev1.RotatedAnnotation, "leaked"))
 	}).Should(Succeed())
 	s.Expect(object.Data).To(HaveLen(1))
@@ -133,7 +133,7 @@ func (s *scenario) bootstrappedOnce() {
 	s.t.Helper()
 
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForAPIServerReason), "%+v%s", tcp.Status.Plan, play.Describe(tcp))
 		g.Expect(tcp.Annotations).To(HaveKey(controlplanev1.BootstrapAnnotation))
 	}).Should(Succeed())
@@ -143,11 +143,11 @@ func (s *scenario) bootstrappedOnce() {
 
 // threeOf returns the only Machine, its TalosConfig and its SimMachine.
 func (s *scenario) threeOf(g Gomega) []client.Object {
-	machine := s.machineList()[0]
+	machine := s.ControlPlaneMachines()[0]
 	objects := []client.Object{&machine}
 
 	for _, object := range []client.Object{&bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}} {
-		g.Expect(s.Client.Get(s.ctx, s.key(machine.Name), object)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key(machine.Name), object)).To(Succeed())
 		objects = append(objects, object)
 	}
 

@@ -30,13 +30,13 @@ func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 		tcp.Spec.Version = "v1.36.2"
 	})
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanOnDeleteReason), play.Describe(tcp))
 		g.Expect(tcp.Status.Plan.Message).To(ContainSubstring(first))
 		g.Expect(tcp.Status.UpToDateReplicas).To(HaveValue(BeEquivalentTo(0)))
 	}).Should(Succeed())
 	s.Steady()
-	s.Expect(names(s.machineList())).To(ConsistOf(first))
+	s.Expect(names(s.ControlPlaneMachines())).To(ConsistOf(first))
 
 	s.Delete(&clusterv1.Machine{}, first)
 
@@ -50,9 +50,9 @@ func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 			Strategy: controlplanev1.RolloutStrategy{Type: controlplanev1.RollingUpdateRollout},
 		}
 	})
-	s.Eventually(func() []string { return names(s.machineList()) }).ShouldNot(ContainElement(second.Name))
+	s.Eventually(func() []string { return names(s.ControlPlaneMachines()) }).ShouldNot(ContainElement(second.Name))
 	s.settled(1)
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // After its Cluster was force-deleted, the control plane's deletion proceeds as far as Cluster API allows.
@@ -66,19 +66,19 @@ func TestMissingClusterIsReportedDuringDeletion(t *testing.T) {
 	lost := s.tearOutCluster()
 
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.DeletionTimestamp).NotTo(BeNil(), "it is garbage collected with its Cluster")
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanMachineDeletingReason))
 		g.Expect(tcp.Status.Plan.Message).To(ContainSubstring("recreate the Cluster"))
 
-		for _, machine := range s.machineList() {
+		for _, machine := range s.ControlPlaneMachines() {
 			g.Expect(machine.DeletionTimestamp).NotTo(BeNil())
 			g.Expect(machine.Annotations).NotTo(HaveKey(controlplanev1.PreTerminateHookAnnotation))
 		}
 	}).Should(Succeed())
 
 	lost.ObjectMeta = metav1.ObjectMeta{Namespace: lost.Namespace, Name: lost.Name}
-	s.Expect(s.Client.Create(s.ctx, lost)).To(Succeed())
+	s.Expect(s.Client.Create(s.Ctx, lost)).To(Succeed())
 	s.Gone(&controlplanev1.TalosControlPlane{}, "cp")
-	s.deleteCluster()
+	s.DeleteCluster()
 }

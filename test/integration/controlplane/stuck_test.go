@@ -137,7 +137,7 @@ func TestEveryStuckControlPlaneReportsItsCause(t *testing.T) {
 
 			s := newScenario(t)
 			s.play(each)
-			s.Eventually(s.machineList).Should(HaveLen(1))
+			s.Eventually(s.ControlPlaneMachines).Should(HaveLen(1))
 
 			if !each.alone {
 				s.bootstrappedOnce()
@@ -213,7 +213,7 @@ func (s *scenario) play(of situation) {
 
 // first returns the name of the Machine that the control plane created itself, as opposed to the two that the test adds.
 func (s *scenario) first() string {
-	for _, machine := range s.machineList() {
+	for _, machine := range s.ControlPlaneMachines() {
 		if machine.Name != second && machine.Name != odd {
 			return machine.Name
 		}
@@ -229,10 +229,10 @@ func (s *scenario) initialized() {
 
 	s.Eventually(func() string { return s.machineCondition(odd, controlplanev1.MachineTalosHealthyCondition) }).ShouldNot(Equal("is not there"), "Machine odd is not adopted")
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	before := tcp.DeepCopy()
 	tcp.Status.Initialization.ControlPlaneInitialized = new(true)
-	s.Expect(s.Client.Status().Patch(s.ctx, tcp, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Status().Patch(s.Ctx, tcp, client.MergeFrom(before))).To(Succeed())
 	s.link(s.first())
 	s.link(second)
 }
@@ -242,11 +242,11 @@ func (s *scenario) link(name string) {
 	s.t.Helper()
 
 	machine := &clusterv1.Machine{}
-	s.Expect(s.Client.Get(s.ctx, s.key(name), machine)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
 
 	before := machine.DeepCopy()
 	machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: name}
-	s.Expect(s.Client.Status().Patch(s.ctx, machine, client.MergeFrom(before))).To(Succeed())
+	s.Expect(s.Client.Status().Patch(s.Ctx, machine, client.MergeFrom(before))).To(Succeed())
 }
 
 // add creates an unowned control-plane Machine, which the control plane adopts.
@@ -266,6 +266,6 @@ func (s *scenario) hasVote(name string) {
 func (s *scenario) goes() {
 	s.t.Helper()
 
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "c"}}
-	s.Expect(s.Client.Delete(s.ctx, cluster)).To(Succeed())
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "c"}}
+	s.Expect(s.Client.Delete(s.Ctx, cluster)).To(Succeed())
 }

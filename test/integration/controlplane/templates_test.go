@@ -89,18 +89,18 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 			}
 
 			for _, object := range objects {
-				s.Expect(object.GetNamespace()).To(Equal(s.namespace))
+				s.Expect(object.GetNamespace()).To(Equal(s.Namespace))
 
 				if object.GetKind() == "Metal3DataTemplate" {
 					continue // The simulated provider has no equivalent.
 				}
 
 				object := simulated(object)
-				s.Expect(s.Client.Create(s.ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
+				s.Expect(s.Client.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 			}
 
 			s.comesUp()
-			s.deleteCluster()
+			s.DeleteCluster()
 		})
 	}
 }
@@ -134,7 +134,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 			for _, object := range objects {
 				object.SetNamespace(metav1.NamespaceDefault)
 				t.Run(object.GetKind(), func(t *testing.T) {
-					err := server.Create(s.ctx, object, client.FieldValidation(metav1.FieldValidationStrict))
+					err := server.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))
 					if object.GetKind() == "Metal3DataTemplate" && meta.IsNoMatchError(err) {
 						t.Skip("ICHOR_PROVIDER_CRDS has no CRD for this kind")
 					}
@@ -169,12 +169,12 @@ func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 			s.Expect(unstructured.SetNestedSlice(object.Object, variables, "spec", "topology", "variables")).To(Succeed())
 		}
 
-		s.Expect(s.Client.Create(s.ctx, object)).To(Succeed())
+		s.Expect(s.Client.Create(s.Ctx, object)).To(Succeed())
 	}
 
 	s.comesUp()
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	s.Expect(tcp.Spec.Rollout.Strategy.Type).To(Equal(controlplanev1.OnDeleteRollout))
 
 	want := bootstrapv1.TalosConfigSpec{
@@ -187,12 +187,12 @@ func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 	want.PatchRefs = []bootstrapv1.PatchReference{{Name: "workers"}}
 	s.Expect(s.workerTemplate(s).Spec.Template.Spec).To(Equal(want))
 
-	config := s.configOf(s.machineList()[0].Name)
+	config := s.configOf(s.ControlPlaneMachines()[0].Name)
 	s.Expect(config).To(ContainSubstring("disk: /dev/sda"))
 	s.Expect(config).To(ContainSubstring("factory.talos.dev/metal-installer/"), "what is installed is for the platform that the template says")
 	s.Expect(config).To(ContainSubstring(`vm.max_map_count: "262144"`))
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // freeAddress returns a loopback address that no other test on this host uses. The cluster's endpoint reserves it again later.
@@ -236,7 +236,7 @@ func (s *scenario) generate(file string, variables map[string]string) []*unstruc
 		s.Expect(variables).To(HaveKey(name), "give it a default, or say it in the test and in docs/how-to/cluster.md")
 	}
 
-	command, err := tools.ClusterctlCommand(s.ctx, s.t.TempDir(), "generate", "cluster", "c", "--from", file, "--target-namespace", s.namespace,
+	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "generate", "cluster", "c", "--from", file, "--target-namespace", s.Namespace,
 		"--kubernetes-version", ladder[2], "--control-plane-machine-count", "1", "--worker-machine-count", "1")
 	s.Expect(err).NotTo(HaveOccurred())
 
@@ -313,11 +313,11 @@ func (s *scenario) comesUp() {
 
 	s.Eventually(func(g Gomega) {
 		cluster := &clusterv1.Cluster{}
-		g.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 		g.Expect(cluster.Spec.ControlPlaneRef.IsDefined()).To(BeTrue(), play.Describe(cluster))
 
 		tcp := &controlplanev1.TalosControlPlane{}
-		g.Expect(s.Client.Get(s.ctx, s.key(cluster.Spec.ControlPlaneRef.Name), tcp)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key(cluster.Spec.ControlPlaneRef.Name), tcp)).To(Succeed())
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForAPIServerReason), "%+v%s", tcp.Status.Plan, play.Describe(tcp))
 		g.Expect(tcp.Annotations).To(HaveKey(controlplanev1.BootstrapAnnotation))
 	}).Should(Succeed())
@@ -330,7 +330,7 @@ func (s *scenario) configOf(machine string) string {
 	s.t.Helper()
 
 	secret := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.ctx, s.key(machine), secret)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(machine), secret)).To(Succeed())
 
 	return string(secret.Data["value"])
 }

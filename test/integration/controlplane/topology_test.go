@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -51,21 +50,21 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 	s.awaitControlPlane()
 	s.bootstrappedOnce()
 
-	tcp := s.controlPlane()
+	tcp := s.ControlPlane()
 	s.Expect(tcp.Spec.Version).To(Equal(ladder[0]))
 	s.Expect(tcp.Spec.Replicas).To(HaveValue(BeEquivalentTo(1)))
 	s.Expect(tcp.Spec.Rollout.Strategy.Type).To(Equal(controlplanev1.RollingUpdateRollout), "a variable of the class")
 	s.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceMachineName), "the template in the class")
 
 	machine := &infrav1.SimMachine{}
-	s.Expect(s.Client.Get(s.ctx, s.key(s.machineList()[0].Name), machine)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(s.ControlPlaneMachines()[0].Name), machine)).To(Succeed())
 	s.Expect(machine.Spec.Image).To(HaveSuffix(":v1.14.0"), "the Talos that the topology says")
 
 	s.untouched()
 
 	s.otherTemplates()
 	s.Eventually(func(g Gomega) {
-		tcp = s.controlPlane()
+		tcp = s.ControlPlane()
 		g.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceInfrastructureMachineName))
 		g.Expect(s.workerTemplate(g).Spec.Template.Spec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceInfrastructureMachineName))
 	}).Should(Succeed())
@@ -75,7 +74,7 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the workers. New templates in
@@ -108,18 +107,18 @@ func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
 	// Allow two disrupted Machines at once: without a version change, Cluster API does not make workers wait for the control plane.
 	s.Watch.Allow(2)
 
-	first := names(s.machineList())
+	first := names(s.ControlPlaneMachines())
 	s.otherTemplates()
 	s.workers(ladder[2], after)
 	s.Eventually(func(g Gomega) {
-		now := names(s.machineList())
+		now := names(s.ControlPlaneMachines())
 		g.Expect(now).To(HaveLen(1))
 		g.Expect(now).NotTo(Equal(first))
 	}).Should(Succeed())
 	s.settled(1)
 	s.untouched()
 
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // class creates the ClusterClass in templates/ and its templates, for machines of the given fidelity. The control plane gets the name that
@@ -134,13 +133,13 @@ func (s *scenario) class(fidelity string, change func(*clusterv1.ClusterClass)) 
 	s.Expect(err).NotTo(HaveOccurred())
 
 	for _, object := range objects {
-		object.SetNamespace(s.namespace)
+		object.SetNamespace(s.Namespace)
 
 		if object.GetKind() == "SimClusterTemplate" {
 			s.Expect(unstructured.SetNestedField(object.Object, fidelity, "spec", "template", "spec", "fidelity")).To(Succeed())
 		}
 
-		s.Expect(s.Client.Create(s.ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
+		s.Expect(s.Client.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 	}
 
 	s.changeClass(func(class *clusterv1.ClusterClass) {
@@ -153,7 +152,7 @@ func (s *scenario) class(fidelity string, change func(*clusterv1.ClusterClass)) 
 
 	s.Eventually(func(g Gomega) {
 		class := &clusterv1.ClusterClass{}
-		g.Expect(s.Client.Get(s.ctx, s.key("ichor"), class)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key("ichor"), class)).To(Succeed())
 		g.Expect(class.Status.ObservedGeneration).To(Equal(class.Generation))
 		g.Expect(conditions.IsTrue(class, clusterv1.ClusterClassVariablesReadyCondition)).To(BeTrue(), play.Describe(class))
 	}).Should(Succeed())
@@ -171,26 +170,26 @@ func (s *scenario) topology(change func(*clusterv1.Topology)) error {
 	s.t.Helper()
 
 	cluster := &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 	before := cluster.DeepCopy()
 	change(&cluster.Spec.Topology)
 
-	return s.Client.Patch(s.ctx, cluster, client.MergeFrom(before))
+	return s.Client.Patch(s.Ctx, cluster, client.MergeFrom(before))
 }
 
 // awaitControlPlane waits until the topology controller has created the control plane.
 func (s *scenario) awaitControlPlane() {
 	s.t.Helper()
-	s.Eventually(func() error { return s.Client.Get(s.ctx, s.key("cp"), &controlplanev1.TalosControlPlane{}) }).Should(Succeed())
+	s.Eventually(func() error { return s.Client.Get(s.Ctx, s.Key("cp"), &controlplanev1.TalosControlPlane{}) }).Should(Succeed())
 }
 
 // untouched checks that repeated topology reconciles change neither a spec nor a template.
 func (s *scenario) untouched() {
 	s.t.Helper()
-	s.Expect(invariants.Reconciled(s.ctx, s.Client, s.key(play.Cluster), waitTimeout)).To(Succeed())
+	s.Expect(invariants.Reconciled(s.Ctx, s.Client, s.Key(play.Cluster), waitTimeout)).To(Succeed())
 
 	before := s.generations()
-	s.Expect(invariants.ReconcileAgain(s.ctx, s.Client, s.key(play.Cluster), 4, waitTimeout)).To(Succeed())
+	s.Expect(invariants.ReconcileAgain(s.Ctx, s.Client, s.Key(play.Cluster), 4, waitTimeout)).To(Succeed())
 	s.Expect(s.generations()).To(Equal(before), "without a change nothing is created or modified")
 }
 
@@ -204,7 +203,7 @@ func (s *scenario) generations() map[string]int64 {
 		&controlplanev1.TalosControlPlaneList{}, &controlplanev1.TalosControlPlaneTemplateList{}, &bootstrapv1.TalosConfigTemplateList{},
 		&infrav1.SimMachineTemplateList{}, &clusterv1.MachineDeploymentList{},
 	} {
-		s.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+		s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 		s.Expect(meta.EachListItem(list, func(item runtime.Object) error {
 			object := item.(client.Object)
 			found[fmt.Sprintf("%T %s %s", object, object.GetName(), object.GetUID())] = object.GetGeneration()
@@ -222,13 +221,13 @@ func (s *scenario) otherTemplates() {
 
 	source := bootstrapv1.HostnameSpec{Source: bootstrapv1.HostnameSourceInfrastructureMachineName}
 
-	controlPlane := &controlplanev1.TalosControlPlaneTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "ichor-2"}}
+	controlPlane := &controlplanev1.TalosControlPlaneTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "ichor-2"}}
 	controlPlane.Spec.Template.Spec.TalosConfigSpec.Hostname = source
-	s.Expect(s.Client.Create(s.ctx, controlPlane)).To(Succeed())
+	s.Expect(s.Client.Create(s.Ctx, controlPlane)).To(Succeed())
 
-	worker := &bootstrapv1.TalosConfigTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "ichor-worker-2"}}
+	worker := &bootstrapv1.TalosConfigTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "ichor-worker-2"}}
 	worker.Spec.Template.Spec.Hostname = source
-	s.Expect(s.Client.Create(s.ctx, worker)).To(Succeed())
+	s.Expect(s.Client.Create(s.Ctx, worker)).To(Succeed())
 
 	s.changeClass(func(class *clusterv1.ClusterClass) {
 		class.Spec.ControlPlane.TemplateRef.Name = controlPlane.Name
@@ -239,11 +238,11 @@ func (s *scenario) otherTemplates() {
 // workerTemplate returns the workers' TalosConfigTemplate.
 func (s *scenario) workerTemplate(g Gomega) *bootstrapv1.TalosConfigTemplate {
 	list := &clusterv1.MachineDeploymentList{}
-	g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+	g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 	g.Expect(list.Items).To(HaveLen(1))
 
 	template := &bootstrapv1.TalosConfigTemplate{}
-	g.Expect(s.Client.Get(s.ctx, s.key(list.Items[0].Spec.Template.Spec.Bootstrap.ConfigRef.Name), template)).To(Succeed())
+	g.Expect(s.Client.Get(s.Ctx, s.Key(list.Items[0].Spec.Template.Spec.Bootstrap.ConfigRef.Name), template)).To(Succeed())
 
 	return template
 }
@@ -257,7 +256,7 @@ func (s *scenario) workers(version string, before []string) []string {
 
 	s.Eventually(func(g Gomega) {
 		list := &clusterv1.MachineDeploymentList{}
-		g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+		g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 		g.Expect(list.Items).To(HaveLen(1))
 
 		deployment := &list.Items[0]
@@ -270,11 +269,11 @@ func (s *scenario) workers(version string, before []string) []string {
 		g.Expect(deployment.Status.AvailableReplicas).To(HaveValue(Equal(want)), play.Describe(deployment))
 
 		sets := &clusterv1.MachineSetList{}
-		g.Expect(s.Client.List(s.ctx, sets, client.InNamespace(s.namespace))).To(Succeed())
+		g.Expect(s.Client.List(s.Ctx, sets, client.InNamespace(s.Namespace))).To(Succeed())
 		g.Expect(sets.Items).To(HaveLen(1), "Cluster API deletes the old MachineSet and its templates")
 
 		machines := &clusterv1.MachineList{}
-		g.Expect(s.Client.List(s.ctx, machines, client.InNamespace(s.namespace),
+		g.Expect(s.Client.List(s.Ctx, machines, client.InNamespace(s.Namespace),
 			client.MatchingLabels{clusterv1.MachineDeploymentNameLabel: deployment.Name})).To(Succeed())
 
 		found = names(machines.Items)
@@ -286,7 +285,6 @@ func (s *scenario) workers(version string, before []string) []string {
 			g.Expect(machines.Items[i].Status.NodeInfo).To(HaveField("KubeletVersion", version))
 		}
 	}).Should(Succeed())
-	s.t.Logf("workers of %s after %s", version, time.Since(s.begin).Round(100*time.Millisecond))
 
 	return found
 }
@@ -299,7 +297,7 @@ func (s *scenario) follow() func() []string {
 	c, err := client.NewWithWatch(s.Config(), client.Options{Scheme: stage.NewScheme()})
 	s.Expect(err).NotTo(HaveOccurred())
 
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.Ctx)
 	s.t.Cleanup(cancel)
 
 	var (
@@ -320,7 +318,7 @@ func (s *scenario) follow() func() []string {
 	}
 
 	read := func(list client.ObjectList, hear func(client.Object)) {
-		w, err := c.Watch(ctx, list, client.InNamespace(s.namespace))
+		w, err := c.Watch(ctx, list, client.InNamespace(s.Namespace))
 		s.Expect(err).NotTo(HaveOccurred())
 
 		done.Go(func() {

@@ -55,7 +55,7 @@ func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
 	}
 
 	s.settled(3)
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // An extension's service waits for a missing device. On nodes that have booted, that is reported and blocks nothing. Machines of a new
@@ -88,9 +88,9 @@ func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 
 	s.template("fixed", infrav1.SimMachineSpec{Image: guestImage})
 	s.Gone(&clusterv1.Machine{}, fresh)
-	s.Expect(names(s.machineList())).To(ContainElements(old), "a machine was deleted before the unhealthy one")
+	s.Expect(names(s.ControlPlaneMachines())).To(ContainElements(old), "a machine was deleted before the unhealthy one")
 	s.Expect(names(s.settled(3))).NotTo(ContainElements(old))
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // While one of three Nodes is not ready, a scale-up creates no machine. After a template change, the unready Node's machine is replaced
@@ -115,9 +115,9 @@ func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 	})
 	s.template("other", infrav1.SimMachineSpec{})
 	s.Gone(&clusterv1.Machine{}, old[1])
-	s.Expect(names(s.machineList())).To(ContainElements(old[0], old[2]), "a machine was deleted before the unhealthy one")
+	s.Expect(names(s.ControlPlaneMachines())).To(ContainElements(old[0], old[2]), "a machine was deleted before the unhealthy one")
 	s.Expect(names(s.settled(3))).NotTo(ContainElements(old))
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // The only machine never finishes booting, and the user deletes it. A replacement is created before the old machine leaves etcd, although
@@ -129,17 +129,17 @@ func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
 	s.Create(clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Image: guestImage, Faults: infrav1.Faults{ServiceWaits: "qemu-guest-agent"}}, 1))
 	s.Plans(controlplanev1.PlanMachineUnhealthyReason, "TalosHealthy", guestService)
 
-	first := s.machineList()[0].Name
+	first := s.ControlPlaneMachines()[0].Name
 	s.Delete(&clusterv1.Machine{}, first)
 	s.Expect(s.Watch.Left(first)).To(BeTrue())
 
-	second := names(s.machineList())
+	second := names(s.ControlPlaneMachines())
 	s.Expect(second).To(HaveLen(1))
 	s.awaitTalosHealthy(second[0], metav1.ConditionFalse, "node is still booting", guestService)
 
 	s.faults(second[0], infrav1.Faults{})
 	s.settled(1)
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // upToDate waits until there are the given number of machines and no pending action, regardless of their conditions.
@@ -147,13 +147,13 @@ func (s *scenario) upToDate(n int) []clusterv1.Machine {
 	s.t.Helper()
 
 	s.Eventually(func(g Gomega) {
-		tcp := s.controlPlane()
+		tcp := s.ControlPlane()
 		g.Expect(tcp.Status.ObservedGeneration).To(Equal(tcp.Generation))
 		g.Expect(tcp.Status.Plan.Action).To(Equal("None"), "%+v%s", tcp.Status.Plan, play.Describe(tcp))
 		g.Expect(tcp.Status.Replicas).To(HaveValue(BeEquivalentTo(n)))
 	}).Should(Succeed())
 
-	return s.machineList()
+	return s.ControlPlaneMachines()
 }
 
 // awaitTalosHealthy waits for the expected TalosHealthy condition on a Machine.
@@ -186,7 +186,7 @@ func (s *scenario) another(some []string) string {
 	var out string
 
 	s.Eventually(func() string {
-		for _, name := range names(s.machineList()) {
+		for _, name := range names(s.ControlPlaneMachines()) {
 			if !slices.Contains(some, name) {
 				out = name
 			}
@@ -203,14 +203,14 @@ func (s *scenario) held(all []string) {
 	s.t.Helper()
 	s.Steady()
 
-	list := s.machineList()
+	list := s.ControlPlaneMachines()
 	s.Expect(names(list)).To(ConsistOf(all))
 
 	for i := range list {
 		s.Expect(list[i].DeletionTimestamp).To(BeNil(), list[i].Name)
 	}
 
-	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
+	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 }
 
 // The Machine's conditions stay unchanged for the grace period, but status.plan reports the outage at once.

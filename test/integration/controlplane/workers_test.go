@@ -19,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -38,7 +37,7 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 
 	// Pause the invariant that limits disrupted Machines, because Cluster API deletes several workers at once.
 	s.Watch.Pause(invariants.Disturbances)
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", tier.Pick[int32](3, 10)))
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", 10))
 	s.settled(1)
 
 	before, token := s.workers(builder.KubernetesVersion, nil), s.machineToken()
@@ -72,13 +71,13 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 		s.scaleWorkers(0)
 		s.Eventually(func(g Gomega) {
 			configs := &bootstrapv1.TalosConfigList{}
-			g.Expect(s.Client.List(s.ctx, configs, client.InNamespace(s.namespace))).To(Succeed())
+			g.Expect(s.Client.List(s.Ctx, configs, client.InNamespace(s.Namespace))).To(Succeed())
 			g.Expect(configs.Items).To(HaveLen(1))
 			g.Expect(s.dataSecrets(g)).To(HaveLen(1))
 		}).Should(Succeed())
 		s.Expect(s.machineToken() == token).To(BeTrue(), "the cluster's secrets outlive its workers")
 	})
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // contract: a MachinePool has one TalosConfig for all instances, with its template's version, and Cluster API passes on its data.
@@ -95,11 +94,11 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 	s.Expect(s.configOf("pool")).To(containing([]string{poolLabel + ": spot", ":" + builder.KubernetesVersion, "auto: stable"}))
 
 	before, after := &corev1.Secret{}, &corev1.Secret{}
-	s.Expect(s.Client.Get(s.ctx, s.key("pool"), before)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("pool"), before)).To(Succeed())
 	scale := func(replicas int32) []string {
 		s.Patch(pool, "pool", func() { pool.Spec.Replicas = &replicas })
 		ids := s.poolRuns(int(replicas)).Spec.ProviderIDList
-		s.Expect(s.Client.Get(s.ctx, s.key("pool"), after)).To(Succeed())
+		s.Expect(s.Client.Get(s.Ctx, s.Key("pool"), after)).To(Succeed())
 
 		return ids
 	}
@@ -116,7 +115,7 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 	}
 
 	s.Expect(after.UID).To(Equal(before.UID))
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 // contract: a TalosConfigTemplate works in a ClusterClass: the topology controller's dry runs are accepted, and only a change creates a new
@@ -144,14 +143,14 @@ func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
 
 	templates := &bootstrapv1.TalosConfigTemplateList{}
 	s.Eventually(func() ([]bootstrapv1.TalosConfigTemplate, error) {
-		err := s.Client.List(s.ctx, templates, client.InNamespace(s.namespace))
+		err := s.Client.List(s.Ctx, templates, client.InNamespace(s.Namespace))
 
 		return templates.Items, err
 	}).Should(HaveLen(2), "the old template is deleted with its MachineSet")
 
 	s.untouched()
 	s.Expect(s.workers(builder.KubernetesVersion, nil)).To(Equal(after), "the rollout ends")
-	s.deleteCluster()
+	s.DeleteCluster()
 }
 
 const poolLabel = "node.cluster.x-k8s.io/pool"
@@ -175,7 +174,7 @@ func (s *scenario) poolRuns(count int) *clusterv1.MachinePool {
 
 	pool := &clusterv1.MachinePool{}
 	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.ctx, s.key("pool"), pool)).To(Succeed())
+		g.Expect(s.Client.Get(s.Ctx, s.Key("pool"), pool)).To(Succeed())
 		g.Expect(pool.Status.Initialization.BootstrapDataSecretCreated).To(HaveValue(BeTrue()), play.Describe(pool))
 		g.Expect(pool.Spec.ProviderIDList).To(HaveLen(count))
 		g.Expect(pool.Status.NodeRefs).To(HaveLen(count), play.Describe(pool))
@@ -192,7 +191,7 @@ func (s *scenario) scaleWorkers(replicas int32) {
 // dataSecrets returns the UIDs of the bootstrap data Secrets, by name.
 func (s *scenario) dataSecrets(g Gomega) map[string]string {
 	list := &corev1.SecretList{}
-	g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+	g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 
 	found := map[string]string{}
 
@@ -210,7 +209,7 @@ func (s *scenario) machineToken() string {
 	s.t.Helper()
 
 	secret := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.ctx, s.key(secrets.BundleName("c")), secret)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key(secrets.BundleName("c")), secret)).To(Succeed())
 
 	bundle, _, err := secrets.FromSecret(secret, nil)
 	s.Expect(err).NotTo(HaveOccurred())

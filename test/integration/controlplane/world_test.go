@@ -25,18 +25,13 @@ import (
 type scenario struct {
 	*play.Scenario
 
-	t         *testing.T
-	ctx       context.Context //nolint:containedctx // A scenario is a test's, and so is its context.
-	namespace string
-	begin     time.Time
+	t *testing.T
 }
 
 func newScenario(t *testing.T) *scenario {
 	t.Helper()
 
-	s := &scenario{Scenario: suite.New(t), t: t, ctx: t.Context(), begin: time.Now()}
-	s.namespace = s.Namespace
-	s.SetDefaultEventuallyTimeout(waitTimeout)
+	s := &scenario{Scenario: suite.New(t), t: t}
 	s.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 
 	t.Cleanup(func() {
@@ -48,8 +43,6 @@ func newScenario(t *testing.T) *scenario {
 	return s
 }
 
-func (s *scenario) key(name string) client.ObjectKey { return s.Key(name) }
-
 // change reads the TalosControlPlane, changes it and patches it.
 func (s *scenario) change(change func(*controlplanev1.TalosControlPlane)) {
 	s.t.Helper()
@@ -57,11 +50,6 @@ func (s *scenario) change(change func(*controlplanev1.TalosControlPlane)) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	s.Patch(tcp, "cp", func() { change(tcp) })
 }
-
-func (s *scenario) controlPlane() *controlplanev1.TalosControlPlane { return s.ControlPlane() }
-
-// machineList returns the control-plane Machines, oldest first.
-func (s *scenario) machineList() []clusterv1.Machine { return s.ControlPlaneMachines() }
 
 func names(list []clusterv1.Machine) []string {
 	out := make([]string, len(list))
@@ -79,7 +67,6 @@ func (s *scenario) settled(replicas int) []clusterv1.Machine {
 
 	list := s.Settled(replicas)
 	s.check(list)
-	s.t.Logf("%d machines, settled after %s", replicas, time.Since(s.begin).Round(100*time.Millisecond))
 
 	return list
 }
@@ -98,7 +85,7 @@ func (s *scenario) check(list []clusterv1.Machine) {
 
 	s.Voters(list, len(list))
 	s.countBootstraps()
-	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
+	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 }
 
 // countBootstraps checks that only one etcd cluster was ever created.
@@ -117,10 +104,10 @@ func (s *scenario) leader(list []clusterv1.Machine) string {
 		name = ""
 
 		for i := range list {
-			c, err := stage.Talos(s.ctx, s.Client, s.key("c"), play.Address(list[i]))
+			c, err := stage.Talos(s.Ctx, s.Client, s.Key("c"), play.Address(list[i]))
 			g.Expect(err).NotTo(HaveOccurred())
 
-			response, err := c.EtcdStatus(s.ctx)
+			response, err := c.EtcdStatus(s.Ctx)
 			g.Expect(c.Close()).To(Succeed())
 			g.Expect(err).NotTo(HaveOccurred())
 
@@ -135,23 +122,16 @@ func (s *scenario) leader(list []clusterv1.Machine) string {
 	return name
 }
 
-// deleteCluster deletes the Cluster and waits until nothing is left of it.
-func (s *scenario) deleteCluster() {
-	s.t.Helper()
-	s.DeleteCluster()
-	s.t.Logf("deleted after %s", time.Since(s.begin).Round(100*time.Millisecond))
-}
-
 // tearOutCluster force-deletes the Cluster while it is paused, which skips Cluster API's cleanup, and returns the deleted object.
 func (s *scenario) tearOutCluster() *clusterv1.Cluster {
 	s.t.Helper()
 
 	cluster, now := &clusterv1.Cluster{}, &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 	s.Patch(now, "c", func() { now.Spec.Paused = new(true) })
-	s.Expect(s.Client.Delete(s.ctx, now)).To(Succeed())
+	s.Expect(s.Client.Delete(s.Ctx, now)).To(Succeed())
 	s.Eventually(func() bool {
-		err := s.Client.Patch(s.ctx, now, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
+		err := s.Client.Patch(s.Ctx, now, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
 
 		return apierrors.IsNotFound(err)
 	}).Should(BeTrue())
@@ -161,15 +141,15 @@ func (s *scenario) tearOutCluster() *clusterv1.Cluster {
 
 // explain prints the state of everything, after a failure.
 func (s *scenario) explain() {
-	ctx := context.WithoutCancel(s.ctx)
+	ctx := context.WithoutCancel(s.Ctx)
 
 	tcp := &controlplanev1.TalosControlPlane{}
-	if err := s.Client.Get(ctx, s.key("cp"), tcp); err == nil {
+	if err := s.Client.Get(ctx, s.Key("cp"), tcp); err == nil {
 		s.t.Logf("plan: %+v%s", tcp.Status.Plan, play.Describe(tcp))
 	}
 
 	list := &clusterv1.MachineList{}
-	if err := s.Client.List(ctx, list, client.InNamespace(s.namespace)); err == nil {
+	if err := s.Client.List(ctx, list, client.InNamespace(s.Namespace)); err == nil {
 		for i := range list.Items {
 			s.t.Logf("Machine %s %v%s", list.Items[i].Name, list.Items[i].Annotations, play.Describe(&list.Items[i]))
 		}
