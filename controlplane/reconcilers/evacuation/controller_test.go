@@ -3,6 +3,8 @@
 package evacuation
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -21,6 +23,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -110,22 +113,34 @@ func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 	}
 }
 
+// The ClusterCache of a filtered manager ignores an unlabeled Cluster, so only that manager connects with the kubeconfig.
 func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T) {
 	var queried atomic.Bool
 
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { queried.Store(true) }))
 	defer server.Close()
 
-	kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{
-		"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
-	}}
-	r := newReconciler("", enabledControlPlane("mine"), kubeconfig, &clusterv1.Machine{ObjectMeta: watchedBy("")})
+	for filter, queries := range map[string][]bool{"mine": {true, false}, "": {false}} {
+		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{
+			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
+		}}
+		r := newReconciler("", enabledControlPlane("mine"), kubeconfig, &clusterv1.Machine{ObjectMeta: watchedBy("")})
+		r.WatchFilter = filter
 
-	for _, wantsQuery := range []bool{true, false} {
-		_, delay := reconcileMachine(t, r)
-		NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery))
-		NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
+		for _, wantsQuery := range queries {
+			_, delay := reconcileMachine(t, r)
+			NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery), "filter %q", filter)
+			NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
+		}
 	}
+}
+
+func TestClusterWithoutProtectedMachinesGetsNoDrainRule(t *testing.T) {
+	r, rules := newReconciler("mine", &clusterv1.Machine{ObjectMeta: watchedBy("")}), &clusterv1.MachineDrainRuleList{}
+	reconcileMachine(t, r)
+
+	NewWithT(t).Expect(r.Client.List(t.Context(), rules)).To(Succeed())
+	NewWithT(t).Expect(rules.Items).To(BeEmpty())
 }
 
 // Without a TalosStorage, the hooks record that Longhorn was found.
@@ -181,4 +196,18 @@ func TestBootstrapRecordShowsThatAClusterWasInitialized(t *testing.T) {
 		tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
 		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(want), record)
 	}
+}
+
+var errUnreachable = errors.New("connection refused")
+
+// unreachableAPI returns a client whose reads fail.
+func unreachableAPI() client.Client {
+	return interceptor.NewClient(newClient(), interceptor.Funcs{
+		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
+			return errUnreachable
+		},
+		List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
+			return errUnreachable
+		},
+	})
 }

@@ -179,3 +179,33 @@ func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
 		g.Expect(facts{d.MayHaveNode, d.ControlPlane, d.Terminating}).To(Equal(test.want), test.machine)
 	}
 }
+
+func TestDeletionWithoutANodeChangesNothingInLonghorn(t *testing.T) {
+	p := pass{state: stateWith(t, "w1"), remote: unreachableAPI()}
+
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{}, storage.Step{Action: storage.StepEvict})).To(Succeed())
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: storage.StepEvict})).NotTo(Succeed())
+}
+
+func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
+	g, machine := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}
+	r, cluster := newReconciler("", machine), &clusterv1.Cluster{ObjectMeta: watchedBy("")}
+
+	lease, err := disruption.Read(t.Context(), r.Client, cluster)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	p := pass{Reconciler: r, lease: lease, state: storage.NotInstalled()}
+	step := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
+	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: "c"}, step)).To(Succeed())
+	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))
+}
+
+func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
+	g, r := NewWithT(t), &Reconciler{Client: newClient(), APIReader: unreachableAPI()}
+
+	seen := &observation{cluster: &clusterv1.Cluster{ObjectMeta: watchedBy("")}}
+	g.Expect(r.readLease(t.Context(), seen)).Error().NotTo(HaveOccurred())
+
+	seen.deleted = []*clusterv1.Machine{{}}
+	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable))
+}
