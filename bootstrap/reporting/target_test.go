@@ -5,11 +5,11 @@ package reporting
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMessageExplainsWhyAClusterNameOrSelectorMatchesNoCluster(t *testing.T) {
@@ -37,9 +37,7 @@ func TestMessageExplainsWhyAClusterNameOrSelectorMatchesNoCluster(t *testing.T) 
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, NoCluster(test.target, "ns", test.clusters)); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, NoCluster(test.target, "ns", test.clusters))
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The test bounds the cache size per machine, which does not depend on the hardware. At 10,000 machines the cache dominates the manager's
@@ -73,14 +74,10 @@ func decoded[T any](t *testing.T, object any) *T {
 	t.Helper()
 
 	encoded, err := json.Marshal(object)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	into := new(T)
-	if err := json.Unmarshal(encoded, into); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, json.Unmarshal(encoded, into))
 
 	return into
 }

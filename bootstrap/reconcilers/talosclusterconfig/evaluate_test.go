@@ -9,9 +9,6 @@ import (
 	. "github.com/onsi/gomega"
 	gomegatypes "github.com/onsi/gomega/types"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -21,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -30,20 +28,11 @@ import (
 // requeues to repeat the check until it has copied the user's bundle.
 func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	g := NewWithT(t)
-	scheme := runtime.NewScheme()
-
-	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
-		g.Expect(add(scheme)).To(Succeed())
-	}
-
 	made, err := secrets.New(clock.RealClock{}, version.Newest(), secrets.WithECDSAServiceAccountKey())
 	g.Expect(err).NotTo(HaveOccurred())
 	data, err := secrets.Encode(made)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	named := func(name string) metav1.ObjectMeta {
-		return metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)}
-	}
 	bundle := func(name string) *corev1.Secret {
 		return &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{secrets.BundleKey: data}}
 	}
@@ -54,7 +43,7 @@ func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	config.Spec.Talos.Version = "v1.14.1"
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
-	api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, other, bundle("mine")).Build()
+	api := fake.NewClientBuilder().WithScheme(launch.NewScheme(bootstrapv1.AddToScheme)).WithObjects(cluster, other, bundle("mine")).Build()
 	r := &Reconciler{Client: api, Secrets: clustersecrets.New(api, api, api, events.NewFakeRecorder(10), clock.RealClock{}), secrets: lru.New[clusterKey, cachedClusterResult](10)}
 	type verdict struct {
 		reason string

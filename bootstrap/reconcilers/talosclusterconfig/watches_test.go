@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A status update requeues a TalosClusterConfig when its status first reports that no Cluster matches, because a Cluster may have been
@@ -41,9 +42,7 @@ func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			wakes := predicate.Or(reporting.Own(), changedToNoCluster())
-			if got := wakes.Update(event.UpdateEvent{ObjectOld: test.before, ObjectNew: test.now}); got != test.want {
-				t.Errorf("wakes: %t, want %t", got, test.want)
-			}
+			check.Equal(t, test.want, wakes.Update(event.UpdateEvent{ObjectOld: test.before, ObjectNew: test.now}))
 		})
 	}
 }

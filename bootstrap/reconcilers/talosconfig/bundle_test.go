@@ -4,17 +4,19 @@ package talosconfig_test
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/rsa"
 	"fmt"
 	"sync"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
-	"github.com/onsi/gomega/types"
 	"github.com/siderolabs/crypto/x509"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/certs"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -28,8 +30,7 @@ var ownSecrets = []string{"c-talos", "c-ca", "c-etcd", "c-proxy", "c-sa", "c-tal
 func (w *world) opened() *secrets.Bundle {
 	w.t.Helper()
 
-	secret := &corev1.Secret{}
-	w.get(secret, "c-talos")
+	secret := w.stored("c-talos")
 
 	bundle, _, err := secrets.FromSecret(secret, nil)
 	w.Expect(err).NotTo(HaveOccurred())
@@ -68,29 +69,28 @@ func (w *world) none(names ...string) {
 }
 
 // Two active managers serve many clusters at once. Each cluster gets exactly one bundle, whichever TalosConfig is reconciled first, and all
-// its Secrets and machine configs derive from it.
-func TestConcurrentManagersCreateOneBundlePerCluster(t *testing.T) {
-	tier.OnlyLong(t)
+// its Secrets and machine configs derive from it. The managers agree on each status, and then stop writing.
+func TestConcurrentManagersCreateOneBundlePerClusterAndStopWriting(t *testing.T) {
+	second := &requests{}
 
-	seen := &requests{}
-
-	stop, err := startManager(context.WithoutCancel(t.Context()), seen)
+	stop, err := startManager(context.WithoutCancel(t.Context()), second)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	defer func() { NewWithT(t).Expect(stop()).To(Succeed()) }()
 
-	const clusters, machines = 5, 4
+	const machines = 4
 
-	var (
-		all  [clusters]*world
-		busy sync.WaitGroup
-	)
+	var busy sync.WaitGroup
 
+	all := make([]*world, tier.Pick(2, 5))
 	for i := range all {
 		all[i] = newWorldAlone(t)
+
 		busy.Go(func() {
 			all[i].cluster()
 			all[i].create(clusterConfigYAML)
+			all[i].secret("wireguard", map[string]string{"private": wireguardKey})
+			all[i].create(tunnelYAML)
 		})
 
 		for j := range machines {
@@ -109,33 +109,16 @@ func TestConcurrentManagersCreateOneBundlePerCluster(t *testing.T) {
 		}
 
 		w.expectSecretsMatchBundle()
-		// Together, the managers create the cluster-wide Secrets and one per machine, each exactly once.
-		created := func() (n int) {
-			for _, request := range append(traffic.in(w.namespace), seen.in(w.namespace)...) {
-				if request == "POST secrets" {
-					n++
-				}
-			}
+		w.counts("tunnel", machines, 0)
+		w.patchReports("tunnel", "Ready", "True", "Ready")
+		w.patchReports("tunnel", "Movable", "True", "Movable")
+		w.patchReports("tunnel", "Effective", "True", "Effective")
+		w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
-			return n
-		}
-
-		// Poll, because a Secret can be visible before its creator has received the response and counted it.
-		w.Eventually(created).Should(Equal(len(ownSecrets) + machines))
-		w.Consistently(created, "100ms").Should(Equal(len(ownSecrets) + machines))
+		sent := func() []string { return append(traffic.in(w.namespace), second.in(w.namespace)...) }
+		w.Consistently(sent, 4*settle).Should(Equal(w.awaitIdle(sent)))
+		w.Expect(occurrences(sent(), "POST secrets")).To(Equal(len(ownSecrets)+machines), "each Secret is created once")
 	}
-}
-
-// ofUser returns a certificate authority as a user would supply it.
-func ofUser(w *world, options ...x509.Option) map[string]string {
-	w.t.Helper()
-
-	made, err := x509.NewSelfSignedCertificateAuthority(append([]x509.Option{
-		x509.Organization("example"), x509.NotAfter(time.Now().AddDate(10, 0, 0)),
-	}, options...)...)
-	w.Expect(err).NotTo(HaveOccurred())
-
-	return map[string]string{"tls.crt": string(made.CrtPEM), "tls.key": string(made.KeyPEM)}
 }
 
 // CAs that exist before the bundle is generated are imported. Otherwise the kubeconfig would be signed by a CA that the cluster does not
@@ -155,7 +138,7 @@ func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 			taken: func(b *secrets.Bundle) string { return string(b.Certs.K8s.Crt) + string(b.Certs.K8s.Key) },
 		},
 		"labeled RSA CA": {
-			name: "c-ca", options: []x509.Option{x509.RSA(true)}, labelled: true,
+			name: "c-ca", options: []x509.Option{x509.RSA(true), x509.Bits(2048)}, labelled: true,
 			taken: func(b *secrets.Bundle) string { return string(b.Certs.K8s.Crt) + string(b.Certs.K8s.Key) },
 		},
 		"etcd CA of cert-manager's type": {
@@ -167,7 +150,10 @@ func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			theirs := ofUser(w, test.options...)
+			ca, err := x509.NewSelfSignedCertificateAuthority(append(test.options, x509.Organization("example"), x509.NotAfter(time.Now().AddDate(10, 0, 0)))...)
+			w.Expect(err).NotTo(HaveOccurred())
+
+			theirs := map[string]string{"tls.crt": string(ca.CrtPEM), "tls.key": string(ca.KeyPEM)}
 			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: test.name}, Type: test.kind, StringData: theirs}
 
 			if test.labelled {
@@ -186,71 +172,6 @@ func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 	}
 }
 
-// The error for an unusable CA Secret names the Secret and the key, and no other Secret is written.
-func TestUnusableSuppliedSecretsAreRejected(t *testing.T) {
-	t.Parallel()
-
-	tests := map[string]struct {
-		make    func(*world)
-		reason  string
-		message []types.GomegaMatcher
-	}{
-		"CA without its key": {
-			make: func(w *world) {
-				theirs := ofUser(w, x509.ECDSA(true))
-				delete(theirs, "tls.key")
-				w.secret("c-ca", theirs)
-				w.create(clusterConfigYAML)
-			},
-			reason: "Invalid", message: contains("secret c-ca", `"tls.key" is missing`),
-		},
-		"expired CA": {
-			make: func(w *world) {
-				w.secret("c-etcd", ofUser(w, x509.ECDSA(true), x509.NotBefore(time.Now().AddDate(-2, 0, 0)), x509.NotAfter(time.Now().AddDate(-1, 0, 0))))
-				w.create(clusterConfigYAML)
-			},
-			reason: "Invalid", message: contains("secret c-etcd", `"tls.crt"`, "expired"),
-		},
-		"a user's bundle with a missing part": {
-			make: func(w *world) {
-				part, err := newBundle()
-				w.Expect(err).NotTo(HaveOccurred())
-
-				part.Certs.OS, part.TrustdInfo.Token = nil, ""
-				w.secret("mine", map[string]string{secrets.BundleKey: encode(w, part)})
-				w.create(userBundleYAML)
-			},
-			reason: "Invalid", message: contains("spec.secretsRef", "secret mine", "certs.os is missing", "trustdinfo.token is missing"),
-		},
-		"a user's bundle that is garbage": {
-			make: func(w *world) {
-				w.secret("mine", map[string]string{secrets.BundleKey: "{certs: [hunter2-hunter2"})
-				w.create(userBundleYAML)
-			},
-			reason: "Invalid", message: contains("spec.secretsRef", "secret mine", `key "bundle"`),
-		},
-		"user bundle with a mismatched CA": {
-			make: func(w *world) {
-				w.userBundle("mine")
-				w.secret("c-ca", ofUser(w, x509.ECDSA(true)))
-				w.create(userBundleYAML)
-			},
-			reason: "Mismatch", message: contains("spec.secretsRef", "secret mine", "secret c-ca", `key "tls.crt"`),
-		},
-	}
-
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.cluster()
-			test.make(w)
-			w.machine("w-1", worker, "")
-			w.condition("w-1", bundleOK, test.reason, test.message...)
-			w.none("c-talos", "c-sa", "c-proxy", "c-talosconfig", "w-1")
-		})
-	}
-}
-
 // Ichor uses a secrets bundle from another Talos provider without changing it. This bundle is like one from before Talos 1.3: its only
 // encryption key is AES-CBC, and its service account key is RSA.
 func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
@@ -258,13 +179,12 @@ func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 
 	w := newWorld(t)
 
-	bundle, err := newBundle()
+	bundle := w.otherBundle()
+
+	made, err := rsa.GenerateKey(rand.Reader, 2048)
 	w.Expect(err).NotTo(HaveOccurred())
 
-	made, err := x509.NewRSAKey()
-	w.Expect(err).NotTo(HaveOccurred())
-
-	bundle.Certs.K8sServiceAccount = &x509.PEMEncodedKey{Key: made.KeyPEM}
+	bundle.Certs.K8sServiceAccount = &x509.PEMEncodedKey{Key: certs.EncodePrivateKeyPEM(made)}
 	bundle.Secrets.SecretboxEncryptionSecret, bundle.Secrets.AESCBCEncryptionSecret = "", key
 	before := encode(w, bundle)
 
@@ -276,7 +196,6 @@ func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 	w.Expect(string(w.ready("cp-1").Data["value"])).To(ContainSubstring(key))
 	w.expectSecretsMatchBundle()
 
-	secret := &corev1.Secret{}
-	w.get(secret, "c-talos")
+	secret := w.stored("c-talos")
 	w.Expect(string(secret.Data[secrets.BundleKey])).To(Equal(before))
 }

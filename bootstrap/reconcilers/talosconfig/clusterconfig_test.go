@@ -10,8 +10,6 @@ import (
 	"github.com/onsi/gomega/types"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
@@ -21,16 +19,7 @@ const moveLabel = "clusterctl.cluster.x-k8s.io/move"
 // reports waits until a TalosClusterConfig has the condition for its current generation.
 func (w *world) reports(name, conditionType, status, reason string, message ...types.GomegaMatcher) {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		config := &bootstrapv1.TalosClusterConfig{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, config)).To(Succeed())
-		g.Expect(config.Status.ObservedGeneration).To(Equal(config.Generation))
-
-		got := conditions.Get(config, conditionType)
-		g.Expect(got).NotTo(BeNil())
-		g.Expect(got.Status+" "+metav1.ConditionStatus(got.Reason)).To(Equal(metav1.ConditionStatus(status+" "+reason)), "%+v", config.Status.Conditions)
-		g.Expect(got.Message).To(And(message...))
-	}).Should(Succeed())
+	w.Eventually(read[bootstrapv1.TalosClusterConfig](w, name)).Should(haveCurrentCondition(conditionType, status, reason, message))
 }
 
 func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
@@ -50,12 +39,7 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w.reports("c", "Ready", "True", "Ready")
 
 	// The referenced Secret "registry" gets the label that makes clusterctl move include it.
-	w.Eventually(func() map[string]string {
-		secret := &corev1.Secret{}
-		w.get(secret, "registry")
-
-		return secret.Labels
-	}).Should(HaveKey(moveLabel))
+	w.Eventually(read[corev1.Secret](w, "registry")).Should(HaveField("Labels", HaveKey(moveLabel)))
 
 	config := &bootstrapv1.TalosClusterConfig{}
 	w.change(config, "c", func() {
@@ -74,8 +58,7 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "False", "Invalid", ContainSubstring("mine"), Not(ContainSubstring("nonsense")))
 	w.reports("c", "Ready", "False", "NotReady")
 
-	other, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
+	other := w.otherBundle()
 
 	secret := &corev1.Secret{}
 	w.change(secret, "mine", func() { secret.Data["bundle"] = []byte(encode(w, other)) })
@@ -84,9 +67,7 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 
 // Each TalosClusterConfig that targets the Cluster reports the conflict until only one remains.
 func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
-	w := newWorld(t)
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newClusterWithoutBundle(t)
 	w.reports("c", "Ready", "True", "Ready")
 
 	second := &bootstrapv1.TalosClusterConfig{Spec: bootstrapv1.TalosClusterConfigSpec{ClusterTargeting: bootstrapv1.ClusterTargeting{
@@ -99,12 +80,10 @@ func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
 		w.reports(name, "Ready", "False", "AmbiguousTalosClusterConfig", ContainSubstring("Cluster c: 2 TalosClusterConfigs target the cluster: c, second"))
 	}
 
-	w.rests()
-
-	before := len(traffic.in(w.namespace))
+	since := w.rests()
 	w.change(second, "second", func() { metav1.SetMetaDataAnnotation(&second.ObjectMeta, "test.example.com/again", "1") })
 	w.delete(second, "second")
 	w.reports("c", "Ready", "True", "Ready")
 	// Poll, because the request log records the status patch only when its response arrives, which can be after the new status is visible.
-	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(ConsistOf("PATCH talosclusterconfigs/c/status"))
+	w.Eventually(since).Should(ConsistOf("PATCH talosclusterconfigs/c/status"))
 }

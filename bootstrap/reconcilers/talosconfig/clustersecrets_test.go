@@ -13,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -56,61 +55,13 @@ func TestDeletedSecretsAreRestoredFromTheBundle(t *testing.T) {
 	w := running(t)
 
 	for _, name := range ownSecrets[1:] {
-		before, after := &corev1.Secret{}, &corev1.Secret{}
-		w.get(before, name)
-		w.delete(&corev1.Secret{}, name)
-		w.named(after, name)
-		w.Eventually(func(g Gomega) {
-			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(after), after)).To(Succeed())
-			g.Expect(after.UID).NotTo(Equal(before.UID))
-		}).Should(Succeed())
+		before := w.stored(name)
 
-		if name != "c-talosconfig" {
+		if after := w.recreated(before); name != "c-talosconfig" {
 			w.Expect(after.Data).To(Equal(before.Data), name)
 		}
 	}
 
-	w.expectSecretsMatchBundle()
-}
-
-// Replacing the CA in <cluster>-ca would yield a kubeconfig that the cluster does not trust. An event on the Cluster reports the mismatch
-// even if no machine is waiting for a config. The TalosConfigs of new machines report it too.
-func TestReplacedCAIsReported(t *testing.T) {
-	w := running(t)
-
-	other, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
-
-	secret := &corev1.Secret{}
-	w.change(secret, "c-ca", func() {
-		secret.Data = map[string][]byte{"tls.crt": other.Certs.K8s.Crt, "tls.key": other.Certs.K8s.Key}
-	})
-	w.awaitEvent("ClusterSecretsFault", "secret c-ca", `key "tls.crt"`, "certificate authority")
-
-	w.machine("w-2", worker, "")
-	w.condition("w-2", bundleOK, "Mismatch", contains("secret c-ca", `key "tls.crt"`, "certificate authority")...)
-
-	w.delete(&corev1.Secret{}, "c-ca")
-	w.ready("w-2")
-	w.expectSecretsMatchBundle()
-}
-
-// Ichor never generates new CAs for a running cluster whose secrets bundle is lost. It reports the loss before the next machine needs the
-// bundle.
-//
-// contract: the CAs of an initialized cluster are never regenerated; the condition reports what is missing.
-func TestLostBundleIsReported(t *testing.T) {
-	w := running(t)
-	before := encode(w, w.opened())
-
-	w.handedOver("w-1")
-
-	w.delete(&corev1.Secret{}, "c-talos")
-	w.awaitEvent("ClusterSecretsFault", "secret c-talos does not exist", "restore the Secret from a backup")
-	w.none("c-talos")
-
-	// Restore the bundle without its label, owner and annotations.
-	w.secret("c-talos", map[string]string{secrets.BundleKey: before})
 	w.expectSecretsMatchBundle()
 }
 
@@ -130,38 +81,6 @@ func TestSecretsRestoredFromBackupRegainTheirOwnerReference(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// Reconciles must not rewrite the talosconfig Secret: a new client key each time would keep etcd, audit logs and GitOps tools busy.
-func TestTalosconfigIsWrittenOnce(t *testing.T) {
-	w := running(t)
-
-	before := &corev1.Secret{}
-	w.get(before, "c-talosconfig")
-
-	owner := &clusterv1.Cluster{}
-	w.changeStatus(owner, "c", func() { owner.Status.Initialization.ControlPlaneInitialized = new(true) })
-
-	for _, name := range []string{"w-2", "w-3"} {
-		w.machine(name, worker, "")
-		w.ready(name)
-	}
-
-	for range 3 {
-		// Each change to the Cluster triggers a reconcile of its Secrets.
-		w.change(owner, "c", func() { owner.Spec.Paused = new(!ptr.Deref(owner.Spec.Paused, false)) })
-	}
-
-	w.change(owner, "c", func() { owner.Spec.Paused = nil })
-	w.reconcileAgain("w-1")
-
-	// Wait for a complete reconcile: delete Secret c-sa, which the reconciler restores as its last step.
-	w.delete(&corev1.Secret{}, "c-sa")
-	w.expectSecretsMatchBundle()
-
-	after := &corev1.Secret{}
-	w.get(after, "c-talosconfig")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
-}
-
 // talosconfig builds a talosconfig with an endpoint, as a user or another tool would.
 func talosconfig(w *world, bundle *secrets.Bundle, begins time.Time, life time.Duration) []byte {
 	data, err := secrets.Talosconfig(bundle, "c", []string{"192.0.2.1"}, life, begins)
@@ -171,8 +90,7 @@ func talosconfig(w *world, bundle *secrets.Bundle, begins time.Time, life time.D
 }
 
 func parsed(w *world) *clientconfig.Config {
-	secret := &corev1.Secret{}
-	w.get(secret, "c-talosconfig")
+	secret := w.stored("c-talosconfig")
 
 	config, err := clientconfig.FromBytes(secret.Data["talosconfig"])
 	w.Expect(err).NotTo(HaveOccurred())
@@ -252,12 +170,10 @@ func (w *world) rotate(value string) {
 func (w *world) stays() {
 	w.t.Helper()
 
-	before, after := &corev1.Secret{}, &corev1.Secret{}
-	w.get(before, "c-talosconfig")
+	before := w.stored("c-talosconfig")
 	w.delete(&corev1.Secret{}, "c-proxy")
 	w.expectSecretsMatchBundle()
-	w.get(after, "c-talosconfig")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
+	w.Expect(w.stored("c-talosconfig").ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
 func TestEmptyTalosconfigSecretIsFilled(t *testing.T) {
@@ -269,12 +185,7 @@ func TestEmptyTalosconfigSecretIsFilled(t *testing.T) {
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 	w.expectSecretsMatchBundle()
-	w.Eventually(func() map[string][]byte {
-		secret := &corev1.Secret{}
-		w.get(secret, "c-talosconfig")
-
-		return secret.Data
-	}).Should(HaveKeyWithValue("talosconfig", Not(BeEmpty())))
+	w.Eventually(read[corev1.Secret](w, "c-talosconfig")).Should(HaveField("Data", HaveKeyWithValue("talosconfig", Not(BeEmpty()))))
 	w.Expect(parsed(w).Contexts).To(HaveKey("c"))
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(BeEmpty(), "no address is invented: a virtual one must never be an endpoint")
 }
@@ -285,8 +196,7 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.bundle()
 	w.cluster()
 
-	other, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
+	other := w.otherBundle()
 
 	theirs := talosconfig(w, other, time.Now(), time.Hour)
 	w.secret("c-talosconfig", map[string]string{"talosconfig": string(theirs), "notes": "user data"})
@@ -296,8 +206,7 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.awaitEvent("ClusterSecretsFault", "secret c-talosconfig", `key "talosconfig"`, "certificate authority", secrets.RotateAnnotation)
 	w.expectSecretsMatchBundle()
 
-	secret := &corev1.Secret{}
-	w.get(secret, "c-talosconfig")
+	secret := w.stored("c-talosconfig")
 	w.Expect(secret.Data["talosconfig"]).To(Equal(theirs))
 
 	w.rotate("mine no more")
@@ -313,8 +222,7 @@ func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w.bundle()
 	w.cluster()
 
-	before := &corev1.Secret{}
-	w.get(before, "c-talos")
+	before := w.stored("c-talos")
 
 	// Once a cluster created later has been reconciled, the manager has seen the other provider's cluster too.
 	w.create(strings.ReplaceAll(clusterYAML, "name: c", "name: d"))
@@ -324,13 +232,9 @@ func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w.Expect(err).NotTo(HaveOccurred())
 	w.secret("d-talos", map[string]string{secrets.BundleKey: encode(w, bundle)})
 	w.Expect(admin.Create(t.Context(), forCluster(w.namespace, "d"))).To(Succeed())
-	w.Eventually(func() error {
-		return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "d-talosconfig"}, &corev1.Secret{})
-	}).Should(Succeed())
+	w.Eventually(read[corev1.Secret](w, "d-talosconfig")).ShouldNot(BeNil())
 
-	after := &corev1.Secret{}
-	w.get(after, "c-talos")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
+	w.Expect(w.stored("c-talos").ResourceVersion).To(Equal(before.ResourceVersion))
 	w.none("c-ca", "c-etcd", "c-proxy", "c-sa", "c-talosconfig")
 }
 
@@ -351,8 +255,7 @@ func TestAcceptedCAsReachNewMachines(t *testing.T) {
 	w.bundle()
 	w.cluster()
 
-	next, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
+	next := w.otherBundle()
 
 	w.secret("roots", map[string]string{"talos.crt": "hunter2-hunter2", "kubernetes.crt": string(next.Certs.K8s.Crt)})
 	w.create(acceptedCAsYAML)

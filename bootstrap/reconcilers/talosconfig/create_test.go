@@ -25,6 +25,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // An API server's error may quote the Secret's values. The reconciler therefore repeats the failed request without the values, and takes
@@ -106,9 +107,7 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 			})
 
 			got, err := (&Reconciler{Client: api}).createRejected(t.Context(), secret, test.answer(string(config)))
-			if diff := cmp.Diff(test.want, got.dataSecret.message); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got.dataSecret.message)
 
 			if got.bundle.status != metav1.ConditionTrue || got.rendered.status != metav1.ConditionTrue {
 				t.Errorf("got %+v, want the successful render to be reported", got)
@@ -152,9 +151,7 @@ func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := &Reconciler{failing: reporting.NewFailing(clocktesting.NewFakePassiveClock(time.Now()))}
-			if diff := cmp.Diff(test.want, r.explain(observation{config: config}, render{}, test.done, test.err), cmp.AllowUnexported(outcome{}, verdict{}, description{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, r.explain(observation{config: config}, render{}, test.done, test.err), cmp.AllowUnexported(outcome{}, verdict{}, description{}))
 		})
 	}
 }
@@ -181,9 +178,7 @@ func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got, err := updateFailed(secret, test.answer)
-			if diff := cmp.Diff(test.want, got.rendered.message); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got.rendered.message)
 
 			if err == nil || strings.Contains(err.Error(), "hunter2") || errors.Is(err, reconcile.TerminalError(nil)) {
 				t.Errorf("got %v, want a retryable error that does not quote the response", err)
@@ -221,9 +216,7 @@ func TestFailedSecretAdoptionIsRetriedAndOnlyARejectionIsReported(t *testing.T) 
 			seen := observation{config: &bootstrapv1.TalosConfig{}, owner: &owner{joined: test.joined}}
 
 			got, err := (&Reconciler{}).claimFailed(t.Context(), seen, secret, test.answer)
-			if diff := cmp.Diff(test.want, got.dataSecret, cmp.AllowUnexported(verdict{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got.dataSecret, cmp.AllowUnexported(verdict{}))
 
 			if err == nil || errors.Is(err, reconcile.TerminalError(nil)) {
 				t.Errorf("got %v, want a retryable error", err)

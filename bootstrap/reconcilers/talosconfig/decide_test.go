@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // contract: the order of the preconditions, and the ownership of an existing Secret with the same name.
@@ -104,9 +104,7 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 			seen := completeObservation()
 			test.change(&seen)
 
-			if diff := cmp.Diff(test.want, describeStep(decide(seen))); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, describeStep(decide(seen)))
 		})
 	}
 }

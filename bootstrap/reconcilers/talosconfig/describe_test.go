@@ -14,6 +14,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
@@ -28,9 +29,7 @@ func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
 	}
 	encode := func(inputs ...bootstrapv1.RenderedInput) string {
 		data, err := json.Marshal(inputs)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		return string(data)
 	}
@@ -80,9 +79,7 @@ func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
 				bootstrapv1.RenderedHashAnnotation:   test.hash,
 				bootstrapv1.RenderedInputsAnnotation: test.inputs,
 			}}})
-			if diff := cmp.Diff(test.want, got, cmp.AllowUnexported(description{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got, cmp.AllowUnexported(description{}))
 		})
 	}
 }
@@ -101,9 +98,7 @@ func TestDataSecretAnnotationsOmitTheMachinesOwnNames(t *testing.T) {
 		}
 
 		annotations, err := describe(name, machineconfig.Config{Inputs: inputs}, renderInputs{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		noted[annotations[bootstrapv1.RenderedInputsAnnotation]] = true
 
@@ -113,14 +108,10 @@ func TestDataSecretAnnotationsOmitTheMachinesOwnNames(t *testing.T) {
 		}
 
 		got := descriptionOf(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: annotations}}).inputs
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Error(diff)
-		}
+		check.Equal(t, want, got)
 	}
 
-	if len(noted) != 1 {
-		t.Errorf("the annotations differ between machines: %v", noted)
-	}
+	check.Equal(t, 1, len(noted))
 }
 
 func longest(i *bootstrapv1.RenderedInput) {

@@ -190,8 +190,7 @@ var faults = map[string]fault{
 			w.bundle()
 			w.create(clusterConfigYAML)
 
-			other, err := newBundle()
-			w.Expect(err).NotTo(HaveOccurred())
+			other := w.otherBundle()
 			w.secret("c-ca", map[string]string{"tls.crt": string(other.Certs.K8s.Crt), "tls.key": string(other.Certs.K8s.Key)})
 		},
 		conditionType: bundleOK, reason: "Mismatch",
@@ -265,8 +264,7 @@ spec:
 func (w *world) userBundle(name string) *secrets.Bundle {
 	w.t.Helper()
 
-	bundle, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
+	bundle := w.otherBundle()
 	w.secret(name, map[string]string{secrets.BundleKey: encode(w, bundle)})
 
 	return bundle

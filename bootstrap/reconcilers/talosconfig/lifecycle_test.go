@@ -8,10 +8,8 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
@@ -63,11 +61,7 @@ func TestNothingIsRenderedWhilePaused(t *testing.T) {
 	w.create(bareMachine("w-1"))
 	w.ownedConfig("w-1", "Machine", &clusterv1.Machine{})
 
-	paused := func() string {
-		condition := conditions.Get(w.config("w-1"), clusterv1.PausedCondition)
-
-		return ptr.Deref(condition, metav1.Condition{}).Message
-	}
+	paused := func() string { return conditions.GetMessage(w.config("w-1"), clusterv1.PausedCondition) }
 	w.Eventually(paused).Should(ContainSubstring("Cluster spec.paused"))
 
 	config := &bootstrapv1.TalosConfig{}
@@ -86,15 +80,11 @@ func TestNothingIsRenderedWhilePaused(t *testing.T) {
 // The data Secret is never rewritten, because the machine may already have booted from it.
 // contract: after the data Secret exists, changes are ignored.
 func TestDataSecretIsNotRewrittenWhenItsInputsChange(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.secret("registry", map[string]string{"password": "before"})
-	w.cluster()
-	w.create(registryYAML)
+	w := newRegistryCluster(t, registryYAML)
 	w.machine("w-1", worker, "")
 
 	before := w.ready("w-1")
-	w.Expect(string(before.Data["value"])).To(ContainSubstring("before"))
+	w.Expect(string(before.Data["value"])).To(ContainSubstring(registryPassword))
 
 	w.create(patchYAML)
 	changeRegistry(map[string]string{"password": "rotated"})(w)
@@ -119,11 +109,7 @@ func TestDataSecretIsNotRewrittenWhenItsInputsChange(t *testing.T) {
 }
 
 func TestWaitingMachineIsRenderedWithCorrectedInputs(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.secret("registry", map[string]string{"password": "before"})
-	w.cluster()
-	w.create(registryYAML)
+	w := newRegistryCluster(t, registryYAML)
 	w.machine("w-1", worker, `patchRefs: [{name: sysctls}]`)
 	w.condition("w-1", rendered, "InvalidReference")
 
@@ -132,7 +118,7 @@ func TestWaitingMachineIsRenderedWithCorrectedInputs(t *testing.T) {
 
 	changeRegistry(map[string]string{"password": "rotated"})(w)
 	w.create(patchYAML)
-	w.Expect(string(w.ready("w-1").Data["value"])).To(And(ContainSubstring("rotated"), Not(ContainSubstring("before"))))
+	w.Expect(string(w.ready("w-1").Data["value"])).To(And(ContainSubstring("rotated"), Not(ContainSubstring(registryPassword))))
 }
 
 // contract: bootstrap data that is deleted before the machine boots is regenerated.
@@ -145,15 +131,8 @@ func TestDeletedDataSecretIsRegenerated(t *testing.T) {
 	// The Talos config contract of the first render still applies after the Secret is deleted.
 	clusterConfig := &bootstrapv1.TalosClusterConfig{}
 	w.change(clusterConfig, "c", func() { clusterConfig.Spec.Talos.ConfigContract = "v1.13" })
-	w.delete(&corev1.Secret{}, "w-1")
 
-	second := &corev1.Secret{}
-	w.named(second, "w-1")
-	w.Eventually(func(g Gomega) {
-		g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(second), second)).To(Succeed())
-		g.Expect(second.UID).NotTo(Equal(first.UID))
-	}).Should(Succeed())
-	w.Expect(second.Data["value"]).To(Equal(first.Data["value"]))
+	w.Expect(w.recreated(first).Data["value"]).To(Equal(first.Data["value"]))
 	w.Eventually(w.events("w-1")).Should(ContainElement("DataSecretRecreated"))
 
 	// Once the machine has joined, nothing reads its data Secret, so a deleted one is not regenerated.
@@ -161,9 +140,7 @@ func TestDeletedDataSecretIsRegenerated(t *testing.T) {
 	w.changeStatus(machine, "w-1", func() { machine.Status.NodeRef.Name = "w-1" })
 	w.seen(machine)
 	w.delete(&corev1.Secret{}, "w-1")
-	w.Eventually(func() string {
-		return ptr.Deref(conditions.Get(w.config("w-1"), dataSecret), metav1.Condition{}).Reason
-	}).Should(Equal(bootstrapv1.TalosConfigDataSecretNotNeededReason))
+	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), dataSecret) }).Should(Equal(bootstrapv1.TalosConfigDataSecretNotNeededReason))
 	w.Expect(conditions.IsTrue(w.config("w-1"), bootstrapv1.TalosConfigReadyCondition)).To(BeTrue())
 }
 

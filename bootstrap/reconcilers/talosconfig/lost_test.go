@@ -11,6 +11,8 @@ import (
 )
 
 // A lost secrets bundle is not regenerated while any machine uses its secrets, regardless of the Cluster's status.
+//
+// contract: the CAs of an initialized cluster are never regenerated; the condition reports what is missing.
 func TestLostBundleIsNeverRegenerated(t *testing.T) {
 	t.Parallel()
 
@@ -30,9 +32,15 @@ func TestLostBundleIsNeverRegenerated(t *testing.T) {
 			first := w.ready("w-1")
 
 			w.handedOver("w-1")
+			w.expectSecretsMatchBundle()
 
 			prepare(w)
 			w.delete(&corev1.Secret{}, "c-talos")
+
+			// The loss is reported before the next machine needs the bundle.
+			w.awaitEvent("ClusterSecretsFault", "secret c-talos does not exist", "restore the Secret from a backup")
+			w.none("c-talos")
+
 			w.machine("w-2", worker, "")
 			w.condition("w-2", bundleOK, "Missing", contains("secret c-talos does not exist", "Machine w-1", "restore the Secret from a backup")...)
 
@@ -46,6 +54,7 @@ func TestLostBundleIsNeverRegenerated(t *testing.T) {
 			w.bundle()
 			w.ready("w-2")
 			w.Expect(w.ready("w-1").Data).To(Equal(first.Data))
+			w.expectSecretsMatchBundle()
 		})
 	}
 }

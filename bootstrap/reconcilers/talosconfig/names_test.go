@@ -53,9 +53,7 @@ func TestBootstrapDataUnderAReservedSecretNameIsReported(t *testing.T) {
 			w.machine("w-1", worker, "")
 			w.condition("w-1", bundleOK, "Mismatch", contains("secret "+name, "holds the bootstrap data of TalosConfig "+name, "another name")...)
 
-			after := &corev1.Secret{}
-			w.get(after, name)
-			w.Expect(after.ResourceVersion).To(Equal(secret.ResourceVersion))
+			w.Expect(w.stored(name).ResourceVersion).To(Equal(secret.ResourceVersion))
 
 			w.delete(&corev1.Secret{}, name)
 			w.ready("w-1")
@@ -107,9 +105,7 @@ func TestUserWrittenBootstrapDataIsPreserved(t *testing.T) {
 			w.reconcileAgain(test.name)
 			w.Expect(conditions.GetReason(w.config(test.name), rendered)).To(Equal(bootstrapv1.TalosConfigAdoptedReason))
 
-			after := &corev1.Secret{}
-			w.get(after, test.name)
-			w.Expect(after.ResourceVersion).To(Equal(secret.ResourceVersion))
+			w.Expect(w.stored(test.name).ResourceVersion).To(Equal(secret.ResourceVersion))
 		})
 	}
 }

@@ -25,10 +25,7 @@ spec:
 `
 
 func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.T) {
-	w := newWorld(t)
-	w.secret("registry", map[string]string{"password": registryPassword})
-	w.cluster()
-	w.create(registryYAML)
+	w := newClusterWithoutBundle(t)
 	w.machine("cp-1", controlPlane, "")
 	w.ready("cp-1")
 
@@ -47,10 +44,7 @@ func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.
 }
 
 func TestNewerRuleDoesNotBlockTheOnlyWorkerOrAMachinePool(t *testing.T) {
-	w := newWorld(t)
-	w.secret("registry", map[string]string{"password": registryPassword})
-	w.cluster()
-	w.create(registryYAML)
+	w := newClusterWithoutBundle(t)
 	w.machine("cp-1", controlPlane, "")
 	w.ready("cp-1")
 
@@ -82,10 +76,7 @@ spec:
   documents: [{kind: HostnameConfig, hostnameConfig: {hostname: copied}}]
 `
 
-	w := newWorld(t)
-	w.secret("registry", map[string]string{"password": registryPassword})
-	w.cluster()
-	w.create(registryYAML)
+	w := newClusterWithoutBundle(t)
 	w.create(fmt.Sprintf(hostname, "first", "Exists"))
 	w.create(fmt.Sprintf(hostname, "second", "DoesNotExist"))
 	w.machine("cp-1", controlPlane, "")

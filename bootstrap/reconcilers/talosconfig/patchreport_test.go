@@ -10,10 +10,7 @@ import (
 	"github.com/onsi/gomega/types"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
@@ -21,25 +18,14 @@ import (
 // patchReports waits until a TalosConfigPatch has the condition for its current generation.
 func (w *world) patchReports(name, conditionType, status, reason string, message ...types.GomegaMatcher) {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		patch := &bootstrapv1.TalosConfigPatch{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, patch)).To(Succeed())
-		g.Expect(patch.Status.ObservedGeneration).To(Equal(patch.Generation))
-
-		got := ptr.Deref(conditions.Get(patch, conditionType), metav1.Condition{})
-		g.Expect(fmt.Sprintf("%s %s", got.Status, got.Reason)).To(Equal(status+" "+reason), "%+v", patch.Status.Conditions)
-		g.Expect(got.Message).To(And(message...))
-	}).Should(Succeed())
+	w.Eventually(read[bootstrapv1.TalosConfigPatch](w, name)).Should(haveCurrentCondition(conditionType, status, reason, message))
 }
 
 // counts waits for the machine counts in the patch's status.
 func (w *world) counts(name string, selected, applied int32) {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		patch := &bootstrapv1.TalosConfigPatch{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, patch)).To(Succeed())
-		g.Expect(patch.Status.Machines).To(Equal(bootstrapv1.PatchMachinesStatus{Selected: &selected, Applied: &applied}))
-	}).Should(Succeed())
+	w.Eventually(read[bootstrapv1.TalosConfigPatch](w, name)).
+		Should(HaveField("Status.Machines", bootstrapv1.PatchMachinesStatus{Selected: &selected, Applied: &applied}))
 }
 
 // runs records which generation of the patch "sysctls" is applied on a machine's node.
@@ -105,13 +91,11 @@ spec:
 	w.counts("again", 1, 0)
 
 	// Wait until the manager has stopped writing.
-	w.rests()
-
-	before := len(traffic.in(w.namespace))
+	since := w.rests()
 
 	patch := &bootstrapv1.TalosConfigPatch{}
 	w.change(patch, "again", func() { metav1.SetMetaDataAnnotation(&patch.ObjectMeta, "test.example.com/again", "1") })
-	w.Consistently(func() []string { return traffic.in(w.namespace)[before:] }, 3*settle).Should(BeEmpty())
+	w.Consistently(since, 3*settle).Should(BeEmpty())
 }
 
 // A render error names the machine, layer, patch, document and field. An error caused by another object is attributed to that object.
@@ -143,12 +127,7 @@ spec:
 	w.patchReports("sysctls", "Valid", "True", "Valid")
 
 	// Referenced objects are labeled for clusterctl move.
-	w.Eventually(func() map[string]string {
-		secret := &corev1.Secret{}
-		w.get(secret, "wireguard")
-
-		return secret.Labels
-	}).Should(HaveKey(moveLabel))
+	w.Eventually(read[corev1.Secret](w, "wireguard")).Should(HaveField("Labels", HaveKey(moveLabel)))
 }
 
 // The annotation that overrides a validation rule takes effect although it does not change the patch's generation.

@@ -48,14 +48,10 @@ func (w *world) pool() *corev1.Secret {
 // contract: a MachinePool can own a TalosConfig too.
 // contract: a change of any input of a MachinePool is written into its Secret in place.
 func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.secret("registry", map[string]string{"password": "before-the-rotation"})
-	w.cluster()
-	w.create(registryYAML)
+	w := newRegistryCluster(t, registryYAML)
 
 	first := w.pool()
-	w.Expect(string(first.Data["value"])).To(And(ContainSubstring("node.cluster.x-k8s.io/pool: spot"), ContainSubstring("before-the-rotation")))
+	w.Expect(string(first.Data["value"])).To(And(ContainSubstring("node.cluster.x-k8s.io/pool: spot"), ContainSubstring(registryPassword)))
 	w.Expect(w.config("pool").Status.Inputs).To(ContainElement(And(
 		HaveField("Kind", "MachinePool"), HaveField("Name", "pool"), HaveField("Layer", "Base"), HaveField("Generation", HaveValue(BeNumerically(">", 0))))))
 
@@ -88,11 +84,9 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 
 	// Deleting the patch removes its settings.
 	w.delete(&bootstrapv1.TalosConfigPatch{}, "sysctls")
-	w.Eventually(func() string {
-		w.get(secret, "pool")
+	w.awaitData("pool", Not(ContainSubstring("vm.max_map_count")))
 
-		return string(secret.Data["value"])
-	}).ShouldNot(ContainSubstring("vm.max_map_count"))
+	secret = w.stored("pool")
 
 	// The MachinePool keeps its Talos config contract: changing the cluster's default affects only new machines.
 	w.change(clusterConfig, "c", func() { clusterConfig.Spec.Talos.ConfigContract = "v1.13" })
@@ -102,11 +96,9 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 	w.reconcileAgain("pool")
 	w.Expect(w.ready("pool").Data).To(Equal(secret.Data))
 	w.Expect(secret.Annotations[bootstrapv1.RenderedHashAnnotation]).To(Equal(w.config("pool").Status.RenderedHash))
-	w.rests()
-
-	before := len(traffic.in(w.namespace))
+	since := w.rests()
 	w.reconcileAgain("pool")
-	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty())
+	w.Expect(since()).To(BeEmpty())
 	w.Expect(w.config("pool").Status.ConfigContract).To(Equal("v1.14"))
 
 	// A config contract set in the TalosConfig applies to the pool's new instances and stays pinned. A contract that the instances' Talos
@@ -131,11 +123,7 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 
 // A render error is reported on the MachinePool's TalosConfig. Meanwhile new instances boot from the last valid config.
 func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.secret("registry", map[string]string{"password": "good"})
-	w.cluster()
-	w.create(registryYAML)
+	w := newRegistryCluster(t, registryYAML)
 
 	before := w.pool()
 
@@ -149,17 +137,13 @@ func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 
 	// The render error is memoized, so another reconcile reads nothing again.
 	w.reconcileAgain("pool")
-	w.rests()
-
-	count := len(traffic.in(w.namespace))
+	since := w.rests()
 	w.reconcileAgain("pool")
-	w.Expect(traffic.in(w.namespace)[count:]).To(BeEmpty())
+	w.Expect(since()).To(BeEmpty())
 
-	after := &corev1.Secret{}
-	w.get(after, "pool")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
+	w.Expect(w.stored("pool").ResourceVersion).To(Equal(before.ResourceVersion))
 
-	w.secret("registry", map[string]string{"password": "good"})
+	w.secret("registry", map[string]string{"password": registryPassword})
 	w.Expect(w.ready("pool").ResourceVersion).To(Equal(before.ResourceVersion), "the same config is not written again")
 }
 
@@ -174,9 +158,7 @@ func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w.change(config, "pool", func() { config.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName })
 	w.condition("pool", rendered, "RenderFailed", ContainSubstring("all machines of a MachinePool share one config"))
 
-	after := &corev1.Secret{}
-	w.get(after, "pool")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
+	w.Expect(w.stored("pool").ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
 func TestMachinePoolSecretIsRestoredIfItsValueOrHashAnnotationIsRemoved(t *testing.T) {
@@ -204,11 +186,7 @@ func TestMachinePoolSecretIsRestoredIfItsValueOrHashAnnotationIsRemoved(t *testi
 // A pool Secret that an older Ichor rendered differently is kept until an input changes: upgrading Ichor must not replace the instances of
 // every pool. Neither must a move, which changes every UID and resource version.
 func TestPoolSecretSurvivesAnIchorUpgradeAndAMove(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.secret("registry", map[string]string{"password": "the-same-throughout"})
-	w.cluster()
-	w.create(registryYAML)
+	w := newRegistryCluster(t, registryYAML)
 	w.create(patchYAML)
 
 	fingerprint := w.pool().Annotations[bootstrapv1.InputsFingerprintAnnotation]
@@ -225,7 +203,7 @@ func TestPoolSecretSurvivesAnIchorUpgradeAndAMove(t *testing.T) {
 
 	// Recreate the Secret with the same content but a new UID.
 	w.delete(&corev1.Secret{}, "registry")
-	w.secret("registry", map[string]string{"password": "the-same-throughout"})
+	w.secret("registry", map[string]string{"password": registryPassword})
 	w.reconcileAgain("pool")
 	w.Eventually(func() string { return w.config("pool").Status.RenderedHash }).Should(Equal(hex.EncodeToString(hash[:])))
 
@@ -290,8 +268,7 @@ func TestMachinePoolConfigReportsAMismatchedCAOrLostSecretsBundle(t *testing.T) 
 	before := w.pool()
 	bundle := encode(w, w.opened())
 
-	other, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
+	other := w.otherBundle()
 
 	secret := &corev1.Secret{}
 	w.change(secret, "c-ca", func() {

@@ -9,6 +9,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -31,9 +32,7 @@ func (w *world) sent(method, name string) string {
 
 // When two managers create a cluster's secrets concurrently, the winner's config contract also applies to the loser's first machine.
 func TestFirstBundlePinsTheConfigContract(t *testing.T) {
-	w := newWorld(t)
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newClusterWithoutBundle(t)
 
 	bundle, err := sharedBundle()
 	w.Expect(err).NotTo(HaveOccurred())
@@ -61,11 +60,7 @@ func unreported(text string) string {
 }
 
 func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(unreported(registryYAML))
-	w.secret("registry", map[string]string{"password": registryPassword})
+	w := newRegistryCluster(t, unreported(registryYAML))
 
 	owner := &clusterv1.Cluster{}
 
@@ -88,11 +83,7 @@ func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
 // A Machine and TalosConfig that are recreated under the same names during a render get their own Secret. Nothing owned by the deleted
 // objects remains.
 func TestMachineRecreatedDuringARenderGetsItsOwnSecret(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(unreported(registryYAML))
-	w.secret("registry", map[string]string{"password": registryPassword})
+	w := newRegistryCluster(t, unreported(registryYAML))
 
 	var first, second types.UID
 
@@ -100,9 +91,7 @@ func TestMachineRecreatedDuringARenderGetsItsOwnSecret(t *testing.T) {
 		first = w.config("w-1").UID
 
 		w.delete(&clusterv1.Machine{}, "w-1")
-		w.Eventually(func() error {
-			return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "w-1"}, &clusterv1.Machine{})
-		}).Should(MatchError(ContainSubstring("not found")), "its finalizers end")
+		w.awaitGone(&clusterv1.Machine{}, "w-1")
 		w.Expect(client.IgnoreNotFound(admin.Delete(t.Context(), &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "w-1"}}))).To(Succeed())
 		w.machineOf("w-1")
 		second = w.config("w-1").UID
@@ -147,11 +136,7 @@ func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
 }
 
 func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(unreported(registryYAML))
-	w.secret("registry", map[string]string{"password": registryPassword})
+	w := newRegistryCluster(t, unreported(registryYAML))
 	// Give the pool an infrastructure kind that Cluster API can query: it finishes deleting a MachinePool only after seeing that the
 	// infrastructure object is gone.
 	w.create(strings.Replace(poolYAML, "kind: GenericInfrastructureMachinePool", "kind: GenericInfrastructureMachine", 1))
@@ -167,16 +152,12 @@ func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
 	})()
 	w.ownedConfig("pool", "MachinePool", &clusterv1.MachinePool{})
 
-	w.Eventually(func() error {
-		return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "other"}, &corev1.Secret{})
-	}).Should(Succeed())
+	w.Eventually(read[corev1.Secret](w, "other")).ShouldNot(BeNil())
 	w.rests() // the render has ended
 	w.none("pool")
 	w.Expect(admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "pool"}, &bootstrapv1.TalosConfig{})).
 		To(MatchError(ContainSubstring("not found")), "nothing holds it")
-	w.Eventually(func() error {
-		return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "pool"}, &clusterv1.MachinePool{})
-	}).Should(MatchError(ContainSubstring("not found")), "its finalizers end")
+	w.awaitGone(&clusterv1.MachinePool{}, "pool")
 }
 
 // machineOf creates a Machine that owns its TalosConfig from the start.
@@ -211,9 +192,7 @@ func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 
 // If the bundle is deleted during a render and regenerated for another machine, the first machine does not boot with the old one.
 func TestBundleReplacedDuringARenderIsNotUsed(t *testing.T) {
-	w := newWorld(t)
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newClusterWithoutBundle(t)
 	w.create(unreported(tunnelYAML))
 	w.secret("wireguard", map[string]string{"private": wireguardKey})
 
@@ -242,33 +221,6 @@ func TestBundleReplacedDuringARenderIsNotUsed(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// Paused objects still update observedGeneration, so that a tool which waits for that field is not blocked until the pause ends.
-func TestPausedObjectsUpdateObservedGeneration(t *testing.T) {
-	w := newCluster(t)
-	w.create(patchYAML)
-	w.machine("w-1", worker, "")
-	w.ready("w-1")
-
-	pause := func(object metav1.Object) { object.SetAnnotations(map[string]string{clusterv1.PausedAnnotation: ""}) }
-
-	config, clusterConfig, patch := &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
-	w.change(config, "w-1", func() { pause(config); config.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "sysctls"}} })
-	w.change(clusterConfig, "c", func() { pause(clusterConfig); clusterConfig.Spec.CertSANs = []string{"a.example.com"} })
-	w.change(patch, "sysctls", func() { pause(patch); patch.Spec.Priority = new(int32(7)) })
-
-	w.Eventually(func(g Gomega) {
-		w.get(config, "w-1")
-		w.get(clusterConfig, "c")
-		w.get(patch, "sysctls")
-		g.Expect(config.Generation).To(BeEquivalentTo(2))
-		g.Expect(config.Status.ObservedGeneration).To(BeEquivalentTo(2))
-		g.Expect(conditions.Get(config, clusterv1.PausedCondition)).To(HaveField("ObservedGeneration", BeEquivalentTo(2)))
-		g.Expect(conditions.IsTrue(config, clusterv1.PausedCondition)).To(BeTrue())
-		g.Expect(clusterConfig.Status.ObservedGeneration).To(BeEquivalentTo(2))
-		g.Expect(patch.Status.ObservedGeneration).To(BeEquivalentTo(2))
-	}).Should(Succeed())
-}
-
 func TestErrorIsLoggedOnceAcrossReconciles(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
@@ -279,15 +231,7 @@ func TestErrorIsLoggedOnceAcrossReconciles(t *testing.T) {
 	w.reconcileAgain("w-1")
 	w.reconcileAgain("w-1")
 
-	errors := 0
-
-	for line := range strings.Lines(logs.String()) {
-		if strings.Contains(line, "Reconciler error") && strings.Contains(line, w.namespace) && strings.Contains(line, "Talos version is not specified") {
-			errors++
-		}
-	}
-
-	w.Expect(errors).To(Equal(1))
+	w.Expect(occurrences(logs.lines(0), "Reconciler error", w.namespace, "Talos version is not specified")).To(Equal(1))
 }
 
 const sharedSecretYAML = `
@@ -343,4 +287,13 @@ func TestReconcileReadsEachSecretFromTheAPIServerAtMostOnce(t *testing.T) {
 
 		w.Expect(count-first[name]).To(Equal(want), name)
 	}
+}
+
+// awaitGone waits until the finalizers of a deleted object have ended.
+func (w *world) awaitGone(object client.Object, name string) {
+	w.t.Helper()
+	w.Eventually(func() error {
+		return admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object)
+	}).
+		Should(Satisfy(apierrors.IsNotFound))
 }

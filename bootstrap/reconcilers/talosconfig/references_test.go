@@ -53,11 +53,9 @@ func TestMachineWaitsForASecretReferencedByAPatch(t *testing.T) {
 	w.counts("tunnel", 1, 0)
 	w.patchReports("tunnel", "Ready", "True", "Ready")
 	w.patchReports("tunnel", "Movable", "True", "Movable")
-	w.rests()
-
-	before := len(traffic.in(w.namespace))
+	since := w.rests()
 	w.reconcileAgain("w-1")
-	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty())
+	w.Expect(since()).To(BeEmpty())
 }
 
 func TestMachineWaitsForAConfigMapReferencedByAPatch(t *testing.T) {

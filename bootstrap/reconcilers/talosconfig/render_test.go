@@ -3,15 +3,12 @@
 package talosconfig_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
-	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -74,6 +71,9 @@ func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 		w.Expect(rendered.Machine().Type().String()).To(Equal(machineType))
 		w.Expect(string(secret.Data["value"])).To(And(ContainSubstring(registryPassword), ContainSubstring("vm.max_map_count")))
 
+		// Choosing a config contract does not imply an installation. A machine that boots from a platform image must not install on disk "".
+		w.Expect(string(secret.Data["value"])).NotTo(Or(contains("UnattendedInstallConfig", "install:", "installer")...))
+
 		status := config.Status
 		w.Expect(status.DataSecretName).To(Equal(name))
 		w.Expect(status.ConfigContract).To(Equal("v1.14"))
@@ -90,16 +90,14 @@ func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 	}
 
 	// The cluster-wide Secrets match each other and are owned by the Cluster, so that a move includes them.
-	bundleSecret := &corev1.Secret{}
-	w.get(bundleSecret, "c-talos")
+	bundleSecret := w.stored("c-talos")
 
 	bundle, pinned, err := secrets.FromSecret(bundleSecret, nil)
 	w.Expect(err).NotTo(HaveOccurred())
 	w.Expect(pinned.String()).To(Equal("v1.14"))
 
-	for _, name := range []string{"c-talos", "c-ca", "c-etcd", "c-proxy", "c-sa", "c-talosconfig"} {
-		secret := &corev1.Secret{}
-		w.get(secret, name)
+	for _, name := range ownSecrets {
+		secret := w.stored(name)
 		w.Expect(secret.OwnerReferences).To(ConsistOf(w.clusterOwner()), name)
 		w.Expect(secret.Labels).To(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"), name)
 		w.Expect(secret.Type).To(Equal(clusterv1.ClusterSecretType), name)
@@ -163,67 +161,6 @@ func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 	w.reconcileAgain("first")
 	w.reconcileAgain("second")
 	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty(), "nothing changed, so nothing is read live or written")
-}
-
-// rests waits until the manager has been idle for longer than the batching delay, because other reconcilers react to newly created Secrets.
-func (w *world) rests() {
-	w.t.Helper()
-
-	last := -1
-
-	w.Eventually(func() int {
-		before := last
-		last = len(traffic.in(w.namespace))
-
-		return last - before
-	}, waitTimeout, 4*settle).Should(BeZero())
-}
-
-// reconcileAgain triggers a reconcile of a TalosConfig with an irrelevant change, and waits for it to finish.
-func (w *world) reconcileAgain(name string) {
-	w.t.Helper()
-
-	const again = "test.example.com/again"
-
-	// Change it twice, because a reconcile that was already running may observe the first change.
-	for range 2 {
-		before := logs.size()
-		reconciled := func() bool {
-			for line := range strings.Lines(logs.since(before)) {
-				if strings.Contains(line, "Reconcile successful") && strings.Contains(line, w.namespace+"/"+name+"\"") {
-					return true
-				}
-			}
-
-			return false
-		}
-		config := &bootstrapv1.TalosConfig{}
-		w.change(config, name, func() {
-			metav1.SetMetaDataAnnotation(&config.ObjectMeta, again, config.Annotations[again]+"again ")
-		})
-		w.Eventually(reconciled).Should(BeTrue())
-	}
-}
-
-// Choosing a Talos config contract does not imply an installation. A machine that boots from a platform image must not install on disk "".
-func TestConfigHasNoInstallSettingsWithoutAnInstallDisk(t *testing.T) {
-	w := newCluster(t)
-	w.machine("w-1", worker, "")
-
-	w.Expect(string(w.ready("w-1").Data["value"])).NotTo(Or(contains("UnattendedInstallConfig", "install:", "installer")...))
-}
-
-// The log entry for a render names the TalosConfig, Machine and Cluster under the same keys that Cluster API's logs use.
-func TestLogsNameTheActionAndTheObject(t *testing.T) {
-	w := newCluster(t)
-	w.machine("w-1", worker, "")
-	w.ready("w-1")
-
-	renders := slices.DeleteFunc(strings.Split(logs.String(), "\n"), func(line string) bool {
-		return !strings.Contains(line, `"Rendered the machine config" `) || !strings.Contains(line, w.namespace)
-	})
-	w.Expect(renders).To(ConsistOf(And(contains(
-		`TalosConfig="`+w.namespace+`/w-1"`, `Machine="`+w.namespace+`/w-1"`, `Cluster="`+w.namespace+`/c"`)...)))
 }
 
 // The Machine reports that Talos does not support its Kubernetes version, and gets no bootstrap data.

@@ -3,7 +3,6 @@
 package talosconfig_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,20 +10,31 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
+	w.reports("c", "SecretsBundleAvailable", "True", "Available")
+
+	other := w.otherBundle()
+
+	authority := &corev1.Secret{}
+	w.change(authority, "c-ca", func() {
+		authority.Data = map[string][]byte{"tls.crt": other.Certs.K8s.Crt, "tls.key": other.Certs.K8s.Key}
+	})
+	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch", ContainSubstring(`secret c-ca: key "tls.crt": the certificate authority differs`))
+	w.awaitEvent("ClusterSecretsFault", "secret c-ca", `key "tls.crt"`, "certificate authority differs")
+	w.machine("w-2", worker, "")
+	w.condition("w-2", bundleOK, "Mismatch", contains("secret c-ca", `key "tls.crt"`, "certificate authority")...)
+	w.delete(authority, "c-ca")
+	w.ready("w-2")
+	w.expectSecretsMatchBundle()
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
 	for _, name := range secrets.AuthorityNames("c") {
@@ -35,17 +45,6 @@ func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
 		w.delete(secret, name)
 		w.reports("c", "Ready", "True", "Ready")
 	}
-
-	other, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
-
-	authority := &corev1.Secret{}
-	w.change(authority, "c-ca", func() {
-		authority.Data = map[string][]byte{"tls.crt": other.Certs.K8s.Crt, "tls.key": other.Certs.K8s.Key}
-	})
-	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch", ContainSubstring(`secret c-ca: key "tls.crt": the certificate authority differs`))
-	w.delete(authority, "c-ca")
-	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
 	// The TalosClusterConfig's status follows the Secrets that it references. Check it with a different bundle, with no bundle reference,
 	// and with missing CAs.
@@ -86,9 +85,7 @@ func TestLostBundleIsRegeneratedOnceUnused(t *testing.T) {
 
 // Secrets of an earlier Cluster with the same name are adopted as soon as a machine uses them.
 func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
-	w := newWorld(t)
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newClusterWithoutBundle(t)
 
 	bundle, err := sharedBundle()
 	w.Expect(err).NotTo(HaveOccurred())
@@ -105,15 +102,7 @@ func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
 
 	// Create the data Secret as a restore from backup would.
 	w.secret("restored", map[string]string{"value": "machine: {}"})
-	restored := &clusterv1.Machine{}
-	w.named(restored, "restored")
-	restored.Labels = map[string]string{clusterv1.ClusterNameLabel: "c"}
-	restored.Spec.ClusterName = "c"
-	restored.Spec.Bootstrap.DataSecretName = new("restored")
-	restored.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: "infrastructure.cluster.x-k8s.io", Kind: "GenericInfrastructureMachine", Name: "restored",
-	}
-	w.Expect(admin.Create(t.Context(), restored)).To(Succeed())
+	w.create(machineWithData("restored", "restored"))
 	w.ready("w-1")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 }
@@ -157,28 +146,29 @@ func TestSelectorsAreReevaluatedWhenClusterOrMachineLabelsChange(t *testing.T) {
 	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines", ContainSubstring("spec.patchRefs"))
 }
 
-// A paused object reports the pause for its latest generation, and catches up when unpaused.
-func TestStatusUpdatesResumeWhenUnpaused(t *testing.T) {
-	w := newWorld(t)
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A paused object reports the pause for its latest generation, so that a tool which waits for observedGeneration is not blocked. It catches
+// up when unpaused.
+func TestPausedObjectsUpdateObservedGenerationAndResume(t *testing.T) {
+	w := newCluster(t)
 	w.create(patchYAML)
+	w.machine("w-1", worker, "")
+	w.ready("w-1")
 	w.reports("c", "Paused", "False", "NotPaused")
 	w.patchReports("sysctls", "Paused", "False", "NotPaused")
 
-	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
-	w.change(config, "c", func() {
-		metav1.SetMetaDataAnnotation(&config.ObjectMeta, clusterv1.PausedAnnotation, "")
-		config.Spec.Talos.Version = "v1.14.0"
-	})
-	w.change(patch, "sysctls", func() {
-		metav1.SetMetaDataAnnotation(&patch.ObjectMeta, clusterv1.PausedAnnotation, "")
-		patch.Spec.Priority = new(int32(5))
-	})
+	pause := func(object metav1.Object) { object.SetAnnotations(map[string]string{clusterv1.PausedAnnotation: ""}) }
+
+	config, clusterConfig, patch := &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
+	w.change(config, "w-1", func() { pause(config); config.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "sysctls"}} })
+	w.change(clusterConfig, "c", func() { pause(clusterConfig); clusterConfig.Spec.CertSANs = []string{"a.example.com"} })
+	w.change(patch, "sysctls", func() { pause(patch); patch.Spec.Priority = new(int32(7)) })
+
+	w.Eventually(read[bootstrapv1.TalosConfig](w, "w-1")).Should(And(
+		HaveField("Status.ObservedGeneration", int64(2)), haveCondition("Paused", "True", HaveField("ObservedGeneration", int64(2)))))
 	w.reports("c", "Paused", "True", "Paused", ContainSubstring("annotation"))
 	w.patchReports("sysctls", "Paused", "True", "Paused", ContainSubstring("annotation"))
 
-	w.change(config, "c", func() { delete(config.Annotations, clusterv1.PausedAnnotation) })
+	w.change(clusterConfig, "c", func() { delete(clusterConfig.Annotations, clusterv1.PausedAnnotation) })
 	w.change(patch, "sysctls", func() { delete(patch.Annotations, clusterv1.PausedAnnotation) })
 	w.reports("c", "Paused", "False", "NotPaused")
 	w.patchReports("sysctls", "Paused", "False", "NotPaused")
@@ -196,8 +186,7 @@ func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	w.create(tunnelYAML)
 	w.patchReports("tunnel", "Movable", "False", "ClusterPaused", ContainSubstring("Secret wireguard: has no label"))
 
-	secret := &corev1.Secret{}
-	w.get(secret, "wireguard")
+	secret := w.stored("wireguard")
 	w.Expect(secret.Labels).NotTo(HaveKey(moveLabel))
 
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
@@ -208,7 +197,7 @@ func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	// Simulate another controller that removes the Secret's labels, including the clusterctl move label.
 	w.change(secret, "wireguard", func() { secret.Labels = nil })
 	w.patchReports("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("add it to the object's source manifest"))
-	w.Expect(labelWrites(w)).To(Equal(1))
+	w.Expect(occurrences(traffic.in(w.namespace), "PATCH secrets/wireguard")).To(Equal(1))
 	w.change(secret, "wireguard", func() { secret.Labels = map[string]string{"again": "1"} })
 	w.patchReports("tunnel", "Ready", "True", "Ready")
 
@@ -224,17 +213,7 @@ func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	config := &corev1.ConfigMap{}
 	w.change(config, "nfs", func() { config.Labels = map[string]string{moveLabel: ""} })
 	w.patchReports("nfs", "Movable", "True", "Movable")
-	w.Expect(labelWrites(w)).To(Equal(1))
-}
-
-func labelWrites(w *world) (writes int) {
-	for _, request := range traffic.in(w.namespace) {
-		if request == "PATCH secrets/wireguard" {
-			writes++
-		}
-	}
-
-	return writes
+	w.Expect(occurrences(traffic.in(w.namespace), "PATCH secrets/wireguard")).To(Equal(1))
 }
 
 func TestPatchIsRevalidatedWhenAMachinesConfigContractChanges(t *testing.T) {
@@ -288,47 +267,4 @@ func TestLongAndNonLatinMessagesStayWithinTheConditionSizeLimit(t *testing.T) {
 	w.delete(&bootstrapv1.TalosConfigPatch{}, "faults")
 	w.patchReports(patch.Name, "Valid", "True", "Valid")
 	w.patchReports(patch.Name, "Effective", "True", "Effective")
-}
-
-func TestConcurrentManagersAgreeOnObjectStatusesAndStopWriting(t *testing.T) {
-	tier.OnlyLong(t)
-
-	second := &requests{}
-	stop, err := startManager(context.WithoutCancel(t.Context()), second)
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-	t.Cleanup(func() { NewWithT(t).Expect(stop()).To(Succeed()) })
-
-	w := newWorldAlone(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
-	w.create(tunnelYAML)
-	w.secret("wireguard", map[string]string{"private": wireguardKey})
-	w.machine("w-1", worker, "")
-	w.ready("w-1")
-	w.counts("tunnel", 1, 0)
-	w.patchReports("tunnel", "Ready", "True", "Ready")
-	w.patchReports("tunnel", "Movable", "True", "Movable")
-	w.reports("c", "SecretsBundleAvailable", "True", "Available")
-
-	written := func() int { return len(traffic.in(w.namespace)) + len(second.in(w.namespace)) }
-
-	// The statuses are final once writes have stopped for longer than the batching delay.
-	before := -1
-	w.Eventually(func() bool {
-		now := written()
-		same := now == before
-		before = now
-
-		return same
-	}, waitTimeout, 4*settle).Should(BeTrue())
-
-	patch := &bootstrapv1.TalosConfigPatch{}
-	w.get(patch, "tunnel")
-	w.Expect(conditions.IsTrue(patch, "Effective")).To(BeTrue())
-	w.Expect(ptr.Deref(patch.Status.Machines.Selected, 0)).To(Equal(int32(1)))
-
-	w.Consistently(written, 4*settle).Should(Equal(before))
-	w.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(patch), patch)).To(Succeed())
 }

@@ -16,6 +16,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestErrorMessagesAreFormattedForConditions(t *testing.T) {
@@ -44,9 +45,7 @@ func TestErrorMessagesAreFormattedForConditions(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, faultMessage(test.faults)); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, faultMessage(test.faults))
 		})
 	}
 }
@@ -88,9 +87,7 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got, err := failed(renderInputs{}, test.err)
-			if diff := cmp.Diff(test.want, got, cmp.AllowUnexported(outcome{}, verdict{}, description{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got, cmp.AllowUnexported(outcome{}, verdict{}, description{}))
 
 			if !errors.Is(err, test.err) {
 				t.Errorf("got %v, want it to wrap %v", err, test.err)
@@ -128,9 +125,7 @@ func TestDependentConditionsNameTheirCause(t *testing.T) {
 			setCondition(config, bootstrapv1.SecretsBundleAvailableCondition, test.done.bundle)
 			setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, test.done.rendered)
 
-			if diff := cmp.Diff(test.want, rootCauses(config)); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, rootCauses(config))
 
 			for _, condition := range config.Status.Conditions {
 				if condition.Status == "False" && condition.Message == "" {
@@ -141,9 +136,7 @@ func TestDependentConditionsNameTheirCause(t *testing.T) {
 			recorder := events.NewFakeRecorder(3)
 			(&Reconciler{Recorder: recorder}).recordFault(&bootstrapv1.TalosConfig{}, config)
 
-			if len(recorder.Events) != 1 {
-				t.Errorf("%d events", len(recorder.Events))
-			}
+			check.Equal(t, 1, len(recorder.Events))
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -230,6 +231,9 @@ func (b *buffer) since(size int) string {
 	return string(b.text.Bytes()[size:])
 }
 
+// lines is since, split into lines.
+func (b *buffer) lines(size int) []string { return strings.Split(b.since(size), "\n") }
+
 func (b *buffer) size() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -340,15 +344,7 @@ func (r *requests) count(request string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	count := 0
-
-	for _, each := range r.tried {
-		if each == request {
-			count++
-		}
-	}
-
-	return count
+	return len(slices.DeleteFunc(slices.Clone(r.tried), func(each string) bool { return each != request }))
 }
 
 func (r *requests) wrap(next http.RoundTripper) http.RoundTripper {

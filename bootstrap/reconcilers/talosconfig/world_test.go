@@ -5,6 +5,7 @@ package talosconfig_test
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,7 +20,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/apimachinery/pkg/util/yaml"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -55,6 +55,30 @@ func newCluster(t *testing.T) *world {
 	w.bundle()
 	w.cluster()
 	w.create(clusterConfigYAML)
+
+	return w
+}
+
+// newClusterWithoutBundle is newCluster for tests in which Ichor generates the bundle.
+func newClusterWithoutBundle(t *testing.T) *world {
+	t.Helper()
+
+	w := newWorld(t)
+	w.cluster()
+	w.create(clusterConfigYAML)
+
+	return w
+}
+
+// newRegistryCluster is newCluster with the given TalosClusterConfig, and the registry's Secret to which that refers.
+func newRegistryCluster(t *testing.T, config string) *world {
+	t.Helper()
+
+	w := newWorld(t)
+	w.bundle()
+	w.secret("registry", map[string]string{"password": registryPassword})
+	w.cluster()
+	w.create(config)
 
 	return w
 }
@@ -125,21 +149,16 @@ func (w *world) seen(object client.Object) {
 // change reads the named object into object, calls change to modify it, and updates it. It retries until the update succeeds.
 func (w *world) change(object client.Object, name string, change func()) {
 	w.t.Helper()
-	w.Eventually(func() error {
-		w.named(object, name)
-
-		if err := admin.Get(w.t.Context(), client.ObjectKeyFromObject(object), object); err != nil {
-			return err
-		}
-
-		change()
-
-		return admin.Update(w.t.Context(), object)
-	}).Should(Succeed())
+	w.update(object, name, change, func() error { return admin.Update(w.t.Context(), object) })
 }
 
 // changeStatus reads an object, changes its status and writes it.
 func (w *world) changeStatus(object client.Object, name string, change func()) {
+	w.t.Helper()
+	w.update(object, name, change, func() error { return admin.Status().Update(w.t.Context(), object) })
+}
+
+func (w *world) update(object client.Object, name string, change func(), write func() error) {
 	w.t.Helper()
 	w.Eventually(func() error {
 		w.named(object, name)
@@ -150,7 +169,7 @@ func (w *world) changeStatus(object client.Object, name string, change func()) {
 
 		change()
 
-		return admin.Status().Update(w.t.Context(), object)
+		return write()
 	}).Should(Succeed())
 }
 
@@ -294,12 +313,17 @@ const (
 var sharedBundle = sync.OnceValues(newBundle)
 
 func newBundle() (*secrets.Bundle, error) {
-	contract, err := version.ParseContract("v1.14")
-	if err != nil {
-		return nil, err
-	}
+	return secrets.New(machinerysecrets.NewClock(), version.Newest(), secrets.WithECDSAServiceAccountKey())
+}
 
-	return secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
+// otherBundle returns the secrets bundle of another cluster.
+func (w *world) otherBundle() *secrets.Bundle {
+	w.t.Helper()
+
+	bundle, err := newBundle()
+	w.Expect(err).NotTo(HaveOccurred())
+
+	return bundle
 }
 
 // bundle creates the cluster's bundle, as another Talos provider would have: without a label, an owner or a contract.
@@ -338,12 +362,58 @@ func (w *world) config(name string) *bootstrapv1.TalosConfig {
 // ready waits until the TalosConfig is ready, and returns its data Secret.
 func (w *world) ready(name string) *corev1.Secret {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		config := &bootstrapv1.TalosConfig{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, config)).To(Succeed())
-		g.Expect(conditions.IsTrue(config, bootstrapv1.TalosConfigReadyCondition)).To(BeTrue(), "%s", describe(config))
-		g.Expect(ptr.Deref(config.Status.Initialization.DataSecretCreated, false)).To(BeTrue())
-	}).Should(Succeed())
+	w.Eventually(read[bootstrapv1.TalosConfig](w, name)).Should(And(
+		haveCondition("Ready", "True"), HaveField("Status.Initialization.DataSecretCreated", HaveValue(BeTrue()))))
+
+	return w.stored(name)
+}
+
+// condition waits until the named TalosConfig's condition is False with the given reason and a matching message, and returns the message.
+func (w *world) condition(name, conditionType, reason string, message ...types.GomegaMatcher) string {
+	w.t.Helper()
+
+	var config *bootstrapv1.TalosConfig
+
+	w.Eventually(func() (_ *bootstrapv1.TalosConfig, err error) {
+		config, err = read[bootstrapv1.TalosConfig](w, name)()
+
+		return config, err
+	}).Should(And(
+		haveCondition(conditionType, "False", HaveField("Reason", reason), HaveField("Message", And(message...))), haveCondition("Ready", "False")))
+
+	return conditions.GetMessage(config, conditionType)
+}
+
+func haveCondition(conditionType, status string, fields ...types.GomegaMatcher) types.GomegaMatcher {
+	return HaveField("Status.Conditions", ContainElement(And(HaveField("Type", conditionType), HaveField("Status", BeEquivalentTo(status)), And(fields...))))
+}
+
+// haveCurrentCondition also requires that the status describes the object's generation.
+func haveCurrentCondition(conditionType, status, reason string, message []types.GomegaMatcher) types.GomegaMatcher {
+	current := Satisfy(func(object client.Object) bool {
+		observed, _ := HaveField("Status.ObservedGeneration", object.GetGeneration()).Match(object)
+
+		return observed
+	})
+
+	return And(haveCondition(conditionType, status, HaveField("Reason", reason), HaveField("Message", And(message...))), current)
+}
+
+// read returns a function that reads an object, for polling.
+func read[T any, P interface {
+	*T
+	client.Object
+}](w *world, name string) func() (P, error) {
+	return func() (P, error) {
+		object := P(new(T))
+
+		return object, admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object)
+	}
+}
+
+// stored returns a Secret, which must exist.
+func (w *world) stored(name string) *corev1.Secret {
+	w.t.Helper()
 
 	secret := &corev1.Secret{}
 	w.get(secret, name)
@@ -351,35 +421,19 @@ func (w *world) ready(name string) *corev1.Secret {
 	return secret
 }
 
-// condition waits until the named TalosConfig's condition is False with the given reason and a matching message, and returns the message.
-func (w *world) condition(name, conditionType, reason string, message ...types.GomegaMatcher) string {
+// awaitData waits until a data Secret has a matching machine config.
+func (w *world) awaitData(name string, config types.GomegaMatcher) {
 	w.t.Helper()
-
-	var got string
-
-	w.Eventually(func(g Gomega) {
-		config := &bootstrapv1.TalosConfig{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, config)).To(Succeed())
-
-		condition := conditions.Get(config, conditionType)
-		g.Expect(condition).NotTo(BeNil(), "%s", describe(config))
-		g.Expect(condition.Status).To(Equal(metav1.ConditionFalse), "%s", describe(config))
-		g.Expect(condition.Reason).To(Equal(reason), "%s", describe(config))
-		g.Expect(condition.Message).To(And(message...))
-		g.Expect(conditions.IsFalse(config, bootstrapv1.TalosConfigReadyCondition)).To(BeTrue(), "%s", describe(config))
-		got = condition.Message
-	}).Should(Succeed())
-
-	return got
+	w.Eventually(func() string { return string(w.stored(name).Data["value"]) }).Should(config)
 }
 
-func describe(config *bootstrapv1.TalosConfig) string {
-	lines := make([]string, 0, len(config.Status.Conditions))
-	for _, condition := range config.Status.Conditions {
-		lines = append(lines, fmt.Sprintf("%s=%s %s: %s", condition.Type, condition.Status, condition.Reason, condition.Message))
-	}
+// recreated deletes a Secret, and returns the one that takes its place.
+func (w *world) recreated(secret *corev1.Secret) *corev1.Secret {
+	w.t.Helper()
+	w.delete(&corev1.Secret{}, secret.Name)
+	w.Eventually(read[corev1.Secret](w, secret.Name)).ShouldNot(HaveField("UID", secret.UID))
 
-	return strings.Join(lines, "\n")
+	return w.stored(secret.Name)
 }
 
 // ownerOf returns the owner reference that a TalosConfig's data Secret must have.
@@ -404,4 +458,60 @@ func forCluster(namespace, cluster string) *bootstrapv1.TalosConfig {
 	return &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{
 		Namespace: namespace, Name: cluster + "-1", Labels: map[string]string{clusterv1.ClusterNameLabel: cluster},
 	}}
+}
+
+// rests waits until the manager has been idle for longer than the batching delay, because other reconcilers react to newly created Secrets.
+// It returns a function that lists the requests since then.
+func (w *world) rests() (since func() []string) {
+	w.t.Helper()
+
+	sent := func() []string { return traffic.in(w.namespace) }
+	before := len(w.awaitIdle(sent))
+
+	return func() []string { return sent()[before:] }
+}
+
+// awaitIdle returns the requests once their number has not changed for longer than the batching delay.
+func (w *world) awaitIdle(sent func() []string) []string {
+	w.t.Helper()
+
+	last := -1
+
+	w.Eventually(func() int {
+		before := last
+		last = len(sent())
+
+		return last - before
+	}, waitTimeout, 4*settle).Should(BeZero())
+
+	return sent()
+}
+
+// occurrences counts the lines that contain all the strings.
+func occurrences(lines []string, texts ...string) (count int) {
+	for _, line := range lines {
+		if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(line, text) }) {
+			count++
+		}
+	}
+
+	return count
+}
+
+// reconcileAgain triggers a reconcile of a TalosConfig with an irrelevant change, and waits for it to finish.
+func (w *world) reconcileAgain(name string) {
+	w.t.Helper()
+
+	const again = "test.example.com/again"
+
+	// Change it twice, because a reconcile that was already running may observe the first change.
+	for range 2 {
+		before := logs.size()
+		reconciled := func() int { return occurrences(logs.lines(before), "Reconcile successful", w.namespace+"/"+name+`"`) }
+		config := &bootstrapv1.TalosConfig{}
+		w.change(config, name, func() {
+			metav1.SetMetaDataAnnotation(&config.ObjectMeta, again, config.Annotations[again]+"again ")
+		})
+		w.Eventually(reconciled).ShouldNot(BeZero())
+	}
 }

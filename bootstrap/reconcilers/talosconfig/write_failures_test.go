@@ -17,7 +17,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -25,7 +24,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // refusal returns the error response of an API server that did not perform the request.
@@ -156,10 +154,6 @@ func (w *world) firstOfEach(instead answer) (given func() []string) {
 // The first write of each verb fails, with or without taking effect. In the end the cluster has one set of secrets, each machine has one
 // config rendered from them, and a MachinePool's config matches its inputs.
 func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
-	tier.OnlyLong(t)
-
-	t.Parallel()
-
 	tests := map[string]answer{
 		"conflict":                           refusal(http.StatusConflict, metav1.StatusReasonConflict, "the object has been modified", nil),
 		"too many requests":                  refusal(http.StatusTooManyRequests, metav1.StatusReasonTooManyRequests, "later", http.Header{"Retry-After": {"1"}}),
@@ -192,12 +186,7 @@ func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 			}
 
 			w.create(patchYAML)
-			w.Eventually(func() string {
-				secret := &corev1.Secret{}
-				w.get(secret, "pool")
-
-				return string(secret.Data["value"])
-			}).Should(ContainSubstring("vm.max_map_count"))
+			w.awaitData("pool", ContainSubstring("vm.max_map_count"))
 
 			for _, machine := range []string{"w-1", "cp-1", "pool"} {
 				w.fits(machine)
@@ -249,12 +238,7 @@ func TestPoolPicksUpInputsThatChangeDuringARender(t *testing.T) {
 	})()
 	change("before.example.com")
 
-	w.Eventually(func() string {
-		secret := &corev1.Secret{}
-		w.get(secret, "pool")
-
-		return string(secret.Data["value"])
-	}).Should(And(ContainSubstring("before.example.com"), ContainSubstring("during.example.com")))
+	w.awaitData("pool", And(ContainSubstring("before.example.com"), ContainSubstring("during.example.com")))
 	w.fits("pool")
 	w.Expect(during).To(BeTrue())
 }

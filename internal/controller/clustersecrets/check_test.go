@@ -42,8 +42,7 @@ func settled(t *testing.T, objects ...client.Object) *keeperFixture {
 	d := newKeeperFixture(t, nil, objects...)
 	d.bundle()
 
-	_, err := d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 	return d
 }
@@ -57,22 +56,7 @@ func (d *keeperFixture) change(name string, change func(*corev1.Secret)) {
 }
 
 // others returns another cluster's CAs, by name.
-func others(d *keeperFixture) map[string]*corev1.Secret {
-	d.t.Helper()
-
-	other, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
-	d.Expect(err).NotTo(HaveOccurred())
-
-	made, err := secrets.AuthoritySecrets(clusterC(), other)
-	d.Expect(err).NotTo(HaveOccurred())
-
-	byName := map[string]*corev1.Secret{}
-	for _, secret := range made {
-		byName[secret.Name] = secret
-	}
-
-	return byName
-}
+func others(d *keeperFixture) map[string]*corev1.Secret { return madeOf(d, bundleOf(d, "other")) }
 
 // The check covers every Secret of a cluster that has a secrets bundle, and writes nothing.
 func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
@@ -185,6 +169,30 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 		},
 		"a bundle to copy": {
 			prepare: func(d *keeperFixture) []client.Object { return []client.Object{bundleOf(d, "mine")} }, config: ref,
+		},
+		"a bundle to copy with a missing part": {
+			prepare: func(d *keeperFixture) []client.Object {
+				part, mine := d.newBundle(), bundleOf(d, "mine")
+				part.Certs.OS, part.TrustdInfo.Token = nil, ""
+				mine.Data[secrets.BundleKey], _ = secrets.Encode(part)
+
+				return []client.Object{mine}
+			},
+			config: ref, reason: bootstrapv1.SecretsBundleInvalidReason,
+			texts: []string{"spec.secretsRef", "secret mine", "certs.os is missing", "trustdinfo.token is missing"},
+		},
+		"a bundle to copy that is garbage": {
+			prepare: func(d *keeperFixture) []client.Object {
+				mine := bundleOf(d, "mine")
+				mine.Data[secrets.BundleKey] = []byte("{certs: [hunter2-hunter2")
+
+				return []client.Object{mine}
+			},
+			config: ref, reason: bootstrapv1.SecretsBundleInvalidReason, texts: []string{"spec.secretsRef", "secret mine", `key "bundle"`},
+		},
+		"a bundle to copy that differs from a supplied CA": {
+			prepare: func(d *keeperFixture) []client.Object { return []client.Object{bundleOf(d, "mine"), others(d)["c-ca"]} },
+			config:  ref, reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"spec.secretsRef", "secret mine", "secret c-ca", `key "tls.crt"`},
 		},
 		"a bundle to copy for a cluster that runs": {
 			prepare: func(d *keeperFixture) []client.Object {
@@ -316,10 +324,7 @@ func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 func bundleOf(d *keeperFixture, name string) *corev1.Secret {
 	d.t.Helper()
 
-	made, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
-	d.Expect(err).NotTo(HaveOccurred())
-
-	data, err := secrets.Encode(made)
+	data, err := secrets.Encode(d.newBundle())
 	d.Expect(err).NotTo(HaveOccurred())
 
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}, Data: map[string][]byte{secrets.BundleKey: data}}

@@ -15,7 +15,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
@@ -26,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -46,12 +46,7 @@ type keeperFixture struct {
 func newKeeperFixture(t *testing.T, refuse func(client.Object) error, objects ...client.Object) *keeperFixture {
 	t.Helper()
 
-	scheme := runtime.NewScheme()
 	d := &keeperFixture{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(birth), events: events.NewFakeRecorder(100)}
-
-	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
-		d.Expect(add(scheme)).To(Succeed())
-	}
 
 	write := func(object client.Object) error {
 		if refuse != nil {
@@ -65,7 +60,7 @@ func newKeeperFixture(t *testing.T, refuse func(client.Object) error, objects ..
 		return nil
 	}
 
-	d.client = interceptor.NewClient(fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build(), interceptor.Funcs{
+	d.client = interceptor.NewClient(fake.NewClientBuilder().WithScheme(launch.NewScheme(bootstrapv1.AddToScheme)).WithObjects(objects...).Build(), interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.CreateOption) error {
 			if err := write(object); err != nil {
 				return err
@@ -93,15 +88,19 @@ func clusterC() *clusterv1.Cluster {
 	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c", UID: "uid-now"}}
 }
 
+func (d *keeperFixture) newBundle() *secrets.Bundle {
+	d.t.Helper()
+
+	bundle, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
+	d.Expect(err).NotTo(HaveOccurred())
+
+	return bundle
+}
+
 func (d *keeperFixture) bundle(change ...func(*corev1.Secret)) *corev1.Secret {
 	d.t.Helper()
 
-	contract := version.Newest()
-
-	made, err := secrets.New(machinerysecrets.NewFixedClock(birth), contract, secrets.WithECDSAServiceAccountKey())
-	d.Expect(err).NotTo(HaveOccurred())
-
-	secret, err := secrets.BundleSecret(clusterC(), made, contract)
+	secret, err := secrets.BundleSecret(clusterC(), d.newBundle(), version.Newest())
 	d.Expect(err).NotTo(HaveOccurred())
 
 	for _, each := range change {
@@ -179,8 +178,7 @@ func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 		d := newKeeperFixture(t, nil, machineWithData())
 		d.bundle(earlier)
 
-		_, err := d.keep()
-		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 		d.Expect(d.secret("c-talos").OwnerReferences).To(ConsistOf(referenceTo(clusterC())))
 	})
 }
@@ -195,19 +193,14 @@ func TestLostBundleInUseIsNotRegenerated(t *testing.T) {
 	}{
 		"a machine with bootstrap data":                  {objects: []client.Object{machineWithData()}, want: "Machine w-1 of Cluster c already has bootstrap data"},
 		"data that Cluster API has not taken over yet":   {objects: []client.Object{config, data}, want: "TalosConfig w-1 of Cluster c already has bootstrap data"},
-		"data of a TalosConfig that is gone":             {objects: []client.Object{data}},
+		"data of a TalosConfig that is gone":             {objects: []client.Object{data.DeepCopy()}},
 		"an initialized control plane without a machine": {cluster: initialize, want: "Cluster c is initialized"},
 		"a cluster that is new":                          {},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			objects := make([]client.Object, len(test.objects))
-			for i, object := range test.objects {
-				objects[i], _ = object.DeepCopyObject().(client.Object)
-			}
-
-			d := newKeeperFixture(t, nil, objects...)
+			d := newKeeperFixture(t, nil, test.objects...)
 			cluster := clusterC()
 
 			if test.cluster != nil {
@@ -344,20 +337,10 @@ func TestNoSecretIsWrittenWhileACASecretConflictsWithTheBundle(t *testing.T) {
 			d := newKeeperFixture(t, nil)
 			d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels = nil, nil })
 
-			other, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
-			d.Expect(err).NotTo(HaveOccurred())
-
-			theirs, err := secrets.AuthoritySecrets(clusterC(), other)
-			d.Expect(err).NotTo(HaveOccurred())
-
-			for _, secret := range theirs {
-				if secret.Name == name {
-					d.Expect(d.client.Create(t.Context(), secret)).To(Succeed())
-				}
-			}
+			d.Expect(d.client.Create(t.Context(), others(d)[name])).To(Succeed())
 
 			d.writes = 0
-			_, err = d.keep()
+			_, err := d.keep()
 			d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "secret "+name, `key "tls.`)
 			d.Expect(d.writes).To(BeZero())
 		})

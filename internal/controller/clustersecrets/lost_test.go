@@ -23,14 +23,13 @@ func TestUserBundleIsCopiedForARunningCluster(t *testing.T) {
 	d.Expect(d.client.Create(t.Context(), mine)).To(Succeed())
 
 	d.writes = 0
-	_, err := d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 	d.Expect(d.writes).To(BeZero())
 
 	running := clusterC()
 	initialize(running)
 
-	_, err = d.keeper.Keep(t.Context(), running)
+	_, err := d.keeper.Keep(t.Context(), running)
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.secret("c-talos").Data).To(Equal(mine.Data))
 	d.Expect(d.secret("c-ca").Data).To(Equal(madeOf(d, mine)["c-ca"].Data))

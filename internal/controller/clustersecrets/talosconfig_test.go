@@ -11,12 +11,12 @@ import (
 	. "github.com/onsi/gomega"
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/cert"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // With one reconcile a day for just over a year, the client certificate is renewed twice, and the renewal time is known in advance.
@@ -34,8 +34,7 @@ func TestTalosconfigIsRenewedTwiceAYear(t *testing.T) {
 	for day := range 370 {
 		d.clock.SetTime(birth.AddDate(0, 0, day))
 
-		_, err := d.keep()
-		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 	}
 
 	d.Expect(d.writes).To(Equal(2))
@@ -53,8 +52,7 @@ func TestTalosconfigStaysValidAfterClockJumps(t *testing.T) {
 	} {
 		d.clock.SetTime(at)
 
-		_, err := d.keep()
-		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 		config, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
 		d.Expect(err).NotTo(HaveOccurred())
@@ -80,16 +78,12 @@ func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	secret := d.bundle()
 
-	_, err := d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 	made, _, err := secrets.FromSecret(d.secret("c-talos"), machinerysecrets.NewFixedClock(birth))
 	d.Expect(err).NotTo(HaveOccurred())
 
-	other, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
-	d.Expect(err).NotTo(HaveOccurred())
-
-	made.Certs.OS = other.Certs.OS
+	made.Certs.OS = d.newBundle().Certs.OS
 	secret.Data[secrets.BundleKey], err = secrets.Encode(made)
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
@@ -97,33 +91,24 @@ func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	working := d.secret("c-talosconfig").Data[secrets.TalosconfigKey]
 
 	d.writes = 0
-	_, err = d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 	d.Expect(d.writes).To(Equal(1))
 	d.Expect(<-d.events.Events).To(ContainSubstring("certificate authority"))
 
 	// The nodes may still have the previous CA, if the bundle was restored from a backup. A later renewal keeps its talosconfig too.
 	d.clock.SetTime(birth.Add(talosconfigLifetime * 3 / 4))
-	_, err = d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 	d.Expect(d.writes).To(Equal(2))
 	d.Expect(d.secret("c-talosconfig").Data).To(HaveKeyWithValue(secrets.PreviousTalosconfigKey, working))
 }
 
 func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
-	d := newKeeperFixture(t, nil)
-	d.bundle()
-
-	_, err := d.keep()
-	d.Expect(err).NotTo(HaveOccurred())
-
-	secret := d.secret("c-talosconfig")
-	secret.Immutable = new(true)
-	d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
+	d := settled(t)
+	d.change("c-talosconfig", func(secret *corev1.Secret) { secret.Immutable = new(true) })
 	d.clock.SetTime(birth.Add(talosconfigLifetime * 3 / 4))
 
 	d.writes = 0
-	_, err = d.keep()
+	_, err := d.keep()
 	d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "secret c-talosconfig", "immutable", "delete it")
 	d.Expect(d.writes).To(BeZero())
 }
@@ -173,8 +158,7 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 		d.writes = 0
 
 		for range 3 {
-			_, err := d.keep()
-			d.Expect(err).NotTo(HaveOccurred())
+			d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 		}
 
 		d.Expect(d.writes).To(Equal(writes))

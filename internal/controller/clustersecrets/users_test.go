@@ -5,10 +5,11 @@ package clustersecrets
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
@@ -50,9 +51,7 @@ func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, firstUser("c", test.machines, test.pools)); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, firstUser("c", test.machines, test.pools))
 		})
 	}
 }

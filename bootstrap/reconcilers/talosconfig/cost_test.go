@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosconfig_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// Each patch is reconciled at most twice per batching delay, not once per change: once to start the wait, and once to compute its status.
+func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
+	// The many renders would delay the status updates that other tests wait for.
+	w := newWorldAlone(t)
+	w.bundle()
+	w.cluster()
+	w.create(clusterConfigYAML)
+
+	patches, machines := tier.Pick(5, 20), tier.Pick(15, 30)
+
+	var running []string
+
+	for i := range patches {
+		w.create(strings.NewReplacer("name: sysctls", fmt.Sprint("name: p", i), "vm.max_map_count", fmt.Sprint("kernel.x", i)).Replace(patchYAML))
+		running = append(running, fmt.Sprintf(`{"kind":"TalosConfigPatch","name":"p%d","generation":1,"layer":"Cluster"}`, i))
+	}
+
+	changeEachMachine := func(applied int, change func(name string)) {
+		began, logged := time.Now(), logs.size()
+
+		for i := range machines {
+			change(fmt.Sprint("w-", i))
+		}
+
+		for i := range patches {
+			w.counts(fmt.Sprint("p", i), int32(machines), int32(applied))
+		}
+
+		reconciles := func(kind string) int {
+			return occurrences(logs.lines(logged), `"Reconciling"`, " "+kind+`="`+w.namespace+"/")
+		}
+		ofPatches, ofConfig, limit := reconciles("TalosConfigPatch"), reconciles("TalosClusterConfig"), 2*(int(time.Since(began)/settle)+2)
+		w.Expect(ofPatches).To(And(BeNumerically(">=", patches), BeNumerically("<=", patches*limit)))
+		w.Expect(ofConfig).To(BeNumerically("<=", limit))
+	}
+
+	w.rests()
+	changeEachMachine(0, w.machineOf)
+	changeEachMachine(machines, func(name string) {
+		machine := &clusterv1.Machine{}
+		w.change(machine, name, func() {
+			metav1.SetMetaDataAnnotation(&machine.ObjectMeta, bootstrapv1.RunningInputsAnnotation, "["+strings.Join(running, ",")+"]")
+		})
+	})
+
+	since, patch := w.rests(), &bootstrapv1.TalosConfigPatch{}
+	w.change(patch, "p0", func() { patch.Spec.Documents[0].SysctlConfig.Params["kernel.x0"] = "2" })
+	w.counts("p0", int32(machines), 0)
+	w.rests()
+	w.Expect(occurrences(since(), "PATCH talosconfigpatches")).To(Equal(1), "the status of the others is unchanged")
+}
+
+// Many Clusters share one TalosClusterConfig. When one Cluster's Secret changes, the manager must not check the other Clusters again.
+func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
+	const clusters = 10
+
+	w := newWorld(t)
+	bundle := w.otherBundle()
+
+	for i := range clusters {
+		name, owner := fmt.Sprint("c-", i), &clusterv1.Cluster{}
+		w.create(strings.ReplaceAll(clusterYAML, "name: c", "name: "+name))
+		w.get(owner, name)
+
+		secret, err := secrets.BundleSecret(owner, bundle, version.Newest())
+		w.Expect(err).NotTo(HaveOccurred())
+		w.Expect(admin.Create(t.Context(), secret)).To(Succeed())
+		w.seen(secret)
+	}
+
+	w.create(strings.Replace(clusterConfigYAML, "clusterName: c", "clusterSelector: {}", 1))
+	w.reports("c", bundleOK, "True", "Available")
+
+	since := w.rests()
+	w.Expect(occurrences(traffic.in(w.namespace), "GET secrets/")).To(BeNumerically("<=", 2*clusters))
+
+	for _, step := range []struct{ content, status, reason string }{{"nonsense", "False", "Invalid"}, {encode(w, bundle), "True", "Available"}} {
+		secret := &corev1.Secret{}
+		w.change(secret, "c-0-talos", func() { secret.Data[secrets.BundleKey] = []byte(step.content) })
+		w.reports("c", bundleOK, step.status, step.reason)
+
+		// When the manager's caches disagree about a Secret, it reads only that Secret from the API server.
+		next := w.rests()
+		w.Expect(occurrences(since(), "GET secrets/")).To(BeNumerically("<=", 2))
+		w.Expect(occurrences(since(), "PATCH talosclusterconfigs")).To(Equal(1))
+
+		since = next
+	}
+}
