@@ -5,7 +5,6 @@ package operations_test
 import (
 	"context"
 	"net/http"
-	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -51,9 +50,9 @@ func isReconciled(ctx context.Context, g Gomega, object client.Object) bool {
 func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testing.T) {
 	g := NewWithT(t)
 	user, namespace := installation.ControlPlane.User(), installation.ControlPlane.Namespace
-	elect := []string{"--leader-elect", "--leader-elect-namespace=" + namespace, "--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms"}
+	flags := []string{"--leader-elect", "--leader-elect-namespace=" + namespace, "--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms"}
 
-	first := startControlPlane(t, "controlplane-first", user, elect...)
+	first := startControlPlane(t, "controlplane-first", user, flags...)
 	scraper := newScraper(t)
 
 	reconciled := func(object client.Object) {
@@ -66,7 +65,7 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 	g.Expect(first.get("https://", "/metrics", nil).Code).To(Or(Equal(http.StatusUnauthorized), Equal(http.StatusForbidden)))
 
 	// Simulate a node failure: kill the leader, so that another manager takes over.
-	second := startControlPlane(t, "controlplane-second", user, elect...)
+	second := startControlPlane(t, "controlplane-second", user, flags...)
 	g.Expect(first.Kill()).To(Succeed())
 	reconciled(createControlPlane(t, "controlplanes", nil))
 	g.Expect(second.Stop()).To(Succeed())
@@ -77,47 +76,21 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 	granted, faults := permissions.Granted(controlPlane.Others, installation.ControlPlane.Account)
 	g.Expect(faults).To(BeEmpty(), "no wildcard")
 
-	var lacking, unused []string
-
-	for _, fault := range permissions.Compare(granted, requests) {
-		if strings.HasPrefix(fault, "missing: ") {
-			lacking = append(lacking, fault)
-		} else {
-			unused = append(unused, fault)
-		}
-	}
-
-	g.Expect(lacking).To(BeEmpty())
-
 	// Check for unused RBAC permissions only among those for leader election and metrics authentication. The tests in
 	// test/integration/controlplane cover the permissions for managing machines.
-	for _, fault := range unused {
+	for _, fault := range permissions.Compare(granted, requests) {
+		g.Expect(fault).NotTo(HavePrefix("missing: "))
 		g.Expect(fault).NotTo(Or(ContainSubstring("authentication.k8s.io"), ContainSubstring("authorization.k8s.io"), ContainSubstring("in namespace "+namespace)))
 	}
 }
 
 // contract: a manager with --namespace reconciles only that namespace, and one with --watch-filter only labeled objects.
 func TestControlPlaneManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
-	const account = "namespaced-controlplane-manager"
-
 	g := NewWithT(t)
-
-	overlay, err := installation.Build(t.Context(), root, "config/controlplane/namespaced")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
-
-	// Bind the namespaced overlay's roles to a separate ServiceAccount, because the default one already has cluster-wide permissions.
-	bindings := installation.RBACObjects(overlay)
-	for _, component := range bindings {
-		rename(g, component, account)
-	}
-
 	labelled := map[string]string{"cluster.x-k8s.io/watch-filter": "mine"}
 	mine, theirs := createControlPlane(t, exampleNamespace, labelled), createControlPlane(t, exampleNamespace, nil)
 	elsewhere := createControlPlane(t, "controlplanes", labelled)
-	g.Expect(cluster.Apply(t.Context(), bindings...)).To(Succeed())
-
-	user := "system:serviceaccount:" + installation.ControlPlane.Namespace + ":" + account
+	user := installNamespaced(t, installation.ControlPlane)
 	m := startControlPlane(t, "controlplane-namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
 	g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, mine) }, waitTimeout, interval).Should(BeTrue())
@@ -126,16 +99,5 @@ func TestControlPlaneManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(isReconciled(t.Context(), g, theirs)).To(BeFalse())
 	g.Expect(isReconciled(t.Context(), g, elsewhere)).To(BeFalse())
 	g.Expect(m.Stop()).To(Succeed())
-
-	requests, err := cluster.Requests(user)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(requests).NotTo(BeEmpty())
-
-	for _, request := range requests {
-		g.Expect(request.Forbidden()).To(BeFalse(), "%s %s", request.Verb, request.URI)
-
-		if request.Resource != "" && request.Resource != "customresourcedefinitions" {
-			g.Expect(request.Namespace).To(Equal(exampleNamespace), "%s %s", request.Verb, request.URI)
-		}
-	}
+	expectOnlyNamespacedRequests(g, user, "customresourcedefinitions")
 }

@@ -11,55 +11,43 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/harness"
-	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
 // An installation creates CRDs and managers at once. A manager that starts first waits for each CRD, in any order, instead of exiting into
 // a crash loop backoff.
 func TestManagerWaitsForItsCRDs(t *testing.T) {
-	for provider, installed := range map[string]struct {
-		program    string
-		components installation.Components
-	}{
-		"bootstrap":    {program, components},
-		"controlplane": {controlPlaneProgram, controlPlane},
-	} {
-		t.Run(provider, func(t *testing.T) {
-			t.Parallel()
+	g, empty := NewWithT(t), harness.ForTest(t, harness.Options{})
 
-			g := NewWithT(t)
+	var managers []*harness.Provider
 
-			empty, err := harness.StartManagementCluster(t.Context(), harness.Options{})
-			g.Expect(err).NotTo(HaveOccurred())
-			t.Cleanup(func() { g.Expect(empty.Stop()).To(Succeed()) })
+	for name, binary := range map[string]string{"bootstrap": program, "controlplane": controlPlaneProgram} {
+		webhooks, err := empty.NewWebhookServer()
+		g.Expect(err).NotTo(HaveOccurred())
 
-			webhooks, err := empty.NewWebhookServer()
-			g.Expect(err).NotTo(HaveOccurred())
-
-			manager, err := empty.StartProvider(t.Context(), harness.ProviderOptions{
-				Name: provider, Program: installed.program, Kubeconfig: empty.KubeconfigPath(), Webhooks: webhooks, Unready: true,
-			})
-			g.Expect(err).NotTo(HaveOccurred())
-
-			crds, err := installed.components.Definitions(t.Context())
-			g.Expect(err).NotTo(HaveOccurred())
-
-			// Install the provider's CRDs first, in reverse order.
-			for _, crd := range slices.Backward(crds) {
-				crd.ResourceVersion = "" // from another cluster
-				g.Expect(empty.InstallCRDs(t.Context(), crd)).To(Succeed())
-				g.Consistently(manager.Done(), 2*interval, interval).ShouldNot(BeClosed(), "without what comes after %s", crd.Name)
-			}
-
-			g.Eventually(func() (int, error) {
-				response, err := http.Get(manager.HealthURL + "/readyz")
-				if err != nil {
-					return 0, err
-				}
-
-				return response.StatusCode, response.Body.Close()
-			}, waitTimeout, time.Second/4).Should(Equal(http.StatusOK))
-			g.Expect(manager.Stop()).To(Succeed())
+		manager, err := empty.StartProvider(t.Context(), harness.ProviderOptions{
+			Name: name, Program: binary, Kubeconfig: empty.KubeconfigPath(), Webhooks: webhooks, Unready: true,
 		})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		managers = append(managers, manager)
+	}
+
+	crds, err := components.Definitions(t.Context())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	// Install the providers' CRDs first, in reverse order.
+	for _, crd := range slices.Backward(append(crds, controlPlane.CRDs...)) {
+		crd = crd.DeepCopy()
+		crd.ResourceVersion = "" // from another cluster
+		g.Expect(empty.InstallCRDs(t.Context(), crd)).To(Succeed())
+
+		for _, manager := range managers {
+			g.Consistently(manager.Done(), interval, interval).ShouldNot(BeClosed(), "without what comes after %s", crd.Name)
+		}
+	}
+
+	for _, manager := range managers {
+		g.Eventually(http.Get, waitTimeout, time.Second/4).WithArguments(manager.HealthURL + "/readyz").Should(HaveHTTPStatus(http.StatusOK))
+		g.Expect(manager.Stop()).To(Succeed())
 	}
 }

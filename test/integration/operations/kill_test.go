@@ -17,12 +17,11 @@ import (
 // A manager is killed while it creates a cluster's Secrets. The next manager derives the missing ones from the existing secrets bundle, and
 // every machine's config uses that bundle.
 func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing.T) {
-	tier.OnlyLong(t)
+	names := append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...)
 
-	for _, last := range append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...) {
+	for _, last := range tier.Pick(names[:1], names) {
 		t.Run(last, func(t *testing.T) {
-			w := newTenant(t, "killed-after-"+last)
-			w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
+			w := newTenant(t, "killed-after-"+last).withRegistry()
 
 			first := start(t, "first-"+last, managerUser, "--leader-elect=false", "--insecure-diagnostics")
 			w.machine("w-1")

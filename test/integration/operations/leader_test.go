@@ -11,16 +11,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
+// elect are the flags for a quick leader election.
+var elect = []string{
+	"--leader-elect", "--leader-elect-namespace=" + systemNamespace, "--insecure-diagnostics",
+	"--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms",
+}
+
 // One of two managers reconciles, and both serve webhooks. The other takes over when the leader dies, and a terminated leader releases its
 // lease first.
 func TestStandbyManagerTakesOverFromTheLeader(t *testing.T) {
-	w := newTenant(t, "leaders")
-	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
-
-	elect := []string{
-		"--leader-elect", "--leader-elect-namespace=" + systemNamespace, "--insecure-diagnostics",
-		"--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms",
-	}
+	w := newTenant(t, "leaders").withRegistry()
 	first := start(t, "first", managerUser, elect...)
 	w.Eventually(first.leads).Should(BeTrue())
 

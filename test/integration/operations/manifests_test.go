@@ -52,7 +52,7 @@ func TestShippedPodMonitorMatchesTheManagerPods(t *testing.T) {
 		To(HaveField("Annotations", HaveKeyWithValue("kubernetes.io/service-account.name", prometheus)))
 
 	for job, provider := range map[string]installation.Components{"bootstrap-ichor": components, "control-plane-ichor": controlPlane} {
-		deployment := deploymentOf(g, provider)
+		deployment := deploymentOf(g, provider.Others)
 		pod := deployment.Spec.Template
 
 		g.Expect(monitor.NamespaceSelector.MatchNames).To(ContainElement(deployment.Namespace))
@@ -74,7 +74,7 @@ func TestShippedPodMonitorMatchesTheManagerPods(t *testing.T) {
 // The Pod needs an fsGroup, because the snapshot volume would otherwise belong to root and the manager could not write to it.
 func TestManagerPodHasAnFSGroupForTheEtcdSnapshotVolume(t *testing.T) {
 	g := NewWithT(t)
-	pod := deploymentOf(g, controlPlane).Spec.Template.Spec
+	pod := deploymentOf(g, controlPlane.Others).Spec.Template.Spec
 
 	g.Expect(pod.SecurityContext.FSGroup).To(HaveValue(Equal(*pod.Containers[0].SecurityContext.RunAsGroup)))
 }
@@ -92,10 +92,10 @@ func TestRuntimeExtensionConfigSelectsOnlyLabeledNamespaces(t *testing.T) {
 	g.Expect(selector.Matches(labels.Set{"controlplane.ichor.maesh.dev/in-place-updates": "Enabled"})).To(BeTrue())
 }
 
-func deploymentOf(g Gomega, provider installation.Components) *appsv1.Deployment {
+func deploymentOf(g Gomega, objects []*unstructured.Unstructured) *appsv1.Deployment {
 	var found []*appsv1.Deployment
 
-	for _, object := range provider.Others {
+	for _, object := range objects {
 		if object.GetKind() == "Deployment" {
 			found = append(found, &appsv1.Deployment{})
 			g.Expect(runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, found[len(found)-1])).To(Succeed())

@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -52,6 +51,14 @@ func newTenant(t *testing.T, namespace string) *tenant {
 	before := owner.DeepCopy()
 	owner.Status.Initialization.InfrastructureProvisioned = new(true)
 	w.Expect(admin.Status().Patch(t.Context(), owner, client.MergeFrom(before))).To(Succeed())
+
+	return w
+}
+
+// withRegistry creates the Secret of the cluster's registry.
+func (w *tenant) withRegistry() *tenant {
+	w.t.Helper()
+	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
 
 	return w
 }
@@ -142,10 +149,7 @@ func (w *tenant) ready(name string) *corev1.Secret {
 	w.t.Helper()
 
 	config := &bootstrapv1.TalosConfig{}
-	w.Eventually(func(g Gomega) {
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, config)).To(Succeed())
-		g.Expect(conditions.IsTrue(config, bootstrapv1.TalosConfigReadyCondition)).To(BeTrue(), "%v", config.Status.Conditions)
-	}).Should(Succeed())
+	w.awaitCondition(config, name, "Ready", "Ready")
 
 	secret := &corev1.Secret{}
 	w.get(secret, config.Status.DataSecretName)
@@ -153,18 +157,30 @@ func (w *tenant) ready(name string) *corev1.Secret {
 	return secret
 }
 
+// awaitCondition waits until the condition of an object has the reason and a message with all the strings.
+func (w *tenant) awaitCondition(object client.Object, name, conditionType, reason string, texts ...string) {
+	w.t.Helper()
+
+	status := Equal(metav1.ConditionTrue)
+	if reason != "Ready" {
+		status = Not(status)
+	}
+
+	fields := And(HaveField("Type", conditionType), HaveField("Status", status), HaveField("Reason", reason))
+
+	for _, text := range texts {
+		fields = And(fields, HaveField("Message", ContainSubstring(text)))
+	}
+
+	w.Eventually(func() (client.Object, error) {
+		return object, admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object)
+	}).Should(HaveField("Status.Conditions", ContainElement(fields)))
+}
+
 // faulty waits until rendering fails with the given reason and text.
 func (w *tenant) faulty(name, reason, words string) {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		config := &bootstrapv1.TalosConfig{}
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, config)).To(Succeed())
-
-		condition := conditions.Get(config, bootstrapv1.TalosConfigConfigRenderedCondition)
-		g.Expect(condition).NotTo(BeNil())
-		g.Expect(condition.Reason).To(Equal(reason))
-		g.Expect(condition.Message).To(ContainSubstring(words))
-	}).Should(Succeed())
+	w.awaitCondition(&bootstrapv1.TalosConfig{}, name, bootstrapv1.TalosConfigConfigRenderedCondition, reason, words)
 }
 
 // untouched checks that no manager has written the TalosConfig or its Secret.

@@ -10,13 +10,10 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
-	"github.com/onsi/gomega/types"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -28,12 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-const (
-	managerRole = "ichor-bootstrap-manager-role"
-
-	// goesOn is how long the manager may take to resume after an RBAC permission is restored: one minute to retry, plus time for the work.
-	goesOn = 2 * time.Minute
-)
+const managerRole = "ichor-bootstrap-manager-role"
 
 // take removes verbs on a resource from the manager's ClusterRole, and returns a function that restores them.
 func (w *tenant) take(resource string, verbs ...string) (give func()) {
@@ -80,55 +72,30 @@ func (w *tenant) take(resource string, verbs ...string) (give func()) {
 	return give
 }
 
-// awaitCondition waits until the condition of an object has the reason and the message.
-func awaitCondition[T conditions.Getter](w *tenant, object T, name, conditionType, reason string, message ...types.GomegaMatcher) {
+// steady checks that no object is written while the manager keeps retrying. Each must have been read before.
+func (w *tenant) steady(objects ...client.Object) {
 	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, any(object).(client.Object))).To(Succeed())
 
-		condition := conditions.Get(object, conditionType)
-		g.Expect(condition).NotTo(BeNil())
-		g.Expect(condition.Status).NotTo(Equal(metav1.ConditionTrue), "%s", condition.Message)
-		g.Expect(condition.Reason).To(Equal(reason), "%s", condition.Message)
-		g.Expect(condition.Message).To(And(message...))
-	}).WithTimeout(goesOn).Should(Succeed())
-}
+	versions := func() (all []string) {
+		for _, object := range objects {
+			w.get(object, object.GetName())
+			all = append(all, object.GetResourceVersion())
+		}
 
-// isReady waits until an object is ready.
-func isReady[T conditions.Getter](w *tenant, object T, name string) {
-	w.t.Helper()
-	w.Eventually(func(g Gomega) {
-		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, any(object).(client.Object))).To(Succeed())
-		g.Expect(conditions.IsTrue(object, bootstrapv1.TalosConfigReadyCondition)).To(BeTrue(), "%v", object.GetConditions())
-	}).WithTimeout(goesOn).Should(Succeed())
-}
+		return all
+	}
 
-// steady checks that the object is not written while the manager keeps retrying.
-func (w *tenant) steady(object client.Object, name string) {
-	w.t.Helper()
-	w.get(object, name)
-
-	before := object.GetResourceVersion()
-	w.Consistently(func() string {
-		w.get(object, name)
-
-		return object.GetResourceVersion()
-	}, "5s", "200ms").Should(Equal(before), "%T %s is written for each try", object, name)
+	w.Consistently(versions, tier.Pick("3s", "5s"), "200ms").Should(Equal(versions()), "an object is written for each try")
 }
 
 // The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is restored. Machines that
 // have their config are unaffected.
 func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
-	tier.OnlyLong(t)
-
-	w := newTenant(t, "permissions")
-	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
+	w := newTenant(t, "permissions").withRegistry()
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
 	w.create(builder.References("c", "storage"))
 
-	// Keep the production rate limits: at most one reconcile per object per second, with exponential backoff.
-	m := startWith(t, nil, "permissions", managerUser, "--leader-elect=false", "--insecure-diagnostics")
-	w.machine("w-1")
+	m := w.startWithoutLists()
 	before := w.ready("w-1")
 	w.pool("pool")
 	w.ready("pool")
@@ -158,6 +125,26 @@ func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w.Expect(m.Stop()).To(Succeed())
 }
 
+// startWithoutLists checks that a manager that may not list a kind logs that kind, acts on nothing, and exits if the wait times out. It
+// returns a manager that has just been given the permission, with Machine w-1 waiting.
+func (w *tenant) startWithoutLists() *manager {
+	give := w.take("secrets", "list", "watch")
+	w.ends()
+
+	// Keep the production rate limits: at most one reconcile per object per second, with exponential backoff.
+	m := startWith(w.t, nil, "permissions", managerUser, "--leader-elect=false", "--insecure-diagnostics")
+	w.machine("w-1")
+
+	w.Eventually(m.Log).Should(And(ContainSubstring("Failed to watch"), ContainSubstring("cannot list resource")))
+	w.Consistently(func() error {
+		return admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "w-1"}, &corev1.Secret{})
+	}, "3s", "200ms").Should(MatchError(ContainSubstring("not found")))
+
+	give()
+
+	return m
+}
+
 const mayNotRead = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
 
 func (w *tenant) withoutReads() {
@@ -167,41 +154,40 @@ func (w *tenant) withoutReads() {
 	w.secret("registry", map[string]string{"password": "hunter3-hunter3"})
 	w.machine("w-2")
 
-	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-2", "DataSecretAvailable", "NotAvailable", ContainSubstring(mayNotRead))
-	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-2", "Ready", "NotReady", ContainSubstring(mayNotRead))
-	awaitCondition(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed", ContainSubstring(mayNotRead))
-	awaitCondition(w, &bootstrapv1.TalosClusterConfig{}, "c", "Ready", "NotRead", ContainSubstring(mayNotRead))
-	awaitCondition(w, &bootstrapv1.TalosClusterConfig{}, "c", "RegistriesResolved", "NotRead", ContainSubstring(mayNotRead))
-	awaitCondition(w, &bootstrapv1.TalosConfigPatch{}, "references", "Valid", "NotRead", ContainSubstring("is not allowed to read Secret"))
-	w.steady(&bootstrapv1.TalosConfig{}, "w-2")
-	w.steady(&bootstrapv1.TalosConfig{}, "pool")
-	w.steady(&bootstrapv1.TalosClusterConfig{}, "c")
+	machine, pool, config := &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosClusterConfig{}
+
+	w.awaitCondition(machine, "w-2", "DataSecretAvailable", "NotAvailable", mayNotRead)
+	w.awaitCondition(machine, "w-2", "Ready", "NotReady", mayNotRead)
+	w.awaitCondition(pool, "pool", "ConfigRendered", "RenderFailed", mayNotRead)
+	w.awaitCondition(config, "c", "Ready", "NotRead", mayNotRead)
+	w.awaitCondition(config, "c", "RegistriesResolved", "NotRead", mayNotRead)
+	w.awaitCondition(&bootstrapv1.TalosConfigPatch{}, "references", "Valid", "NotRead", "is not allowed to read Secret")
+	w.steady(machine, pool, config)
 
 	give()
-	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter3-hunter3"))
-	isReady(w, &bootstrapv1.TalosConfig{}, "w-2")
-	isReady(w, &bootstrapv1.TalosClusterConfig{}, "c")
-	isReady(w, &bootstrapv1.TalosConfigPatch{}, "references")
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter3-hunter3"))
+	w.awaitCondition(machine, "w-2", "Ready", "Ready")
+	w.awaitCondition(config, "c", "Ready", "Ready")
+	w.awaitCondition(&bootstrapv1.TalosConfigPatch{}, "references", "Ready", "Ready")
 }
 
 func (w *tenant) withoutCreates() {
-	give := w.take("secrets", "create")
+	give, machine := w.take("secrets", "create"), &bootstrapv1.TalosConfig{}
 	w.machine("w-3")
-	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-3", "DataSecretAvailable", "NotAvailable", ContainSubstring("The API server rejected Secret w-3"), ContainSubstring("cannot create resource"))
-	w.steady(&bootstrapv1.TalosConfig{}, "w-3")
+	w.awaitCondition(machine, "w-3", "DataSecretAvailable", "NotAvailable", "The API server rejected Secret w-3", "cannot create resource")
+	w.steady(machine)
 	give()
-	isReady(w, &bootstrapv1.TalosConfig{}, "w-3")
+	w.awaitCondition(machine, "w-3", "Ready", "Ready")
 }
 
 func (w *tenant) withoutPatches() {
-	give := w.take("secrets", "patch")
+	give, pool := w.take("secrets", "patch"), &bootstrapv1.TalosConfig{}
 	w.secret("registry", map[string]string{"password": "hunter4-hunter4"})
-	awaitCondition(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed",
-		ContainSubstring("The API server rejected the update of Secret pool: Forbidden"), ContainSubstring("missing RBAC permissions"))
-	w.steady(&bootstrapv1.TalosConfig{}, "pool")
+	w.awaitCondition(pool, "pool", "ConfigRendered", "RenderFailed", "The API server rejected the update of Secret pool: Forbidden", "missing RBAC permissions")
+	w.steady(pool)
 	give()
-	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter4-hunter4"))
-	isReady(w, &bootstrapv1.TalosConfig{}, "pool")
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter4-hunter4"))
+	w.awaitCondition(pool, "pool", "Ready", "Ready")
 }
 
 func (w *tenant) withoutStatus() {
@@ -213,7 +199,7 @@ func (w *tenant) withoutStatus() {
 	w.get(config, "w-4")
 	w.Expect(config.Status.Conditions).To(BeEmpty())
 	give()
-	isReady(w, config, "w-4")
+	w.awaitCondition(config, "w-4", "Ready", "Ready")
 	w.Expect(eventsOf(w)).To(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)), "it is reported once")
 }
 
@@ -231,30 +217,7 @@ func (w *tenant) withoutTheRest() {
 	w.ready("w-6")
 	give()
 	w.secret("registry", map[string]string{"password": "hunter6-hunter6"})
-	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter6-hunter6"))
-}
-
-// A manager that may not list a kind logs that kind, acts on nothing, and starts once it gets the permission. It exits if the wait times
-// out.
-func TestManagerWaitsForMissingListPermission(t *testing.T) {
-	tier.OnlyLong(t)
-
-	w := newTenant(t, "startless")
-	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
-
-	give := w.take("secrets", "list", "watch")
-	w.ends()
-
-	m := startWith(t, nil, "startless", managerUser, "--leader-elect=false", "--insecure-diagnostics")
-	w.machine("w-1")
-	w.Eventually(m.Log).Should(And(ContainSubstring("Failed to watch"), ContainSubstring("cannot list resource")))
-	w.Consistently(func() error {
-		return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "w-1"}, &corev1.Secret{})
-	}, "3s", "200ms").Should(MatchError(ContainSubstring("not found")))
-
-	give()
-	w.ready("w-1")
-	w.Expect(m.Stop()).To(Succeed())
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter6-hunter6"))
 }
 
 // ends runs an in-process manager with a short cache sync timeout, and checks that it exits. The manager's error names the first kind whose
@@ -275,11 +238,11 @@ func (w *tenant) ends() {
 	options.Diagnostics.TLSMinVersion = "VersionTLS12"
 
 	mgr, err := setup.NewManager(w.t.Context(), config, options, func(o *ctrl.Options) {
-		o.Controller.CacheSyncTimeout, o.Controller.SkipNameValidation = 5*time.Second, new(true)
+		o.Controller.CacheSyncTimeout, o.Controller.SkipNameValidation = 2*time.Second, new(true)
 	})
 	w.Expect(err).NotTo(HaveOccurred())
 
-	ctx, cancel := context.WithTimeout(w.t.Context(), goesOn)
+	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
 	defer cancel()
 
 	err = mgr.Start(ctx)
@@ -289,15 +252,7 @@ func (w *tenant) ends() {
 
 // The leader logs why it exits, and the next manager takes over.
 func TestLeaderExitsWhenItCannotRenewItsLease(t *testing.T) {
-	tier.OnlyLong(t)
-
-	w := newTenant(t, "leases")
-	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
-
-	elect := []string{
-		"--leader-elect", "--leader-elect-namespace=" + systemNamespace, "--insecure-diagnostics",
-		"--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms",
-	}
+	w := newTenant(t, "leases").withRegistry()
 	first := start(t, "leases-first", managerUser, elect...)
 	w.Eventually(first.leads).Should(BeTrue())
 

@@ -20,26 +20,9 @@ const exampleNamespace = "my-clusters"
 //
 // contract: a manager with --namespace reconciles only that namespace, and one with --watch-filter only labeled objects.
 func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
-	const account = "namespaced-manager"
-
 	g := NewWithT(t)
-
-	overlay, err := installation.Build(t.Context(), root, "config/bootstrap/namespaced")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
-
-	// Bind the namespaced overlay's roles to a separate ServiceAccount, because the default one already has cluster-wide permissions.
-	bindings := installation.RBACObjects(overlay)
-	for _, component := range bindings {
-		rename(g, component, account)
-	}
-
-	w, elsewhere := newTenant(t, exampleNamespace), newTenant(t, "elsewhere")
-	g.Expect(cluster.Apply(t.Context(), bindings...)).To(Succeed())
-
-	for _, each := range []*tenant{w, elsewhere} {
-		each.secret("registry", map[string]string{"password": "hunter2-hunter2"})
-	}
+	w, elsewhere := newTenant(t, exampleNamespace).withRegistry(), newTenant(t, "elsewhere").withRegistry()
+	user := installNamespaced(t, installation.Bootstrap)
 
 	elsewhere.machine("labelled", labelled(clusterv1.WatchLabel, "mine"))
 	w.machine("unlabelled")
@@ -47,7 +30,6 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 
 	// Run with Cluster API's default feature gates, as in production. Some of those features track what the cache has seen, which must also
 	// work if the cache covers only one namespace.
-	user := "system:serviceaccount:" + systemNamespace + ":" + account
 	m := startWith(t, nil, "namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
 	// The manager completes all its work, and its first write does not block later ones.
@@ -67,6 +49,33 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(m.metrics()).NotTo(MatchRegexp(`(?m)^controller_runtime_reconcile_errors_total{controller="\w+"} [1-9]`))
 	g.Expect(m.Stop()).To(Succeed())
 
+	expectOnlyNamespacedRequests(g, user)
+}
+
+// installNamespaced binds the roles of a provider's namespaced overlay to a separate ServiceAccount, because the default one already has
+// cluster-wide permissions. It returns that account's user name.
+func installNamespaced(t *testing.T, provider installation.Provider) string {
+	t.Helper()
+
+	g, account := NewWithT(t), "namespaced-"+provider.Namespace
+
+	overlay, err := installation.Build(t.Context(), root, provider.Directory+"/namespaced")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(deploymentOf(g, overlay).Spec.Template.Spec.Containers).
+		To(ConsistOf(HaveField("Args", ContainElement("--namespace="+exampleNamespace))))
+
+	bindings := installation.RBACObjects(overlay)
+	for _, component := range bindings {
+		rename(g, component, account)
+	}
+
+	g.Expect(cluster.Apply(t.Context(), bindings...)).To(Succeed())
+
+	return "system:serviceaccount:" + provider.Namespace + ":" + account
+}
+
+// expectOnlyNamespacedRequests checks that no request was forbidden, and that all were for exampleNamespace or a cluster-wide resource.
+func expectOnlyNamespacedRequests(g *WithT, user string, clusterWide ...string) {
 	requests, err := cluster.Requests(user)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(requests).NotTo(BeEmpty())
@@ -74,7 +83,7 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	for _, request := range requests {
 		g.Expect(request.Forbidden()).To(BeFalse(), "%s %s", request.Verb, request.URI)
 
-		if request.Resource != "" {
+		if request.Resource != "" && !slices.Contains(clusterWide, request.Resource) {
 			g.Expect(request.Namespace).To(Equal(exampleNamespace), "%s %s", request.Verb, request.URI)
 		}
 	}
@@ -101,18 +110,4 @@ func rename(g *WithT, component *unstructured.Unstructured, account string) {
 
 	g.Expect(unstructured.SetNestedSlice(component.Object, subjects, "subjects")).To(Succeed())
 	component.SetName(account + "-" + component.GetName())
-}
-
-func argsOf(g *WithT, components []*unstructured.Unstructured) []string {
-	at := slices.IndexFunc(components, func(c *unstructured.Unstructured) bool { return c.GetKind() == "Deployment" })
-	g.Expect(at).NotTo(Equal(-1))
-
-	containers, _, err := unstructured.NestedSlice(components[at].Object, "spec", "template", "spec", "containers")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(containers).To(HaveLen(1))
-
-	args, _, err := unstructured.NestedStringSlice(containers[0].(map[string]any), "args")
-	g.Expect(err).NotTo(HaveOccurred())
-
-	return args
 }
