@@ -20,18 +20,24 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/pruning"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // maxCRDBytes is the size limit for a served CRD: what client-side kubectl apply can store in an annotation.
 const maxCRDBytes = 262144
 
-func moduleDir(t *testing.T, module ...string) string {
+// repository is the root of this module.
+var repository = filepath.Join("..", "..", "..")
+
+func moduleDir(t *testing.T, module string) string {
 	t.Helper()
 
-	out, err := exec.CommandContext(t.Context(), "go", append([]string{"list", "-m", "-f", "{{.Dir}}"}, module...)...).Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
 		t.Fatalf("find module %v: %v", module, err)
 	}
@@ -43,25 +49,19 @@ func moduleDir(t *testing.T, module ...string) string {
 func makeCRD(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 	t.Helper()
 
-	root := moduleDir(t)
-
 	cmd := exec.CommandContext(t.Context(), "go", "tool", "-modfile="+filepath.Join("internal", "tools", "tools.mod"),
 		"controller-gen", "crd", "paths=./internal/codegen/acceptance/testdata/patch", "output:stdout")
-	cmd.Dir = root
+	cmd.Dir = repository
 
 	var stderr strings.Builder
 
 	cmd.Stderr = &stderr
 
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("controller-gen: %v\n%s", err, stderr.String())
-	}
+	check.NoError(t, err, stderr.String())
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}
-	if err := yaml.UnmarshalStrict(out, crd); err != nil {
-		t.Fatalf("controller-gen's output: %v", err)
-	}
+	check.NoError(t, yaml.UnmarshalStrict(out, crd))
 
 	return crd
 }
@@ -83,18 +83,14 @@ func patchCRD(t *testing.T) *apiextensions.CustomResourceDefinition {
 		crd := makeCRD(t)
 
 		raw, err := json.Marshal(crd)
-		if err != nil {
-			t.Fatalf("encode the CRD: %v", err)
-		}
+		check.NoError(t, err)
 
 		internalCRD.size = len(raw)
 
 		scheme.Default(crd)
 
 		internal := &apiextensions.CustomResourceDefinition{}
-		if err := scheme.Convert(crd, internal, nil); err != nil {
-			t.Fatalf("convert the CRD: %v", err)
-		}
+		check.NoError(t, scheme.Convert(crd, internal, nil))
 
 		internal.Status.StoredVersions = []string{internal.Spec.Versions[0].Name}
 		internalCRD.crd = internal
@@ -140,14 +136,10 @@ func newAPIServer(t *testing.T) *apiServer {
 	}
 
 	structural, err := schema.NewStructural(props.OpenAPIV3Schema)
-	if err != nil {
-		t.Fatalf("structural schema: %v", err)
-	}
+	check.NoError(t, err)
 
 	validator, _, err := validation.NewSchemaValidator(props.OpenAPIV3Schema)
-	if err != nil {
-		t.Fatalf("schema validator: %v", err)
-	}
+	check.NoError(t, err)
 
 	return &apiServer{
 		structural: structural,
@@ -164,11 +156,7 @@ func (s *apiServer) validate(t *testing.T, documents ...string) field.ErrorList 
 
 	raw := `{"apiVersion":"acceptance.ichor.test/v1","kind":"Patch","metadata":{"name":"p"},"spec":{"documents":[` +
 		strings.Join(documents, ",") + `]}}`
-	if err := json.Unmarshal([]byte(raw), &object); err != nil {
-		t.Fatalf("test object: %v\n%s", err, raw)
-	}
-
-	normalize(object)
+	check.NoError(t, utiljson.Unmarshal([]byte(raw), &object), raw)
 	pruning.Prune(object, s.structural, true)
 
 	errs := validation.ValidateCustomResource(nil, object, s.schema)
@@ -181,24 +169,31 @@ func (s *apiServer) validate(t *testing.T, documents ...string) field.ErrorList 
 	return errs
 }
 
-// normalize turns whole numbers into int64, as the API server's decoder does.
-func normalize(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		for k, e := range v {
-			v[k] = normalize(e)
-		}
-	case []any:
-		for i, e := range v {
-			v[i] = normalize(e)
-		}
-	case float64:
-		if v == float64(int64(v)) {
-			return int64(v)
+// rejectsDiscreetly checks that a document is rejected, and that the error shows neither the string nor the number that it holds.
+func (s *apiServer) rejectsDiscreetly(t *testing.T, document string) {
+	t.Helper()
+
+	if err := s.validate(t, document).ToAggregate(); err == nil || strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "4711") {
+		t.Errorf("got %v, want an error without the value", err)
+	}
+}
+
+// describe returns the description of a document's field.
+func (s *apiServer) describe(path []string) string {
+	at := s.structural.Properties["spec"].Properties["documents"].Items
+
+	for _, step := range path {
+		switch step {
+		case "[]":
+			at = at.Items
+		case "{}":
+			at = at.AdditionalProperties.Structural
+		default:
+			at = new(at.Properties[step])
 		}
 	}
 
-	return v
+	return at.Description
 }
 
 func TestCRDSchemaValidatesDocumentKindsFieldsAndReferences(t *testing.T) {
@@ -232,16 +227,7 @@ func TestCRDSchemaValidatesDocumentKindsFieldsAndReferences(t *testing.T) {
 		"a port that is out of range": {`{"kind":"Config","config":{"machine":{"network":{"interfaces":[{"vlans":[{"vlanId":65536}]}]}}}}`, "vlanId"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			errs := server.validate(t, tc.document)
-
-			got := errs.ToAggregate()
-
-			switch {
-			case tc.want == "" && got != nil:
-				t.Errorf("got %v, want no error", got)
-			case tc.want != "" && (got == nil || !strings.Contains(got.Error(), tc.want)):
-				t.Errorf("got %v, want an error about %q", got, tc.want)
-			}
+			check.ErrorContains(t, server.validate(t, tc.document).ToAggregate(), tc.want)
 		})
 	}
 }

@@ -10,18 +10,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/codegen/emit"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	api := buildModel(t)
 
 	files, err := emit.Files(api, "v1alpha1")
-	if err != nil {
-		t.Fatalf("emit: %v", err)
-	}
+	check.NoError(t, err)
 
 	for name, want := range files {
-		got, err := os.ReadFile(filepath.Join(moduleDir(t), "api", "machineconfig", "v1alpha1", name))
+		got, err := os.ReadFile(filepath.Join(repository, "api", "machineconfig", "v1alpha1", name))
 		if err != nil {
 			t.Fatalf("%s: %v; run make generate", name, err)
 		}
@@ -34,23 +33,21 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	pages := referencePages(t, api)
 
 	for name, want := range pages {
-		got, err := os.ReadFile(filepath.Join(moduleDir(t), "docs", "reference", name))
+		got, err := os.ReadFile(filepath.Join(repository, "docs", "reference", name))
 		if string(want) != string(got) {
 			t.Errorf("docs/reference/%s is stale (%v); run make generate", name, err)
 		}
 	}
 
-	present, err := filepath.Glob(filepath.Join(moduleDir(t), "docs", "reference", "*.md"))
+	present, err := filepath.Glob(filepath.Join(repository, "docs", "reference", "*.md"))
 	if err != nil || len(present) != len(pages) {
 		t.Errorf("docs/reference has %d pages, want %d (%v); run make generate", len(present), len(pages), err)
 	}
 
 	want, err := firstVersions(t).Source("version")
-	if err != nil {
-		t.Fatalf("tables of first versions: %v", err)
-	}
+	check.NoError(t, err)
 
-	got, err := os.ReadFile(filepath.Join(moduleDir(t), "internal", "version", "zz_generated.tables.go"))
+	got, err := os.ReadFile(filepath.Join(repository, "internal", "version", "zz_generated.tables.go"))
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
 		t.Errorf("the tables of first versions are stale (%v); run make generate (-want +got):\n%s", err, diff)
 	}

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	talos "github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
@@ -25,6 +24,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const machineryModule = "github.com/siderolabs/talos/pkg/machinery"
@@ -39,14 +39,10 @@ func canonical(t *testing.T, doc talos.Document) []byte {
 	t.Helper()
 
 	c, err := container.New(doc)
-	if err != nil {
-		t.Fatalf("container: %v", err)
-	}
+	check.NoError(t, err)
 
 	out, err := c.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		t.Fatalf("encode: %v", err)
-	}
+	check.NoError(t, err)
 
 	return out
 }
@@ -55,9 +51,7 @@ func toJSON(t *testing.T, source []byte) []byte {
 	t.Helper()
 
 	out, err := yaml.YAMLToJSON(source)
-	if err != nil {
-		t.Fatalf("YAML to JSON: %v", err)
-	}
+	check.NoError(t, err)
 
 	return out
 }
@@ -67,17 +61,13 @@ func readOne(t *testing.T, source []byte) talos.Document {
 	t.Helper()
 
 	provider, err := read(source)
-	if err != nil {
-		t.Fatalf("machinery refuses what the typed document became: %v\n%s", err, source)
+	check.NoError(t, err, source)
+
+	if count := len(provider.Documents()); count != 1 {
+		t.Fatalf("got %d documents, want one", count)
 	}
 
-	if docs := provider.Documents(); len(docs) == 1 {
-		return docs[0]
-	}
-
-	t.Fatalf("got %d documents, want one", len(provider.Documents()))
-
-	return nil
+	return provider.Documents()[0]
 }
 
 // offeredKind maps a Talos document kind to its name in a TalosConfigPatch, or to "" if patches cannot hold it.
@@ -139,9 +129,7 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 
 		return nil
 	})
-	if err != nil {
-		t.Fatalf("machinery's test data: %v", err)
-	}
+	check.NoError(t, err)
 }
 
 // withoutTestData lists the kinds for which Talos machinery has no test file. The tests of fully populated documents cover them.
@@ -184,22 +172,16 @@ func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 				}
 			}
 
-			if err != nil {
-				t.Fatalf("typed: %v\n%s", err, source)
-			}
+			check.NoError(t, err, source)
 
 			if string(typed.Kind) != kind {
 				t.Fatalf("got kind %s, want %s", typed.Kind, kind)
 			}
 
 			back, err := typed.TalosJSON(values.value)
-			if err != nil {
-				t.Fatalf("TalosJSON: %v", err)
-			}
+			check.NoError(t, err)
 
-			if diff := cmp.Diff(string(canonical(t, doc)), string(canonical(t, readOne(t, back)))); diff != "" {
-				t.Errorf("the round trip changed the document (-before +after):\n%s", diff)
-			}
+			check.Equal(t, string(canonical(t, doc)), string(canonical(t, readOne(t, back))))
 		})
 
 		documents[kind]++
@@ -222,9 +204,7 @@ func without(t *testing.T, source []byte, fields []machineconfigv1alpha1.Refused
 
 	var tree any
 
-	if err := json.Unmarshal(source, &tree); err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(source, &tree))
 
 	for _, f := range fields {
 		steps := pathStep.FindAllString(f.Path, -1)
@@ -256,10 +236,5 @@ func without(t *testing.T, source []byte, fields []machineconfigv1alpha1.Refused
 		delete(node.(map[string]any), last) //nolint:forcetypeassert // looked up above
 	}
 
-	out, err := json.Marshal(tree)
-	if err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
-
-	return bytes.TrimSpace(out)
+	return encode(t, tree)
 }

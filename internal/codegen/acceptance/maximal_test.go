@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 	"github.com/maesh-dev/ichor/internal/codegen/tables"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // buildModel runs the code generator without writing its output.
@@ -31,20 +32,16 @@ func buildModel(t *testing.T) *model.API {
 		return cachedModel
 	}
 
-	catalog, err := load.Load(t.Context(), tables.Machinery(moduleDir(t)))
-	if err != nil {
-		t.Fatalf("load: %v", err)
-	}
+	catalog, err := load.Load(t.Context(), tables.Machinery(repository))
+	check.NoError(t, err)
 
 	decisions := tables.Talos()
 	decisions.Since = firstVersions(t).Fields()
 
 	api, err := model.Build(catalog, decisions)
-	if err != nil {
-		t.Fatalf("model: %v", err)
-	}
+	check.NoError(t, err)
 
-	cachedModel = api
+	cachedModel, cachedCatalog = api, catalog
 
 	return api
 }
@@ -57,10 +54,8 @@ func firstVersions(t *testing.T) *history.Table {
 		return cachedVersions
 	}
 
-	table, err := history.Make(t.Context(), tables.Releases(moduleDir(t)), tables.FormChanges())
-	if err != nil {
-		t.Fatalf("history: %v", err)
-	}
+	table, err := history.Make(t.Context(), tables.Releases(repository), tables.FormChanges())
+	check.NoError(t, err)
 
 	cachedVersions = table
 
@@ -70,6 +65,7 @@ func firstVersions(t *testing.T) *history.Table {
 // Loading machinery's source takes seconds, so the tests share the results. They run serially and must not modify them.
 var (
 	cachedModel    *model.API
+	cachedCatalog  *load.Catalog
 	cachedVersions *history.Table
 )
 
@@ -97,6 +93,19 @@ func fillers(api *model.API) func() *filler {
 	}
 
 	return func() *filler { return &filler{scalars: scalars, structs: structs, turns: 2, sources: sources{}} }
+}
+
+// document returns a document of a kind with every field set, and that document in Talos' format.
+func (f *filler) document(t *testing.T, kind string) (*machineconfigv1alpha1.Document, []byte) {
+	t.Helper()
+
+	doc := &machineconfigv1alpha1.Document{Kind: machineconfigv1alpha1.DocumentKind(kind)}
+	f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(kind))
+
+	source, err := doc.TalosJSON(f.sources.value)
+	check.NoError(t, err)
+
+	return doc, source
 }
 
 func (f *filler) pick(values []string) string {
@@ -250,9 +259,7 @@ func (f *filler) fillScalar(t *testing.T, v reflect.Value, scalar *model.Scalar)
 		v.Set(reflect.ValueOf(intstr.FromString(value)).Convert(v.Type()))
 	case model.Integer:
 		number, err := strconv.ParseInt(value, 10, 64)
-		if err != nil {
-			t.Fatalf("%s: example %q: %v", scalar.Name, value, err)
-		}
+		check.NoError(t, err, scalar.Name, value)
 
 		v.SetInt(number)
 	case model.Arguments:
@@ -285,21 +292,9 @@ func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 			f := newFiller()
 
 			for ; f.turn < f.turns; f.turn++ {
-				doc := &machineconfigv1alpha1.Document{Kind: machineconfigv1alpha1.DocumentKind(kind)}
-				f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(kind))
-
-				asObject, err := json.Marshal(doc)
-				if err != nil {
-					t.Fatalf("encode: %v", err)
-				}
-
-				if errs := server.validate(t, string(asObject)); len(errs) > 0 {
+				doc, want := f.document(t, kind)
+				if errs := server.validate(t, string(encode(t, doc))); len(errs) > 0 {
 					t.Errorf("the API server refuses what Talos permits: %v", errs.ToAggregate())
-				}
-
-				want, err := doc.TalosJSON(f.sources.value)
-				if err != nil {
-					t.Fatalf("TalosJSON: %v", err)
 				}
 
 				redactsReferencesOnly(t, doc, want)
@@ -308,9 +303,7 @@ func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 				compareLeaves(t, kind, want, written)
 
 				again, err := fromTalosJSON(withoutRefused(t, written))
-				if err != nil {
-					t.Fatalf("read back: %v\n%s", err, written)
-				}
+				check.NoError(t, err, written)
 
 				if again.Kind != doc.Kind || again.Name() != doc.Name() {
 					t.Errorf("got %s %q back, want %s %q", again.Kind, again.Name(), doc.Kind, doc.Name())
@@ -325,9 +318,7 @@ func encodeJSON(t *testing.T, c config.Provider) []byte {
 	t.Helper()
 
 	out, err := c.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		t.Fatalf("encode: %v", err)
-	}
+	check.NoError(t, err)
 
 	return toJSON(t, out)
 }
@@ -372,9 +363,7 @@ func leaves(t *testing.T, source []byte) map[string]any {
 
 	var tree any
 
-	if err := json.Unmarshal(source, &tree); err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(source, &tree))
 
 	out := map[string]any{}
 

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/reference"
 	"github.com/maesh-dev/ichor/internal/codegen/tables"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // onMetal is the runtime mode for which the examples are validated.
@@ -65,9 +66,7 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			var documents []json.RawMessage
 
-			if err := yaml.UnmarshalStrict([]byte(examples[kind]), &documents); err != nil {
-				t.Fatalf("the example is no list of documents: %v", err)
-			}
+			check.NoError(t, yaml.UnmarshalStrict([]byte(examples[kind]), &documents))
 
 			if len(documents) != 1 {
 				t.Fatalf("internal/codegen/reference/examples/%s.yaml has %d documents, want one", kind, len(documents))
@@ -79,18 +78,14 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 
 			var doc machineconfigv1alpha1.Document
 
-			if err := yaml.UnmarshalStrict(documents[0], &doc); err != nil {
-				t.Fatalf("the example is no document: %v", err)
-			}
+			check.NoError(t, yaml.UnmarshalStrict(documents[0], &doc))
 
 			if string(doc.Kind) != kind {
 				t.Fatalf("the example of %s is of kind %s", kind, doc.Kind)
 			}
 
 			source, err := doc.TalosJSON(sampleValue)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			validator, ok := readOne(t, source).(config.Validator)
 			if !ok {
@@ -115,9 +110,7 @@ func referencePages(t *testing.T, api *model.API) map[string][]byte {
 	pages, err := reference.Pages(reference.Input{
 		API: api, Since: firstVersions(t), Denied: decisions.Denied, Later: decisions.Later, Wants: tables.Wants(), Examples: examples,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return pages
 }
@@ -136,22 +129,11 @@ func TestFieldsMergeAsDescribedInTheReferenceDocs(t *testing.T) {
 	for _, kind := range offeredKinds() {
 		t.Run(kind, func(t *testing.T) {
 			f := newFiller()
-			doc := &machineconfigv1alpha1.Document{Kind: machineconfigv1alpha1.DocumentKind(kind)}
-			f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(kind))
-
-			full, err := doc.TalosJSON(f.sources.value)
-			if err != nil {
-				t.Fatal(err)
-			}
+			_, full := f.document(t, kind)
 
 			// Advance the filler so that the patch gets different values.
 			f.turn++
-			f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(kind))
-
-			other, err := doc.TalosJSON(f.sources.value)
-			if err != nil {
-				t.Fatal(err)
-			}
+			_, other := f.document(t, kind)
 
 			for _, match := range tableRow.FindAllStringSubmatch(string(pages[kind+".md"]), -1) {
 				path, words := match[1], match[3]
@@ -324,9 +306,7 @@ func patched(t *testing.T, full []byte, path []string, value any) []byte {
 	t.Helper()
 
 	provider, err := read(full)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for _, step := range slices.Backward(path) {
 		value = map[string]any{step: value}
@@ -340,25 +320,16 @@ func patched(t *testing.T, full []byte, path []string, value any) []byte {
 		}
 	}
 
-	raw, err := json.Marshal(patch)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := encode(t, patch)
 
 	loaded, err := merge.Load(raw)
-	if err != nil {
-		t.Fatalf("patch: %v\n%s", err, raw)
-	}
+	check.NoError(t, err, raw)
 
 	merged := merge.New(provider)
-	if err := merged.Apply(loaded, nil); err != nil {
-		t.Fatalf("apply: %v\n%s", err, raw)
-	}
+	check.NoError(t, merged.Apply(loaded, nil), raw)
 
 	out, err := merged.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return toJSON(t, out)
 }
@@ -368,9 +339,7 @@ func lookup(t *testing.T, document []byte, path []string) (any, bool) {
 
 	var node any
 
-	if err := json.Unmarshal(document, &node); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, json.Unmarshal(document, &node))
 
 	for _, step := range path {
 		object, ok := node.(map[string]any)

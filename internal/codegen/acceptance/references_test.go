@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // sources are the Secret and ConfigMap values that documents reference.
@@ -46,9 +45,7 @@ func byReference(t *testing.T, kind string, source []byte, values sources) *mach
 
 	var tree map[string]any
 
-	if err := json.Unmarshal(source, &tree); err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(source, &tree))
 
 	delete(tree, "apiVersion")
 	delete(tree, "version")
@@ -57,15 +54,9 @@ func byReference(t *testing.T, kind string, source []byte, values sources) *mach
 	member, _ := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(kind)
 	refer(t, member.Type, tree, values)
 
-	content, err := json.Marshal(map[string]any{"kind": kind, jsonName(member): tree})
-	if err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
-
+	content := encode(t, map[string]any{"kind": kind, jsonName(member): tree})
 	doc := &machineconfigv1alpha1.Document{}
-	if err := json.Unmarshal(content, doc); err != nil {
-		t.Fatalf("typed: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(content, doc))
 
 	return doc
 }
@@ -158,18 +149,11 @@ func text(t *testing.T, field reflect.StructField, value any) string {
 		return value.(string) //nolint:forcetypeassert // such fields are texts
 	case "bytes":
 		raw, err := base64.StdEncoding.DecodeString(value.(string)) //nolint:forcetypeassert // base64 is a text
-		if err != nil {
-			t.Fatalf("%s: %v", field.Name, err)
-		}
+		check.NoError(t, err, field.Name)
 
 		return string(raw)
 	case "pod":
-		raw, err := json.Marshal(value)
-		if err != nil {
-			t.Fatalf("%s: %v", field.Name, err)
-		}
-
-		return string(raw)
+		return string(encode(t, value))
 	default:
 		t.Fatalf("%s: form %s is not known", field.Name, form)
 
@@ -243,24 +227,13 @@ func redactsReferencesOnly(t *testing.T, doc *machineconfigv1alpha1.Document, so
 	t.Helper()
 
 	provider, err := read(source)
-	if err != nil {
-		t.Fatalf("machinery refuses the document: %v", err)
-	}
+	check.NoError(t, err)
 
-	redacted := map[string]bool{}
-	after := leaves(t, encodeJSON(t, provider.RedactSecrets("REDACTED")))
-
-	for path, value := range leaves(t, encodeJSON(t, provider)) {
-		if !cmp.Equal(value, after[path]) {
-			redacted[path] = true
-		}
-	}
+	redacted := redactedLeaves(t, provider)
 
 	var tree any
 
-	if err := json.Unmarshal(source, &tree); err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(source, &tree))
 
 	for _, pointer := range doc.ResolvedSecrets() {
 		path, there := pathOf(tree, pointer)
@@ -313,16 +286,7 @@ func TestInlineSecretInsteadOfAReferenceIsRejected(t *testing.T) {
 
 	for _, f := range fields {
 		for i, value := range []any{secret, 4711, []any{secret}, map[string]any{"secretKeyRef": secret}, map[string]any{"A": secret}, map[string]any{"name": []any{secret}}} {
-			t.Run(strings.Join(f.path, ".")+"/"+strconv.Itoa(i), func(t *testing.T) {
-				err := server.validate(t, f.document(t, value)).ToAggregate()
-				if err == nil {
-					t.Fatal("accepted")
-				}
-
-				if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "4711") {
-					t.Errorf("the error shows the value: %v", err)
-				}
-			})
+			t.Run(strings.Join(f.path, ".")+"/"+strconv.Itoa(i), func(t *testing.T) { server.rejectsDiscreetly(t, f.document(t, value)) })
 		}
 	}
 }

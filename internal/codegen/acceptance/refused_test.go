@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // refusedField is a document field that the CRD schema forbids.
@@ -115,25 +116,23 @@ func (f refusedField) document(t *testing.T, value any) string {
 		}
 	}
 
-	raw, err := json.Marshal(doc)
-	if err != nil {
-		t.Fatalf("test document: %v", err)
-	}
-
-	return string(raw)
+	return string(encode(t, doc))
 }
 
 func TestForbiddenFieldsAreRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := refusedFields()
 
-	if len(fields) < 30 {
+	if len(fields) < 60 {
 		t.Fatalf("found %d refused fields; the walk misses some", len(fields))
 	}
 
-	t.Logf("%d places are refused", len(fields))
-
 	for _, f := range fields {
+		// Users must see in kubectl explain that the field is rejected, before they set it.
+		if description := server.describe(f.path); !strings.HasPrefix(description, "Rejected: ") {
+			t.Errorf("%s: the description is %q, want one that says why it is rejected", strings.Join(f.path, "."), description)
+		}
+
 		for name, value := range f.values() {
 			t.Run(strings.Join(f.path, ".")+"/"+name, func(t *testing.T) {
 				raw := f.document(t, value)
@@ -163,16 +162,7 @@ func TestSecretOfTheWrongTypeIsRejectedWithoutItsValue(t *testing.T) {
 		wrong := []any{secret, []any{secret}, map[string]any{"a": secret}, []any{map[string]any{"a": secret}}, 4711, true, []any{[]any{secret}}}
 
 		for i, value := range wrong {
-			t.Run(strings.Join(f.path, ".")+"/"+strconv.Itoa(i), func(t *testing.T) {
-				err := server.validate(t, f.document(t, value)).ToAggregate()
-				if err == nil {
-					t.Fatal("accepted")
-				}
-
-				if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "4711") {
-					t.Errorf("the error shows the value: %v", err)
-				}
-			})
+			t.Run(strings.Join(f.path, ".")+"/"+strconv.Itoa(i), func(t *testing.T) { server.rejectsDiscreetly(t, f.document(t, value)) })
 		}
 	}
 }
@@ -213,25 +203,16 @@ func testClientRefuses(t *testing.T, raw, message string) {
 	t.Helper()
 
 	doc := machineconfigv1alpha1.Document{}
-	if err := json.Unmarshal([]byte(raw), &doc); err != nil {
-		t.Fatalf("an object that was stored earlier must stay readable: %v", err)
-	}
+	check.NoError(t, json.Unmarshal([]byte(raw), &doc))
 
-	kept, err := json.Marshal(doc)
-	if err != nil {
-		t.Fatalf("encode: %v", err)
-	}
-
-	if strings.Contains(string(kept), secret) {
+	if kept := encode(t, doc); strings.Contains(string(kept), secret) {
 		t.Errorf("the value is kept: %s", kept)
 	}
 
 	_, why, _ := strings.Cut(message, ": ")
 
-	_, err = doc.TalosJSON(nil)
-	if err == nil || !strings.Contains(err.Error(), why) {
-		t.Errorf("TalosJSON says %v, want: %s", err, why)
-	}
+	_, err := doc.TalosJSON(nil)
+	check.ErrorContains(t, err, why)
 
 	if err != nil && strings.Contains(err.Error(), secret) {
 		t.Errorf("TalosJSON's error shows the value: %v", err)

@@ -4,8 +4,7 @@ package acceptance_test
 
 import (
 	"encoding"
-	"flag"
-	"os"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -14,36 +13,19 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/siderolabs/talos/pkg/machinery/config"
 	talos "github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 
 	"github.com/maesh-dev/ichor/internal/codegen/emit"
-	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
-	"github.com/maesh-dev/ichor/internal/codegen/tables"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
-var update = flag.Bool("update", false, "write the golden file")
-
-// The golden file records how each field that is a secret, or is named like one, is handled.
+// The golden file records how each field that is a secret, or is named like one, is handled. Review each line that changes.
 func TestGoldenListOfSecretFieldsIsCurrent(t *testing.T) {
-	report := emit.SecretReport(buildModel(t))
-	golden := filepath.Join("testdata", "secrets.golden")
-
-	if *update {
-		if err := os.WriteFile(golden, report, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if diff := cmp.Diff(string(want), string(report)); diff != "" {
-		t.Errorf("look at each line that changed, then run the test with -update (-golden +report):\n%s", diff)
-	}
+	golden.Compare(t, filepath.Join("testdata", "secrets.golden"), emit.SecretReport(buildModel(t)))
 }
 
 // Every field of every machinery kind is filled and then redacted by Talos. Each redacted field must be forbidden, come from a Secret, or
@@ -54,10 +36,7 @@ func TestFieldsThatTalosRedactsAreNeverInline(t *testing.T) {
 		decisions[s.Kind+" "+s.Path] = s.Decision
 	}
 
-	catalog, err := load.Load(t.Context(), tables.Machinery(moduleDir(t)))
-	if err != nil {
-		t.Fatalf("load: %v", err)
-	}
+	catalog := cachedCatalog
 
 	redacted := 0
 
@@ -111,9 +90,7 @@ func filled(t *testing.T, kind string) talos.Document {
 	}
 
 	provider, err := read([]byte(stub))
-	if err != nil {
-		t.Fatalf("%s: %v", kind, err)
-	}
+	check.NoError(t, err, kind)
 
 	doc := provider.Documents()[0].Clone()
 	(&everything{}).fill(reflect.ValueOf(doc).Elem())
@@ -186,19 +163,23 @@ func redactedPaths(t *testing.T, doc talos.Document) []string {
 	t.Helper()
 
 	c, err := container.New(doc)
-	if err != nil {
-		t.Fatalf("%s: %v", doc.Kind(), err)
-	}
+	check.NoError(t, err, doc.Kind())
 
 	var out []string
 
-	after := leaves(t, encodeJSON(t, c.RedactSecrets("REDACTED")))
-
-	for path, value := range leaves(t, encodeJSON(t, c)) {
-		if !cmp.Equal(value, after[path]) {
-			out = append(out, strings.ReplaceAll(index.ReplaceAllString(path, "[]"), "."+mapKey, "{}"))
-		}
+	for path := range redactedLeaves(t, c) {
+		out = append(out, strings.ReplaceAll(index.ReplaceAllString(path, "[]"), "."+mapKey, "{}"))
 	}
 
 	return out
+}
+
+// redactedLeaves returns the values of a config that Talos redacts, by path.
+func redactedLeaves(t *testing.T, provider config.Provider) map[string]any {
+	t.Helper()
+
+	all, after := leaves(t, encodeJSON(t, provider)), leaves(t, encodeJSON(t, provider.RedactSecrets("REDACTED")))
+	maps.DeleteFunc(all, func(path string, value any) bool { return cmp.Equal(value, after[path]) })
+
+	return all
 }

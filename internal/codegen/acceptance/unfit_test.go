@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // For every field that references a Secret or ConfigMap key, binary values and oversized credentials are rejected. The error names the
@@ -45,9 +46,7 @@ func TestBinaryOrOversizedValuesFromSecretsAndConfigMapsAreRejected(t *testing.T
 			for value, want := range unfit {
 				t.Run(strings.Join(f.path, ".")+"/"+object+"/"+want, func(t *testing.T) {
 					doc := machineconfigv1alpha1.Document{}
-					if err := json.Unmarshal([]byte(f.document(t, reference)), &doc); err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, json.Unmarshal([]byte(f.document(t, reference)), &doc))
 
 					_, err := doc.TalosJSON(func(machineconfigv1alpha1.Source) (string, bool) { return value, true })
 

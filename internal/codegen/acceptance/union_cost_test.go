@@ -4,12 +4,14 @@ package acceptance_test
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"testing"
 
 	crdvalidation "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // maxDocuments is how many documents a patch may hold.
@@ -42,11 +44,7 @@ func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 		`{"kind":"ZswapConfig","zswapConfig":{"maxPoolPercent":20}}`
 	object := map[string]any{}
 
-	if err := json.Unmarshal([]byte(`{"apiVersion":"acceptance.ichor.test/v1","kind":"Patch","spec":{"documents":[`+all+`]}}`), &object); err != nil {
-		t.Fatal(err)
-	}
-
-	normalize(object)
+	check.NoError(t, utiljson.Unmarshal([]byte(`{"apiVersion":"acceptance.ichor.test/v1","kind":"Patch","spec":{"documents":[`+all+`]}}`), &object))
 
 	errs, left := server.rules.Validate(context.Background(), nil, server.structural, object, nil, celconfig.RuntimeCELCostBudget)
 	if len(errs) > 0 {

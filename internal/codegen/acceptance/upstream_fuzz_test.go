@@ -5,12 +5,12 @@ package acceptance_test
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	oci "github.com/opencontainers/runtime-spec/specs-go"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,6 +27,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/codegen/flannel"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func FuzzKubeletConfiguration(f *testing.F) {
@@ -102,18 +103,12 @@ func fuzzUpstream[T any](f *testing.F, kind, path string) {
 			typed, err = fromTalosJSON(document)
 		}
 
-		if err != nil {
-			t.Fatalf("typed: %v\n%s", err, document)
-		}
+		check.NoError(t, err, document)
 
 		talos, err := typed.TalosJSON(nil)
-		if err != nil {
-			t.Fatalf("TalosJSON: %v\n%s", err, document)
-		}
+		check.NoError(t, err, document)
 
-		if diff := cmp.Diff(present(t, r.content(t, document)), present(t, r.content(t, talos))); diff != "" {
-			t.Errorf("the round trip changed it (-upstream +Talos):\n%s", diff)
-		}
+		check.Equal(t, present(t, r.content(t, document)), present(t, r.content(t, talos)))
 	})
 }
 
@@ -180,12 +175,7 @@ func fillPlugin(v *schedulerv1.PluginConfig, c randfill.Continue) {
 		&schedulerv1.PodTopologySpreadArgs{}, &schedulerv1.VolumeBindingArgs{},
 	}
 
-	names := make([]string, 0, len(schedulerArgs))
-	for name := range schedulerArgs {
-		names = append(names, name)
-	}
-
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(schedulerArgs))
 
 	i := c.Intn(len(args))
 	c.Fill(args[i])

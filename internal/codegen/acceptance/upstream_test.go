@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	oci "github.com/opencontainers/runtime-spec/specs-go"
 	apiserverv1 "k8s.io/apiserver/pkg/apis/apiserver/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -24,6 +23,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/codegen/flannel"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // upstreamRoot is a field of a Talos document whose content is decoded into another project's type.
@@ -121,18 +121,14 @@ func decode(t *testing.T, source []byte, into any) {
 	decoder := json.NewDecoder(bytes.NewReader(source))
 	decoder.UseNumber()
 
-	if err := decoder.Decode(into); err != nil {
-		t.Fatalf("JSON: %v\n%s", err, source)
-	}
+	check.NoError(t, decoder.Decode(into), source)
 }
 
 func encode(t *testing.T, v any) []byte {
 	t.Helper()
 
 	out, err := json.Marshal(v)
-	if err != nil {
-		t.Fatalf("JSON: %v", err)
-	}
+	check.NoError(t, err)
 
 	return out
 }
@@ -144,9 +140,7 @@ func readStrictly(t *testing.T, content []byte, typ reflect.Type) []byte {
 	into := reflect.New(typ).Interface()
 
 	strict, err := kjson.UnmarshalStrict(content, into)
-	if err := errors.Join(append(strict, err)...); err != nil {
-		t.Fatalf("%s cannot read it: %v\n%s", typ, err, content)
-	}
+	check.NoError(t, errors.Join(append(strict, err)...), typ, content)
 
 	if scheduler, ok := into.(*schedulerv1.KubeSchedulerConfiguration); ok {
 		for _, profile := range scheduler.Profiles {
@@ -180,14 +174,7 @@ func TestUpstreamTypesDecodeFullyPopulatedDocuments(t *testing.T) {
 			f := newFiller()
 
 			for ; f.turn < f.turns; f.turn++ {
-				doc := &machineconfigv1alpha1.Document{Kind: machineconfigv1alpha1.DocumentKind(r.kind)}
-				f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(r.kind))
-
-				talos, err := doc.TalosJSON(f.sources.value)
-				if err != nil {
-					t.Fatalf("TalosJSON: %v", err)
-				}
-
+				_, talos := f.document(t, r.kind)
 				content := r.content(t, talos)
 				written := leaves(t, readStrictly(t, content, r.typ))
 
@@ -237,28 +224,18 @@ func roundTrip(t *testing.T, r upstreamRoot, content string) {
 	document := r.document(t, []byte(content))
 
 	typed, err := fromTalosJSON(document)
-	if err != nil {
-		t.Fatalf("typed: %v", err)
-	}
+	check.NoError(t, err)
 
 	// Repeat the round trip through the JSON that the API server stores.
 	stored := &machineconfigv1alpha1.Document{}
-	if err := json.Unmarshal(encode(t, typed), stored); err != nil {
-		t.Fatalf("stored: %v", err)
-	}
+	check.NoError(t, json.Unmarshal(encode(t, typed), stored))
 
 	talos, err := stored.TalosJSON(nil)
-	if err != nil {
-		t.Fatalf("TalosJSON: %v", err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(content, string(r.content(t, talos))); diff != "" {
-		t.Errorf("the numbers changed (-written +Talos):\n%s", diff)
-	}
+	check.Equal(t, content, string(r.content(t, talos)))
 
-	if diff := cmp.Diff(string(canonical(t, readOne(t, document))), string(canonical(t, readOne(t, talos)))); diff != "" {
-		t.Errorf("machinery reads other numbers (-written +Talos):\n%s", diff)
-	}
+	check.Equal(t, string(canonical(t, readOne(t, document))), string(canonical(t, readOne(t, talos))))
 }
 
 // Both the API server and the Go client check a scheduler plugin's arguments against its name.
@@ -291,27 +268,14 @@ func TestPluginArgumentsMustMatchThePluginName(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			document := strings.Replace(tc.document, "%s", tc.content, 1)
 
-			expect(t, "the API server", server.validate(t, document).ToAggregate(), tc.server)
+			check.ErrorContains(t, server.validate(t, document).ToAggregate(), tc.server)
 
 			doc := &machineconfigv1alpha1.Document{}
-			if err := json.Unmarshal([]byte(document), doc); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, json.Unmarshal([]byte(document), doc))
 
 			_, err := doc.TalosJSON(nil)
-			expect(t, "TalosJSON", err, tc.client)
+			check.ErrorContains(t, err, tc.client)
 		})
-	}
-}
-
-func expect(t *testing.T, who string, err error, want string) {
-	t.Helper()
-
-	switch {
-	case want == "" && err != nil:
-		t.Errorf("%s says %v, want no error", who, err)
-	case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
-		t.Errorf("%s says %v, want: %s", who, err, want)
 	}
 }
 
@@ -347,7 +311,7 @@ func TestEmbeddedConfigsThatViolateTheirUpstreamSchemaAreRejected(t *testing.T) 
 	} {
 		t.Run(name, func(t *testing.T) {
 			document := strings.Replace(tc.document, "%s", tc.content, 1)
-			expect(t, "the API server", server.validate(t, document).ToAggregate(), tc.want)
+			check.ErrorContains(t, server.validate(t, document).ToAggregate(), tc.want)
 		})
 	}
 }

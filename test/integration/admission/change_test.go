@@ -110,13 +110,12 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 
 					err := admin.Patch(t.Context(), config, client.RawPatch("application/merge-patch+json", jsonOf(t, test.patch)), client.DryRunAll)
 
-					known := test.want == "not known to this release"
-					if test.want != "" && (known || rendered && owner.Kind == "Machine") {
-						g.Expect(err).To(MatchError(ContainSubstring(test.want)))
-						g.Expect(apierrors.IsInvalid(err)).To(BeTrue())
-					} else {
-						g.Expect(err).NotTo(HaveOccurred())
+					want := ""
+					if running := rendered && owner.Kind == "Machine"; running || test.want == "not known to this release" {
+						want = test.want
 					}
+
+					expectVerdict(g, err, want)
 				})
 			}
 		}

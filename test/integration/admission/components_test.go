@@ -109,7 +109,7 @@ func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 			g.Expect(crd.Spec.Scope).To(Equal(apiextensionsv1.NamespaceScoped), kind)
 			g.Expect(crd.Spec.Names.ListKind).To(Equal(kind+"List"), kind)
 			g.Expect(admin.Scheme().Recognizes(schema.GroupVersionKind{Group: p.group, Version: crd.Spec.Versions[0].Name, Kind: kind + "List"})).To(BeTrue(), kind)
-			g.Expect(crd.Spec.Names.Categories).To(ContainElement("cluster-api"), kind)
+			g.Expect(crd.Spec.Names.Categories).To(ConsistOf("cluster-api"), kind)
 
 			if !slices.Contains(referenced, kind) {
 				continue

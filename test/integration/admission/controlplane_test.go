@@ -3,6 +3,7 @@
 package admission_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -95,21 +96,8 @@ func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g := NewWithT(t)
-
-			if test.kind == "" {
-				test.kind = "TalosControlPlane"
-			}
-
-			err := admin.Create(t.Context(), object(test.kind, "rule", test.spec), client.DryRunAll, client.FieldValidation("Strict"))
-			if test.want == "" {
-				g.Expect(err).NotTo(HaveOccurred())
-
-				return
-			}
-
-			g.Expect(err).To(MatchError(ContainSubstring(test.want)))
-			g.Expect(apierrors.IsInvalid(err)).To(BeTrue())
+			submitted := object(cmp.Or(test.kind, "TalosControlPlane"), "rule", test.spec)
+			expectVerdict(NewWithT(t), admin.Create(t.Context(), submitted, client.DryRunAll, client.FieldValidation("Strict")), test.want)
 		})
 	}
 }
@@ -160,17 +148,7 @@ func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g := NewWithT(t)
-			err := changeVersion(t, test.from, test.status, test.mark, test.to)
-
-			if test.want == "" {
-				g.Expect(err).NotTo(HaveOccurred())
-
-				return
-			}
-
-			g.Expect(err).To(MatchError(ContainSubstring(test.want)))
-			g.Expect(apierrors.IsInvalid(err)).To(BeTrue())
+			expectVerdict(NewWithT(t), changeVersion(t, test.from, test.status, test.mark, test.to), test.want)
 		})
 	}
 

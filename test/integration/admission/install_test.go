@@ -122,7 +122,7 @@ func TestEveryKindHasAValidatingAndNoMutatingWebhook(t *testing.T) {
 }
 
 func TestManagerHasTheRBACPermissionsItNeeds(t *testing.T) {
-	NewWithT(t).Expect(logs.String()).NotTo(ContainSubstring("is forbidden: User "))
+	NewWithT(t).Expect(string(logs.Contents())).NotTo(ContainSubstring("is forbidden: User "))
 }
 
 func (p *provider) one(t *testing.T, kind string) *unstructured.Unstructured {

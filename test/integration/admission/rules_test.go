@@ -73,20 +73,16 @@ func TestInvalidObjectsAreRejectedOnCreate(t *testing.T) {
 			g := NewWithT(t)
 
 			err := admin.Create(t.Context(), object(test.kind, "rule", test.spec), client.DryRunAll, client.FieldValidation("Strict"))
-			if test.want == "" {
-				g.Expect(err).NotTo(HaveOccurred())
+			expectVerdict(g, err, test.want)
 
-				return
+			if err != nil {
+				g.Expect(err.Error()).NotTo(ContainSubstring("hunter2"))
+				g.Expect(err.Error()).To(HavePrefix("admission webhook \"validation." + strings.ToLower(test.kind) + ".bootstrap.ichor.maesh.dev\" denied the request: " + test.kind))
 			}
-
-			g.Expect(err).To(MatchError(ContainSubstring(test.want)))
-			g.Expect(apierrors.IsInvalid(err)).To(BeTrue())
-			g.Expect(err.Error()).NotTo(ContainSubstring("hunter2"))
-			g.Expect(err.Error()).To(HavePrefix("admission webhook \"validation." + strings.ToLower(test.kind) + ".bootstrap.ichor.maesh.dev\" denied the request: " + test.kind))
 		})
 	}
 
-	NewWithT(t).Expect(logs.String()).NotTo(ContainSubstring("hunter2"))
+	NewWithT(t).Expect(string(logs.Contents())).NotTo(ContainSubstring("hunter2"))
 }
 
 // A name is reserved if the TalosConfig's data Secret would collide with one of the Secrets that the whole cluster shares.

@@ -3,7 +3,6 @@
 package admission_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -48,7 +48,7 @@ var (
 	control   = &provider{Provider: installation.ControlPlane, label: "control-plane-ichor", group: controlplanev1.GroupVersion.Group}
 	providers = []*provider{bootstrap, control}
 	warnings  = &warningLog{}
-	logs      = &buffer{}
+	logs      = gbytes.NewBuffer()
 )
 
 // forEach runs a test for each provider.
@@ -200,22 +200,13 @@ func (w *warningLog) all() string {
 	return strings.Join(w.seen, "\n")
 }
 
-// buffer collects log output.
-type buffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
+// expectVerdict checks that an object was accepted if want is empty, and otherwise that it is invalid with want in the message.
+func expectVerdict(g *WithT, err error, want string) {
+	if want == "" {
+		g.Expect(err).NotTo(HaveOccurred())
 
-func (b *buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+		return
+	}
 
-	return b.text.Write(p)
-}
-
-func (b *buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	return b.text.String()
+	g.Expect(err).To(And(MatchError(ContainSubstring(want)), MatchError(apierrors.IsInvalid, "is invalid")))
 }

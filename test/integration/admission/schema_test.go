@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api_test
+package admission_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	. "github.com/onsi/gomega"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
-
-	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 // Size limits. A CRD is stored and served whole, and client-side apply duplicates it in an annotation.
@@ -27,68 +24,6 @@ const (
 	maxCRD      = 65_536
 	patchCRD    = "talosconfigpatches.bootstrap.ichor.maesh.dev"
 )
-
-// harnessTimeout is the timeout for a command on a busy host.
-const harnessTimeout = 5 * time.Minute
-
-var (
-	api        client.Client
-	kubeconfig string
-)
-
-func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	crds, err := harness.ReadCRDs(
-		filepath.Join("..", "..", "..", "config", "bootstrap", "crd", "bases"), filepath.Join("..", "..", "..", "config", "controlplane", "crd", "bases"))
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		return 1
-	}
-
-	cluster, err := harness.StartManagementCluster(context.Background(), harness.Options{CRDs: crds})
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		return 1
-	}
-
-	api, kubeconfig = cluster.Client(), cluster.KubeconfigPath()
-	code := m.Run()
-
-	if err = cluster.Stop(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		return 1
-	}
-
-	return code
-}
-
-// object builds an object of a kind from its spec.
-func object(t *testing.T, kind, name, spec string) *unstructured.Unstructured {
-	t.Helper()
-
-	content := map[string]any{}
-	if err := yaml.Unmarshal([]byte(spec), &content); err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-
-	group := "bootstrap"
-	if strings.HasPrefix(kind, "TalosControlPlane") {
-		group = "controlplane"
-	}
-
-	return &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": group + ".ichor.maesh.dev/v1alpha1",
-		"kind":       kind,
-		"metadata":   map[string]any{"name": name, "namespace": "default"},
-		"spec":       content,
-	}}
-}
 
 const sysctl = "documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}]"
 
@@ -127,7 +62,7 @@ func TestSchemaRejectsInvalidObjects(t *testing.T) {
 		"trust roots in a Secret without a name":    {"TalosClusterConfig", "{clusterName: a, acceptedCAsSecretRef: {}}", "spec.acceptedCAsSecretRef: Invalid value: name must be set"},
 		"secrets bundle in a Secret without a name": {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: ''}}", "spec.secretsRef: Invalid value: name must be set"},
 		"secrets bundle for every cluster":          {"TalosClusterConfig", "{clusterSelector: {}, secretsRef: {name: s}}", "secretsRef needs clusterName: a secrets bundle belongs to one cluster"},
-		"references with names":                     {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: s}, acceptedCAsSecretRef: {name: s}, registries: [{host: docker.io, authSecretRef: {name: s}, tls: {caSecretRef: {name: s}, clientCertificateSecretRef: {name: s}}}]}", ""},
+		"references with names":                     {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: bundle}, acceptedCAsSecretRef: {name: s}, registries: [{host: docker.io, authSecretRef: {name: s}, tls: {caSecretRef: {name: s}, clientCertificateSecretRef: {name: s}}}]}", ""},
 		"manifests without URLs":                    {"TalosClusterConfig", "{clusterName: a, network: {cni: {type: Manifests}}}", "urls must be set with type Manifests"},
 		"URLs without manifests":                    {"TalosClusterConfig", "{clusterName: a, network: {cni: {type: None, urls: ['https://a.example.com']}}}", "urls must be set with type Manifests"},
 		"KubePrism port that is too high":           {"TalosClusterConfig", "{clusterName: a, network: {kubePrismPort: 70000}}", "spec.network.kubePrismPort"},
@@ -161,30 +96,19 @@ func TestSchemaRejectsInvalidObjects(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			apply(t, name, tc.kind, tc.spec, tc.want)
+			expectSchemaVerdict(t, tc.kind, tc.spec, tc.want)
 		})
 	}
 }
 
-// apply submits an object to the API server. want is a substring of the expected error; empty means accepted.
-func apply(t *testing.T, name, kind, spec, want string) {
+// expectSchemaVerdict submits an object. want is a substring of the error that the schema, and not a webhook, must cause.
+func expectSchemaVerdict(t *testing.T, kind, spec, want string) {
 	t.Helper()
 
-	resource := "rule-" + strings.ToLower(strings.NewReplacer(" ", "-", "'", "", ",", "").Replace(name))
-	err := api.Create(t.Context(), object(t, kind, resource, spec), client.FieldValidation("Strict"), client.DryRunAll)
-
-	switch {
-	case want == "" && err != nil:
-		t.Errorf("refused: %v", err)
-	case want != "" && err == nil:
-		t.Errorf("accepted; want a refusal with %q", want)
-	case want != "" && (!apierrors.IsInvalid(err) || !strings.Contains(err.Error(), want)):
-		t.Errorf("refused with %v\nwant %q in it", err, want)
-	}
-
-	if err != nil && strings.Contains(err.Error(), "s3cr3t") {
-		t.Errorf("the refusal shows the secret: %v", err)
-	}
+	g := NewWithT(t)
+	err := admin.Create(t.Context(), object(kind, "rule", spec), client.FieldValidation("Strict"), client.DryRunAll)
+	expectVerdict(g, err, want)
+	g.Expect(fmt.Sprint(err)).NotTo(Or(ContainSubstring("admission webhook"), ContainSubstring("s3cr3t")))
 }
 
 // The test uses strict field validation, as kubectl does by default.
@@ -193,7 +117,7 @@ func TestUnknownFieldsAreErrors(t *testing.T) {
 
 	spec := "{layer: Cluster, clusterName: a, documents: [{kind: SysctlConfig, sysctlConfig: {sysctls: {a: b}}}]}"
 
-	err := api.Create(t.Context(), object(t, "TalosConfigPatch", "unknown-field", spec), client.FieldValidation("Strict"), client.DryRunAll)
+	err := admin.Create(t.Context(), object("TalosConfigPatch", "unknown-field", spec), client.FieldValidation("Strict"), client.DryRunAll)
 	if err == nil || !strings.Contains(err.Error(), `unknown field "spec.documents[0].sysctlConfig.sysctls"`) {
 		t.Errorf("got %v, want an error that names the field", err)
 	}
@@ -202,18 +126,14 @@ func TestUnknownFieldsAreErrors(t *testing.T) {
 func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
 	t.Parallel()
 
-	files, err := filepath.Glob(filepath.Join("..", "..", "..", "examples", "*", "*.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	files, err := filepath.Glob(filepath.Join(root, "examples", "*", "*.yaml"))
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	accepted := 0
 
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 		for document := range strings.SplitSeq(string(data), "\n---\n") {
 			example := &unstructured.Unstructured{}
@@ -225,7 +145,7 @@ func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
 				continue
 			}
 
-			if err = api.Create(t.Context(), example, client.FieldValidation("Strict"), client.DryRunAll); err != nil {
+			if err = admin.Create(t.Context(), example, client.FieldValidation("Strict"), client.DryRunAll); err != nil {
 				t.Errorf("%s: %s %s: %v", file, example.GetKind(), example.GetName(), err)
 			}
 
@@ -243,22 +163,19 @@ func TestCRDsStayWithinSizeLimits(t *testing.T) {
 	t.Parallel()
 
 	crds := &apiextensionsv1.CustomResourceDefinitionList{}
-	if err := api.List(t.Context(), crds); err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(admin.List(t.Context(), crds)).To(Succeed())
 
-	if len(crds.Items) != 7 {
-		t.Errorf("%d definitions, want 7", len(crds.Items))
-	}
+	crds.Items = slices.DeleteFunc(crds.Items, func(crd apiextensionsv1.CustomResourceDefinition) bool {
+		return !strings.HasSuffix(crd.Name, ".ichor.maesh.dev")
+	})
+	NewWithT(t).Expect(crds.Items).To(HaveLen(7))
 
 	for i := range crds.Items {
 		crd := &crds.Items[i]
 		crd.ManagedFields = nil
 
 		data, err := json.Marshal(crd)
-		if err != nil {
-			t.Fatal(err)
-		}
+		NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 		ceiling := maxCRD
 		if crd.Name == patchCRD {
@@ -269,10 +186,6 @@ func TestCRDsStayWithinSizeLimits(t *testing.T) {
 
 		if len(data) > ceiling {
 			t.Errorf("%s is served as %d bytes, at most %d are allowed", crd.Name, len(data), ceiling)
-		}
-
-		if _, ok := crd.Labels["clusterctl.cluster.x-k8s.io/move"]; !ok {
-			t.Errorf("%s has no label for clusterctl move", crd.Name)
 		}
 	}
 }

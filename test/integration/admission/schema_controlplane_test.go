@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api_test
+package admission_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 
+	. "github.com/onsi/gomega"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
-
-// controlPlane returns the YAML of a TalosControlPlane spec, with the fields in more added.
-func controlPlane(more string) string {
-	return "{version: v1.36.1, machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericMachineTemplate, name: t}}}, " + more + "}"
-}
 
 // contract: replicas are odd, versions start with v, name templates have a random part, and maxSurge 0 requires three machines.
 func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
@@ -31,9 +28,9 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 	)
 
 	rolling := func(replicas, surge string) string {
-		return controlPlane("replicas: " + replicas + ", rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: " + surge + "}}}")
+		return controlPlane(", replicas: " + replicas + ", rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: " + surge + "}}}")
 	}
-	operations := func(more string) string { return controlPlane("nodeOperations: {" + more + "}") }
+	operations := func(more string) string { return controlPlane(", nodeOperations: {" + more + "}") }
 	snapshot := func(more string) string { return operations("etcdSnapshot: {mode: BeforeUpgrade, " + more + "}") }
 
 	cases := map[string]struct {
@@ -41,11 +38,11 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 		kind, spec, want string
 	}{
 		"as little as there can be":                {"", controlPlane(""), ""},
-		"three replicas":                           {"", controlPlane("replicas: 3"), ""},
-		"no replicas":                              {"", controlPlane("replicas: 0"), "spec.replicas: Invalid value: 0: a control plane has at least 1 replica; delete the Cluster to remove it"},
-		"fewer than none":                          {"", controlPlane("replicas: -1"), "a control plane has at least 1 replica"},
-		"two replicas":                             {"", controlPlane("replicas: 2"), odd},
-		"four replicas":                            {"", controlPlane("replicas: 4"), odd},
+		"three replicas":                           {"", controlPlane(", replicas: 3"), ""},
+		"no replicas":                              {"", controlPlane(", replicas: 0"), "spec.replicas: Invalid value: 0: a control plane has at least 1 replica; delete the Cluster to remove it"},
+		"fewer than none":                          {"", controlPlane(", replicas: -1"), "a control plane has at least 1 replica"},
+		"two replicas":                             {"", controlPlane(", replicas: 2"), odd},
+		"four replicas":                            {"", controlPlane(", replicas: 4"), odd},
 		"no infrastructure":                        {"", "{version: v1.36.1}", "spec.machineTemplate: Required value"},
 		"no version":                               {"", "{machineTemplate: {spec: {infrastructureRef: {apiGroup: a.b, kind: K, name: t}}}}", "spec.version: Required value"},
 		"version without v":                        {"", strings.Replace(controlPlane(""), "v1.36.1", "1.36.1", 1), "spec.version: Invalid value: \"1.36.1\": version must be a Kubernetes version with v, minor and patch, such as v1.36.1"},
@@ -54,21 +51,21 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 		"version before its release":               {"", strings.Replace(controlPlane(""), "v1.36.1", "v1.37.0-rc.1", 1), ""},
 		"no surge with three":                      {"", rolling("3", "0"), ""},
 		"no surge with one":                        {"", rolling("1", "0"), surge},
-		"no surge with the default of one replica": {"", controlPlane("rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"), surge},
+		"no surge with the default of one replica": {"", controlPlane(", rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"), surge},
 		"surge of one":                             {"", rolling("1", "1"), ""},
 		"surge of two":                             {"", rolling("3", "2"), "spec.rollout.strategy.rollingUpdate.maxSurge"},
-		"surge of another type":                    {"", controlPlane("replicas: 3, rollout: {strategy: {type: OnDelete, rollingUpdate: {maxSurge: 1}}}"), "rollingUpdate is only for type RollingUpdate"},
-		"surge of no type":                         {"", controlPlane("replicas: 3, rollout: {strategy: {rollingUpdate: {maxSurge: 1}}}"), "rollingUpdate is only for type RollingUpdate"},
-		"fallback of the default type":             {"", controlPlane("rollout: {strategy: {inPlace: {fallback: Replace}}}"), ""},
-		"fallback of another type":                 {"", controlPlane("rollout: {strategy: {type: RollingUpdate, inPlace: {fallback: Replace}}}"), "inPlace is only for type InPlace"},
-		"unknown strategy":                         {"", controlPlane("rollout: {strategy: {type: Recreate}}"), "RollingUpdate"},
-		"rollout after a time":                     {"", controlPlane("rollout: {after: '2026-11-30T08:00:00Z'}"), ""},
-		"names without anything random":            {"", controlPlane("machineNaming: {template: '{{ .cluster.name }}-cp'}"), "template must contain {{ .random }}"},
-		"names":                                    {"", controlPlane("machineNaming: {template: '{{ .cluster.name }}-cp-{{ .random }}'}"), ""},
-		"names without spaces":                     {"", controlPlane("machineNaming: {template: 'cp-{{.random}}'}"), ""},
-		"remediation":                              {"", controlPlane("remediation: {maxRetry: 3, retryPeriodSeconds: 600, minHealthyPeriodSeconds: 3600}"), ""},
-		"remediation less than never":              {"", controlPlane("remediation: {maxRetry: -1}"), "spec.remediation.maxRetry"},
-		"config spec with a fault":                 {"", controlPlane("talosConfigSpec: {install: {disk: sda}}"), "spec.talosConfigSpec.install.disk"},
+		"surge of another type":                    {"", controlPlane(", replicas: 3, rollout: {strategy: {type: OnDelete, rollingUpdate: {maxSurge: 1}}}"), "rollingUpdate is only for type RollingUpdate"},
+		"surge of no type":                         {"", controlPlane(", replicas: 3, rollout: {strategy: {rollingUpdate: {maxSurge: 1}}}"), "rollingUpdate is only for type RollingUpdate"},
+		"fallback of the default type":             {"", controlPlane(", rollout: {strategy: {inPlace: {fallback: Replace}}}"), ""},
+		"fallback of another type":                 {"", controlPlane(", rollout: {strategy: {type: RollingUpdate, inPlace: {fallback: Replace}}}"), "inPlace is only for type InPlace"},
+		"unknown strategy":                         {"", controlPlane(", rollout: {strategy: {type: Recreate}}"), "RollingUpdate"},
+		"rollout after a time":                     {"", controlPlane(", rollout: {after: '2026-11-30T08:00:00Z'}"), ""},
+		"names without anything random":            {"", controlPlane(", machineNaming: {template: '{{ .cluster.name }}-cp'}"), "template must contain {{ .random }}"},
+		"names":                                    {"", controlPlane(", machineNaming: {template: '{{ .cluster.name }}-cp-{{ .random }}'}"), ""},
+		"names without spaces":                     {"", controlPlane(", machineNaming: {template: 'cp-{{.random}}'}"), ""},
+		"remediation":                              {"", controlPlane(", remediation: {maxRetry: 3, retryPeriodSeconds: 600, minHealthyPeriodSeconds: 3600}"), ""},
+		"remediation less than never":              {"", controlPlane(", remediation: {maxRetry: -1}"), "spec.remediation.maxRetry"},
+		"config spec with a fault":                 {"", controlPlane(", talosConfigSpec: {install: {disk: sda}}"), "spec.talosConfigSpec.install.disk"},
 		"one worker at a time":                     {"", operations("maxUnavailableWorkers: 1"), ""},
 		"a tenth of the workers":                   {"", operations("maxUnavailableWorkers: 10%"), ""},
 		"no worker at a time":                      {"", operations("maxUnavailableWorkers: 0"), "maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"},
@@ -107,11 +104,7 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if tc.kind == "" {
-				tc.kind = "TalosControlPlane"
-			}
-
-			apply(t, name, tc.kind, tc.spec, tc.want)
+			expectSchemaVerdict(t, cmp.Or(tc.kind, "TalosControlPlane"), tc.spec, tc.want)
 		})
 	}
 }
@@ -123,7 +116,7 @@ func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 	for _, field := range []string{"replicas: 3", "version: v1.36.1", "machineTemplate: {spec: {infrastructureRef: {apiGroup: a.b, kind: K, name: n}}}"} {
 		spec := "{template: {spec: {" + field + "}}}"
 
-		err := api.Create(t.Context(), object(t, "TalosControlPlaneTemplate", "topology", spec), client.FieldValidation("Strict"), client.DryRunAll)
+		err := admin.Create(t.Context(), object("TalosControlPlaneTemplate", "topology", spec), client.FieldValidation("Strict"), client.DryRunAll)
 		if err == nil || !strings.Contains(err.Error(), "unknown field") {
 			t.Errorf("%s: got %v, want an error about an unknown field", field, err)
 		}
@@ -136,10 +129,9 @@ func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 	t.Parallel()
 
-	scaled := object(t, "TalosControlPlane", "scaled", controlPlane("replicas: 3, rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"))
-	if err := api.Create(t.Context(), scaled); err != nil {
-		t.Fatal(err)
-	}
+	scaled := object("TalosControlPlane", "scaled", controlPlane(", replicas: 3, rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"))
+	scaled.SetAnnotations(map[string]string{clusterv1.PausedAnnotation: ""})
+	create(t, scaled)
 
 	cases := map[int32]string{5: "", 4: "replicas must be odd", 0: "at least 1 replica", 1: "needs at least 3 replicas"}
 
@@ -147,29 +139,16 @@ func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 		scale := &unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": map[string]any{"replicas": int64(replicas)},
 		}}
-		err := api.SubResource("scale").Update(t.Context(), scaled.DeepCopy(), client.WithSubResourceBody(scale), client.DryRunAll)
+		err := admin.SubResource("scale").Update(t.Context(), scaled.DeepCopy(), client.WithSubResourceBody(scale), client.DryRunAll)
 
-		switch {
-		case want == "" && err != nil:
-			t.Errorf("%d replicas: %v", replicas, err)
-		case want != "" && (!apierrors.IsInvalid(err) || !strings.Contains(err.Error(), want)):
-			t.Errorf("%d replicas: got %v, want %q in it", replicas, err, want)
-		}
+		expectVerdict(NewWithT(t), err, want)
 	}
 
-	status := map[string]any{"replicas": int64(0), "selector": "a=b"}
-	if err := unstructured.SetNestedMap(scaled.Object, status, "status"); err != nil {
-		t.Fatal(err)
-	}
-
-	if err := api.Status().Update(t.Context(), scaled); err != nil {
-		t.Fatal(err)
-	}
+	status := client.RawPatch(types.MergePatchType, []byte(`{"status": {"replicas": 0, "selector": "a=b"}}`))
+	NewWithT(t).Expect(admin.Status().Patch(t.Context(), scaled, status)).To(Succeed())
 
 	scale := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "autoscaling/v1", "kind": "Scale"}}
-	if err := api.SubResource("scale").Get(t.Context(), scaled.DeepCopy(), scale); err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(admin.SubResource("scale").Get(t.Context(), scaled.DeepCopy(), scale)).To(Succeed())
 
 	replicas, _, _ := unstructured.NestedInt64(scale.Object, "spec", "replicas")
 	if selector, _, _ := unstructured.NestedString(scale.Object, "status", "selector"); replicas != 3 || selector != "a=b" {
@@ -187,9 +166,7 @@ func TestPrinterColumnsMatchClusterAPI(t *testing.T) {
 	t.Parallel()
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}
-	if err := api.Get(t.Context(), client.ObjectKey{Name: "taloscontrolplanes.controlplane.ichor.maesh.dev"}, crd); err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(admin.Get(t.Context(), client.ObjectKey{Name: "taloscontrolplanes.controlplane.ichor.maesh.dev"}, crd)).To(Succeed())
 
 	var got []string
 	for _, column := range crd.Spec.Versions[0].AdditionalPrinterColumns {
@@ -205,35 +182,23 @@ func TestPrinterColumnsMatchClusterAPI(t *testing.T) {
 	}
 }
 
-// contract: the control plane CRDs have the contract label, and their specs have no defaults.
-func TestCRDsHaveContractLabelAndNoDefaults(t *testing.T) {
+// contract: the specs of the control plane CRDs have no defaults.
+func TestControlPlaneCRDsHaveNoDefaults(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"taloscontrolplanes", "taloscontrolplanetemplates"} {
 		crd := &apiextensionsv1.CustomResourceDefinition{}
-		if err := api.Get(t.Context(), client.ObjectKey{Name: name + ".controlplane.ichor.maesh.dev"}, crd); err != nil {
-			t.Fatal(err)
-		}
-
-		if crd.Labels["cluster.x-k8s.io/v1beta2"] != "v1alpha1" {
-			t.Errorf("%s: labels %v lack the contract's", name, crd.Labels)
-		}
+		NewWithT(t).Expect(admin.Get(t.Context(), client.ObjectKey{Name: name + ".controlplane.ichor.maesh.dev"}, crd)).To(Succeed())
 
 		// The topology controller compares dry runs, so a default in a spec would cause a rollout.
 		data, err := json.Marshal(crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"])
-		if err != nil {
-			t.Fatal(err)
-		}
+		NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 		// Ignore the empty default that a Secret reference's name has: the name is required, so that default never applies.
 		data = bytes.ReplaceAll(data, []byte(`"default":""`), nil)
 
 		if found := strings.Index(string(data), `"default":`); found >= 0 {
 			t.Errorf("%s: the spec has a default: %s", name, data[max(0, found-100):found+50])
-		}
-
-		if fmt.Sprint(crd.Spec.Names.Categories) != "[cluster-api]" {
-			t.Errorf("%s: categories %v", name, crd.Spec.Names.Categories)
 		}
 	}
 }

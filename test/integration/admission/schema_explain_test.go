@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api_test
+package admission_test
 
 import (
-	"context"
 	"os/exec"
 	"strings"
 	"testing"
+
+	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -15,9 +16,7 @@ func TestKubectlExplainDescribesTheFields(t *testing.T) {
 	t.Parallel()
 
 	kubectl, err := tools.Path(t.Context(), tools.Kubectl)
-	if err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	for path, want := range map[string][]string{
 		"userVolumeConfig": {
@@ -35,10 +34,7 @@ func TestKubectlExplainDescribesTheFields(t *testing.T) {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 
-			ctx, cancel := context.WithTimeout(t.Context(), harnessTimeout)
-			defer cancel()
-
-			out, err := exec.CommandContext(ctx, kubectl, "--kubeconfig", kubeconfig, "explain", "talosconfigpatches.spec.documents."+path).CombinedOutput()
+			out, err := exec.CommandContext(t.Context(), kubectl, "--kubeconfig", cluster.KubeconfigPath(), "explain", "talosconfigpatches.spec.documents."+path).CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
