@@ -69,7 +69,9 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 }
 
 func TestSnapshotsAreSavedToS3(t *testing.T) {
-	tier.OnlyLong(t)
+	if _, err := exec.LookPath("rclone"); err != nil && !tier.Long() {
+		t.Skip("rclone 1.65 or later is not on the PATH")
+	}
 
 	g, files := NewWithT(t), t.TempDir()
 	g.Expect(os.Mkdir(files+"/backups", 0o700)).To(Succeed())

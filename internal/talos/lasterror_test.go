@@ -2,7 +2,11 @@
 
 package talos
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
 
 func TestQuotedLogErrorHasNoTimesOrProcessIDs(t *testing.T) {
 	for log, want := range map[string]string{
@@ -18,8 +22,6 @@ func TestQuotedLogErrorHasNoTimesOrProcessIDs(t *testing.T) {
 			`(last log "E0102 03:04:05.983120 264 run.go:72] \"command failed\" err=\"unknown flag: --max-podz\"")`): "unknown flag: --max-podz",
 		logOfEvent("Failed to run pre stage: no such image"): "Failed to run pre stage: no such image",
 	} {
-		if got := lastError(log); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		check.Equal(t, want, lastError(log))
 	}
 }

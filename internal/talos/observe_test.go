@@ -99,8 +99,6 @@ func TestCallsUseTheLeastPrivilegedRole(t *testing.T) {
 // Three of ten nodes accept connections but never respond, which must not delay probing the other seven. The test covers both new and
 // already open connections.
 func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	// The pool allows a third of this timeout for connecting, which must suffice for all ten nodes at once.
@@ -134,9 +132,11 @@ func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 
 		begun := time.Now()
 		seen := w.open().Observe(w.ctx)
-		took := time.Since(begun)
 
-		w.Expect(took).To(BeNumerically("<", timeout+5*time.Second), what)
+		if tier.Long() {
+			w.Expect(time.Since(begun)).To(BeNumerically("<", timeout+5*time.Second), what)
+		}
+
 		w.Expect(seen).To(HaveLen(10))
 
 		for name, node := range seen {

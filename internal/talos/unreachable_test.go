@@ -16,8 +16,6 @@ import (
 // Once a node has timed out, later probes stop waiting for it shortly after the other nodes have responded. After a while it gets the full
 // timeout again, because a recovered node may be slower than the others.
 func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	clock := frozenClock()
@@ -42,7 +40,10 @@ func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	again, hurried := look()
 	w.Expect(first.Err).To(HaveOccurred())
 	w.Expect(again).To(Equal(first), "the same error is reported for it")
-	w.Expect(hurried).To(BeNumerically("<", waited/2))
+
+	if tier.Long() {
+		w.Expect(hurried).To(BeNumerically("<", waited/2))
+	}
 
 	// The node responds again, but too slowly for the shortened timeout. A minute later it gets the full timeout, so the probe succeeds.
 	odd.SetFaults(talossim.Faults{Delay: 1500 * time.Millisecond})

@@ -50,6 +50,16 @@ func run(t *testing.T, dir string, command ...string) string {
 	return string(output)
 }
 
+// placeholder writes a script that prints its name. Linking and compressing the real binaries is slow.
+func placeholder(t *testing.T, path string) string {
+	t.Helper()
+
+	NewWithT(t).Expect(os.MkdirAll(filepath.Dir(path), 0o755)).To(Succeed())
+	NewWithT(t).Expect(os.WriteFile(path, []byte("#!/bin/sh\necho "+filepath.Base(path)), 0o755)).To(Succeed())
+
+	return path
+}
+
 func TestImagesAreWrittenAndPushed(t *testing.T) {
 	g, o, binaries := NewWithT(t), newOptions(t), t.TempDir()
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
@@ -60,8 +70,14 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 
 	providers := []string{"bootstrap", "controlplane", "infrastructure"}
 	for _, provider := range providers {
-		manager, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
-		g.Expect(err).NotTo(HaveOccurred())
+		manager := placeholder(t, filepath.Join(t.TempDir(), "ichor-"+provider+"-manager"))
+
+		if tier.Long() {
+			built, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
+			g.Expect(err).NotTo(HaveOccurred())
+
+			manager = built
+		}
 
 		// Use a text file as the second platform's binary, so that the test fails if the image index mixes up the platforms.
 		for platform, source := range map[string]string{hostPlatform: manager, "linux_386": filepath.Join(o.Root, "LICENSE")} {
@@ -94,8 +110,24 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 	}
 }
 
-func TestCLIWorksOutsideTheCheckout(t *testing.T) {
+// test/integration/up runs the real CLI from such an archive.
+func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
 	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
+	placeholder(t, filepath.Join(binaries, hostPlatform, cli))
+	placeholder(t, filepath.Join(binaries, hostPlatform, components, "etcd"))
+	g.Expect(WriteArchives(binaries, o)).To(Succeed())
+
+	archive := cli + "_" + o.Version + "_" + hostPlatform + ".tar.gz"
+	g.Expect(run(t, o.Output, "sha256sum", "--check", cli+"_SHA256SUMS")).To(ContainSubstring(archive))
+
+	run(t, elsewhere, "tar", "-xzf", filepath.Join(o.Output, archive))
+	g.Expect(run(t, elsewhere, "./"+cli)).To(HavePrefix(cli))
+	g.Expect(run(t, elsewhere, "./"+components+"/etcd")).To(HavePrefix("etcd"))
+	g.Expect(filepath.Join(elsewhere, "LICENSE")).To(BeARegularFile())
+}
+
+func TestInstalledCLIWorksOutsideTheCheckout(t *testing.T) {
+	g, o, installed, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
 
 	// Build from a fresh clone only in the long tests, because the clone's different path recompiles all of Ichor's packages.
 	source := o.Root
@@ -104,16 +136,10 @@ func TestCLIWorksOutsideTheCheckout(t *testing.T) {
 		run(t, source, "git", "clone", o.Root, ".")
 	}
 
-	installed := filepath.Join(binaries, hostPlatform)
 	run(t, source, "make", "install", "VERSION="+o.Version, "INSTALL_DIR="+installed)
-	g.Expect(WriteArchives(binaries, o)).To(Succeed())
-
-	archive := cli + "_" + o.Version + "_" + hostPlatform + ".tar.gz"
-	g.Expect(run(t, o.Output, "sha256sum", "--check", cli+"_SHA256SUMS")).To(ContainSubstring(archive))
-	run(t, elsewhere, "tar", "-xzf", filepath.Join(o.Output, archive))
 	g.Expect(os.CopyFS(filepath.Join(elsewhere, "cluster"), os.DirFS(filepath.Join(o.Root, "cmd", cli, "testdata", "cluster")))).To(Succeed())
 
-	for _, binary := range []string{"./" + cli, filepath.Join(installed, cli), filepath.Join(installed, "kubectl-ichor")} {
+	for _, binary := range []string{filepath.Join(installed, cli), filepath.Join(installed, "kubectl-ichor")} {
 		g.Expect(run(t, elsewhere, binary, "version")).To(ContainSubstring(o.Version))
 		run(t, elsewhere, binary, "validate", "-f", "cluster")
 	}
