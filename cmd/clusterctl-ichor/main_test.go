@@ -4,7 +4,6 @@ package main
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,9 +14,8 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "regenerate the golden files")
 
 // clusterFiles are the fixture cluster's files.
 const clusterFiles = "testdata/cluster"
@@ -73,18 +71,7 @@ func (o outcome) String() string {
 // expectGolden compares with a golden file, or writes it with -update.
 func expectGolden(t *testing.T, name, got string) {
 	t.Helper()
-	g := NewWithT(t)
-
-	path := filepath.Join("testdata", "golden", name)
-
-	if *update {
-		g.Expect(os.MkdirAll(filepath.Dir(path), 0o750)).To(Succeed())
-		g.Expect(os.WriteFile(path, []byte(got), 0o600)).To(Succeed())
-	}
-
-	want, err := os.ReadFile(path)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(got).To(Equal(string(want)), "run the test with -update if the difference is meant")
+	golden.Compare(t, filepath.Join("testdata", "golden", name), got)
 }
 
 // commands are the invocations whose complete outcome is compared with a golden file.

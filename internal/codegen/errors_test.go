@@ -9,10 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // problemKinds are the kinds in testdata/errors/problems.
@@ -282,9 +281,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			api, err := model.Build(problems(t), tc.tables)
-			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want %q", err, tc.want)
-			}
+			check.ErrorContains(t, err, tc.want)
 
 			if api != nil {
 				t.Error("got a model along with the error")
@@ -301,9 +298,7 @@ func problems(t *testing.T) *load.Catalog {
 
 	if loaded == nil {
 		catalog, err := load.Load(t.Context(), source("errors/problems"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		loaded = catalog
 	}
@@ -325,9 +320,7 @@ func TestGeneratorReportsInvalidSourcePackages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := load.Load(t.Context(), source("errors/"+name))
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("got %v, want %q", err, want)
-			}
+			check.ErrorContains(t, err, want)
 		})
 	}
 
@@ -345,19 +338,13 @@ func TestGeneratorRemovesStaleOutputFiles(t *testing.T) {
 	dir := t.TempDir()
 
 	for _, name := range []string{"zz_generated.gone.go", "zz_generated.deepcopy.go", "doc.go"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("old"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("old"), 0o600))
 	}
 
-	if err := write(dir, "zz_generated.*.go", map[string][]byte{"zz_generated.union.go": []byte("new")}); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, write(dir, "zz_generated.*.go", map[string][]byte{"zz_generated.union.go": []byte("new")}))
 
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var got []string
 	for _, e := range entries {
@@ -365,7 +352,5 @@ func TestGeneratorRemovesStaleOutputFiles(t *testing.T) {
 	}
 
 	want := []string{"doc.go", "zz_generated.deepcopy.go", "zz_generated.union.go"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("files (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }

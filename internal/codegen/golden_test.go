@@ -4,21 +4,15 @@ package main
 
 import (
 	"context"
-	"flag"
-	"maps"
-	"os"
 	"path/filepath"
-	"slices"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/codegen/emit"
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "write the golden files")
 
 const (
 	testdata = "github.com/maesh-dev/ichor/internal/codegen/testdata/"
@@ -154,18 +148,12 @@ func TestGeneratedCodeMatchesGoldenFiles(t *testing.T) {
 	} {
 		t.Run(feature, func(t *testing.T) {
 			files, err := generate(t.Context(), source("features/"+feature), tables, "v1")
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			again, err := generate(t.Context(), source("features/"+feature), tables, "v1")
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
-			if diff := cmp.Diff(files, again); diff != "" {
-				t.Errorf("the second run made something else:\n%s", diff)
-			}
+			check.Equal(t, files, again)
 
 			compareGolden(t, filepath.Join("testdata", "features", feature), files)
 		})
@@ -175,40 +163,13 @@ func TestGeneratedCodeMatchesGoldenFiles(t *testing.T) {
 func compareGolden(t *testing.T, dir string, files map[string][]byte) {
 	t.Helper()
 
-	want := slices.Sorted(maps.Keys(files))
-
-	if *update {
-		for _, name := range want {
-			if err := os.WriteFile(filepath.Join(dir, name+".golden"), files[name], 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
+	for name, content := range files {
+		golden.Compare(t, filepath.Join(dir, name+".golden"), content)
 	}
 
 	goldens, err := filepath.Glob(filepath.Join(dir, "*.golden"))
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	var have []string
-
-	for _, path := range goldens {
-		name := filepath.Base(path[:len(path)-len(".golden")])
-		have = append(have, name)
-
-		golden, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		if diff := cmp.Diff(string(golden), string(files[name])); diff != "" {
-			t.Errorf("%s (-golden +generated):\n%s", path, diff)
-		}
-	}
-
-	if diff := cmp.Diff(have, want); diff != "" {
-		t.Errorf("files (-golden +generated):\n%s", diff)
-	}
+	check.NoError(t, err)
+	check.Equal(t, len(files), len(goldens))
 }
 
 // generate runs the load, model and emit steps.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const otherModule = testdata + "upstream"
@@ -61,9 +62,7 @@ func TestUpstreamTypesMatchGoldenFiles(t *testing.T) {
 	tables := upstreamTables()
 
 	files, err := generate(t.Context(), upstreamSource(tables), tables, "v1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	compareGolden(t, filepath.Join("testdata", "features", "upstream"), files)
 }
@@ -77,9 +76,7 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 	whole.Types = append(slices.Concat(whole.Types, all.UpstreamTypes()), otherModule+".Bare", otherModule+".Policy")
 
 	catalog, err := load.Load(t.Context(), whole)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	reads := func(name string) func(*model.Tables) {
 		return func(t *model.Tables) { t.Overrides[0].As.Type = name }
@@ -151,9 +148,7 @@ func TestGeneratorReportsInvalidUpstreamTypes(t *testing.T) {
 			s.Types = []string{name}
 
 			_, err := load.Load(t.Context(), s)
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("got %v, want %q", err, want)
-			}
+			check.ErrorContains(t, err, want)
 		})
 	}
 }

@@ -5,9 +5,8 @@ package etcd_test
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMembersAreMatchedToMachines(t *testing.T) {
@@ -85,9 +84,7 @@ func TestMembersAreMatchedToMachines(t *testing.T) {
 				t.Fatal("no such member")
 			}
 
-			if diff := cmp.Diff(tc.want, match{m.Host, m.Evidence}); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, match{m.Host, m.Evidence})
 		})
 	}
 }
@@ -121,9 +118,7 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	// An etcd member that matches two Machines is assigned to neither. Both are listed as candidates, so that the member is not removed
 	// while either Machine exists.
 	m, _ := etcd.Assess(append(edited(unreachable(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
-	if diff := cmp.Diff([]string{"cp3", "twin"}, m.Candidates); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, []string{"cp3", "twin"}, m.Candidates)
 }
 
 func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
@@ -165,9 +160,7 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 				hosts = withMember(hosts, etcd.Member{ID: 4, Name: "fresh", PeerURLs: []string{"https://10.0.0.44:2380"}, Learner: true})
 			}
 
-			if accounted := etcd.Assess(append(hosts, tc.host)).Accounted(tc.host.Name); accounted != tc.want {
-				t.Errorf("accounted: %t, want %t", accounted, tc.want)
-			}
+			check.Equal(t, tc.want, etcd.Assess(append(hosts, tc.host)).Accounted(tc.host.Name))
 		})
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func learner(i int) etcd.Member {
@@ -142,9 +143,7 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 			t.Parallel()
 
 			verdict := etcd.Assess(tc.hosts).MayRemove(tc.id)
-			if diff := cmp.Diff(tc.want, got(verdict), cmp.AllowUnexported(want{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, got(verdict), cmp.AllowUnexported(want{}))
 		})
 	}
 }
@@ -214,9 +213,7 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(tc.want, got(etcd.Assess(tc.hosts).MayAdd()), cmp.AllowUnexported(want{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, got(etcd.Assess(tc.hosts).MayAdd()), cmp.AllowUnexported(want{}))
 		})
 	}
 }
@@ -242,9 +239,7 @@ func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(tc.want, got(etcd.Assess(tc.hosts).MaySpare(9)), cmp.AllowUnexported(want{})); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, got(etcd.Assess(tc.hosts).MaySpare(9)), cmp.AllowUnexported(want{}))
 		})
 	}
 }
@@ -277,9 +272,7 @@ func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing
 				candidates = append(candidates, m.Host)
 			}
 
-			if diff := cmp.Diff(tc.want, candidates); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, candidates)
 		})
 	}
 }

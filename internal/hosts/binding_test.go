@@ -11,6 +11,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
@@ -111,9 +112,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 			})
 			byReason := cmp.Transformer("reason", func(status hosts.Status) string { return status.Reason })
 
-			if diff := cmp.Diff(test.want, hosts.Bind(b), byName, byReason); diff != "" {
-				t.Errorf("Bind (-want +got):\n%s", diff)
-			}
+			check.Equal(t, test.want, hosts.Bind(b), byName, byReason)
 		})
 	}
 }

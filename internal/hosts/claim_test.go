@@ -12,6 +12,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func readyHost(name string) *infrastructurev1.TalosHost {
@@ -93,9 +94,7 @@ func TestMachinesPreferDifferentHosts(t *testing.T) {
 func TestClaimedHostCannotBeClaimedAgain(t *testing.T) {
 	host := readyHost("h")
 
-	if err := hosts.Claim(host, claim, infrastructurev1.HostClaimed); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, hosts.Claim(host, claim, infrastructurev1.HostClaimed))
 
 	if err := hosts.Claim(host, infrastructurev1.HostClaim{HostMachineName: "other"}, infrastructurev1.HostClaimed); err == nil {
 		t.Error("the second claim succeeded")

@@ -71,7 +71,7 @@ func (m *model) reconcile(faults bool) {
 		return
 	}
 
-	m.check(decision)
+	m.verify(decision)
 	m.Record = decision.Record
 
 	if decision.Call == "" || faults && m.chance(5) {
@@ -85,7 +85,7 @@ func (m *model) reconcile(faults bool) {
 	}
 }
 
-func (m *model) check(decision hosts.Decision) {
+func (m *model) verify(decision hosts.Decision) {
 	mayReset := m.everDrained && m.Spec.Release.Policy != infrastructurev1.ReleaseRetain &&
 		(!m.Claimant.Teardown || m.Spec.Release.Policy == infrastructurev1.ReleaseReset)
 	freed := decision.Record.Phase == infrastructurev1.HostAvailable && m.Record.Phase != infrastructurev1.HostAvailable

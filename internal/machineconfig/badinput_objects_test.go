@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // badObjects are user mistakes in objects other than patches.
@@ -180,9 +181,7 @@ var badObjects = map[string]badInput{
 			clusterConfig(in).Spec.AcceptedCAsSecretRef = &corev1.LocalObjectReference{Name: "roots"}
 
 			credentials, err := machineconfig.ResolveCredentials(in.ClusterConfig, map[string]machineconfig.Object{"roots": secretWith(map[string][]byte{"aggregator.crt": in.Bundle.Certs.K8sAggregator.Crt})})
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			in.Credentials = credentials
 		},

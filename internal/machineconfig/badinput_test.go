@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
 // badInput is a common user mistake. The golden file has the resulting message.
@@ -85,7 +86,7 @@ func TestBadInputErrorsNameTheirSource(t *testing.T) {
 		}
 	}
 
-	compareGolden(t, "testdata/bad-input.txt", []byte(told.String()))
+	golden.Compare(t, "testdata/bad-input.txt", []byte(told.String()))
 }
 
 func renderBad(t *testing.T, name string, each badInput) error {

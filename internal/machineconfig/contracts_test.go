@@ -7,11 +7,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // everyContract lists every contract that ParseContract accepts, because a cluster keeps its contract forever.
@@ -51,9 +51,7 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 					with(t, &in)
 
 					config, err := machineconfig.Render(in)
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
 					loadsAndValidates(t, config.Bytes)
 				})
@@ -89,9 +87,7 @@ func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 				in := input(t, contract, true)
 				in.Bundle.Secrets.AESCBCEncryptionSecret, in.Bundle.Secrets.SecretboxEncryptionSecret = keys.aescbc, keys.secretbox
 
-				if diff := cmp.Diff(keys.want, encryptionKeys(renderOf(t, in), in.Contract)); diff != "" {
-					t.Errorf("keys (-want +got):\n%s", diff)
-				}
+				check.Equal(t, keys.want, encryptionKeys(renderOf(t, in), in.Contract))
 
 				in.Machine.ControlPlane = false
 				in.Machine.Labels = nil

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func ref(name string) *corev1.LocalObjectReference { return &corev1.LocalObjectReference{Name: name} }
@@ -135,21 +135,11 @@ func TestRegistryCredentialsAreResolvedOrRejected(t *testing.T) {
 
 			credentials, err := machineconfig.ResolveCredentials(config, secrets)
 
-			want, got := "", ""
-			if tc.want != "" {
-				want = source + tc.want
-			}
-
-			if err != nil {
-				got = err.Error()
-
-				if reason := machineconfig.ReasonOf(err); reason != machineconfig.ReasonInvalidReference {
-					t.Errorf("reason %q, want %q", reason, machineconfig.ReasonInvalidReference)
-				}
-			}
-
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("error differs (-want +got):\n%s", diff)
+			if tc.want == "" {
+				check.NoError(t, err)
+			} else {
+				check.Error(t, err, source+tc.want)
+				check.Equal(t, machineconfig.ReasonInvalidReference, machineconfig.ReasonOf(err))
 			}
 
 			for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
@@ -171,9 +161,7 @@ func TestSecretsReferencedByRegistriesAreListed(t *testing.T) {
 	}
 	config.Spec.AcceptedCAsSecretRef = ref("roots")
 
-	if diff := cmp.Diff([]string{"ca", "client", "creds", "roots"}, machineconfig.SecretNames(config)); diff != "" {
-		t.Errorf("names differ (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"ca", "client", "creds", "roots"}, machineconfig.SecretNames(config))
 
 	if names := machineconfig.SecretNames(nil); len(names) != 0 {
 		t.Errorf("names of no TalosClusterConfig: %v", names)

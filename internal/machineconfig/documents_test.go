@@ -26,14 +26,10 @@ func parsedConfig(t *testing.T, in machineconfig.Input) configchange.Config {
 	t.Helper()
 
 	rendered, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	parsed, err := configchange.Parse(rendered.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	return parsed
 }

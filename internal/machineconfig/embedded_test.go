@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // embeddedPlaces locates each embedded component config, which is in a different document before and after Talos 1.14.
@@ -251,7 +252,7 @@ func TestCommonEmbeddedConfigsAreAccepted(t *testing.T) {
 		"OIDC":          {"authentication", "{jwt: [{" + issuer + ", claimValidationRules: [{expression: 'claims.exp - claims.nbf <= 86400', message: too long}]}]}"},
 		"no anonymous":  {"authentication", "{anonymous: {enabled: false}}"},
 		"webhook":       {"authorizer", "{" + webhook + ", " + byFile + ", matchConditions: [{expression: has(request.resourceAttributes)}]}"},
-		"webhook, file": {"authorizer", "{" + webhook + ", connectionInfo: {type: KubeConfigFile, kubeConfigFile: /var/webhook.yaml}}"},
+		"webhook, file": {"authorizer", "{" + webhook + ", " + byFile + "}"},
 	} {
 		for _, contract := range []string{"v1.14", "v1.13"} {
 			document := embeddedPlaces[tc.place].modern
@@ -266,9 +267,7 @@ func TestCommonEmbeddedConfigsAreAccepted(t *testing.T) {
 			t.Run(name+", "+contract, func(t *testing.T) {
 				t.Parallel()
 
-				if err := renderTalos(t, contract, fmt.Sprintf(document, tc.config)); err != nil {
-					t.Error(err)
-				}
+				check.NoError(t, renderTalos(t, contract, fmt.Sprintf(document, tc.config)))
 			})
 		}
 	}
@@ -282,9 +281,7 @@ func renderTalos(t *testing.T, contract, document string) error {
 	object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
 
 	patch, err := machineconfig.TalosPatch(object, document)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	in := input(t, contract, true)
 	in.Patches = append(in.Patches, patch)
@@ -348,9 +345,7 @@ func TestKubeletFlagsOverrideTheKubeletConfig(t *testing.T) {
 				"v1.14": "{apiVersion: v1alpha1, kind: KubeletConfig, config: {%s}, extraArgs: {%s}}",
 				"v1.13": "{machine: {kubelet: {extraConfig: {%s}, extraArgs: {%s}}}}",
 			} {
-				if err := renderTalos(t, contract, fmt.Sprintf(form, tc.config, tc.flag)); err != nil {
-					t.Errorf("%s: %v", contract, err)
-				}
+				check.NoError(t, renderTalos(t, contract, fmt.Sprintf(form, tc.config, tc.flag)), contract)
 
 				if err := renderTalos(t, contract, fmt.Sprintf(form, tc.config, "v: '2'")); err == nil {
 					t.Errorf("%s: passes without the flag", contract)

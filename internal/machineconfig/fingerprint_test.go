@@ -12,6 +12,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // fingerprinted returns a render input in which every type of source is set.
@@ -36,9 +37,7 @@ func resolvePassword(t *testing.T, in *machineconfig.Input, password string) {
 	in.Credentials, err = machineconfig.ResolveCredentials(in.ClusterConfig, map[string]machineconfig.Object{
 		"registry": machineconfig.SecretObject(&corev1.Secret{Data: map[string][]byte{"password": []byte(password)}}),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 }
 
 func refer(in *machineconfig.Input, key string) {
@@ -66,14 +65,10 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 	t.Parallel()
 
 	before, err := machineconfig.Fingerprint(fingerprinted(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	contract, err := version.ParseContract("v1.13")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	tests := map[string]struct {
 		change func(*machineconfig.Input)
@@ -134,9 +129,7 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			test.change(&in)
 
 			after, err := machineconfig.Fingerprint(in)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			if same := after == before; same != test.same {
 				t.Errorf("the fingerprint is the same: %t, want %t", same, test.same)

@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const namespace = "default"
@@ -28,14 +29,10 @@ func testBundle(t testing.TB) *machinerysecrets.Bundle {
 	t.Helper()
 
 	data, err := os.ReadFile("testdata/bundle.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	bundle := &machinerysecrets.Bundle{}
-	if err = yaml.Unmarshal(data, bundle); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal(data, bundle))
 
 	return bundle
 }
@@ -45,9 +42,7 @@ func input(t testing.TB, contract string, controlPlane bool) machineconfig.Input
 	t.Helper()
 
 	parsed, err := version.ParseContract(contract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	name, machineLabels := "w1", map[string]string{"pool": "storage", "node.cluster.x-k8s.io/pool": "storage"}
 	if controlPlane {
@@ -55,9 +50,7 @@ func input(t testing.TB, contract string, controlPlane bool) machineconfig.Input
 	}
 
 	credentials, err := machineconfig.ResolveCredentials(nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return machineconfig.Input{
 		Cluster: &clusterv1.Cluster{
@@ -121,9 +114,7 @@ func resolve(t testing.TB, in *machineconfig.Input, roots map[string][]byte) {
 		"mirror-ca": secretWith(map[string][]byte{"ca.crt": in.Bundle.Certs.K8s.Crt}),
 		"roots":     secretWith(roots),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	in.Credentials = credentials
 }
@@ -202,9 +193,7 @@ func patch(t testing.TB, text string) *machineconfig.Patch {
 	t.Helper()
 
 	object := &bootstrapv1.TalosConfigPatch{}
-	if err := sigsyaml.UnmarshalStrict([]byte(text), object); err != nil {
-		t.Fatalf("patch: %v", err)
-	}
+	check.NoError(t, sigsyaml.UnmarshalStrict([]byte(text), object))
 
 	if object.Namespace == "" {
 		object.Namespace = namespace

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	sigsyaml "sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // referring has one document for each form of key reference: credential, string, map entry, variable list entry, bytes, pod and pod list.
@@ -81,9 +81,7 @@ func FuzzReferences(f *testing.F) {
 		}
 
 		masked, err := config.Masked()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		if shown := fmt.Sprintf("%s %+v %v %v", masked, config.Provenance, config.Warnings, config.Inputs); strings.Contains(shown, registryPassword) {
 			t.Errorf("the value is shown:\n%s", shown)
@@ -140,9 +138,7 @@ func FuzzProvenance(f *testing.F) {
 		in.Provenance = true
 		config, err := machineconfig.Render(in)
 
-		if diff := cmp.Diff(before, objects); diff != "" {
-			t.Errorf("the patches were changed (-before +after):\n%s", diff)
-		}
+		check.Equal(t, before, objects)
 
 		if fmt.Sprint(plainErr) != fmt.Sprint(err) || !bytes.Equal(plain.Bytes, config.Bytes) {
 			t.Fatalf("with the record: %v, without: %v, or another config", err, plainErr)
@@ -158,9 +154,7 @@ func recordsEveryValue(t *testing.T, config machineconfig.Config) {
 	t.Helper()
 
 	loaded, err := configloader.NewFromBytes(config.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want, got := map[string]string{}, map[string]string{}
 
@@ -179,7 +173,5 @@ func recordsEveryValue(t *testing.T, config machineconfig.Config) {
 		got[at] = leaf.Value.Reveal()
 	}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("values (-config +record):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }

@@ -4,9 +4,7 @@ package machineconfig_test
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,9 +15,9 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "regenerate the golden files")
 
 // variants are the inputs of the golden configs. test/integration/compat validates the same files with older machinery.
 var variants = map[string]func(testing.TB, *machineconfig.Input){
@@ -47,17 +45,13 @@ func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 					with(t, &in)
 
 					config, err := machineconfig.Render(in)
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
-					compareGolden(t, filepath.Join("testdata", "golden", name), config.Bytes)
+					golden.Compare(t, filepath.Join("testdata", "golden", name), config.Bytes)
 					loadsAndValidates(t, config.Bytes)
 
 					again, err := machineconfig.Render(in)
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
 					if !bytes.Equal(config.Bytes, again.Bytes) {
 						t.Errorf("a second render differs:\n%s", cmp.Diff(string(config.Bytes), string(again.Bytes)))
@@ -82,39 +76,12 @@ func TestNoGoldenFileIsObsolete(t *testing.T) {
 	}
 
 	files, err := filepath.Glob("testdata/golden/*/*.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for _, file := range files {
 		if !want[file] {
 			t.Errorf("%s is written by nothing: delete it", file)
 		}
-	}
-}
-
-func compareGolden(t *testing.T, path string, got []byte) {
-	t.Helper()
-
-	if *update {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-
-		return
-	}
-
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatalf("%v; run the test with -update and read what it writes", err)
-	}
-
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("differs from %s (-want +got):\n%s", path, diff)
 	}
 }
 
@@ -129,9 +96,7 @@ func loadsAndValidates(t *testing.T, config []byte) {
 	t.Helper()
 
 	loaded, err := configloader.NewFromBytes(config)
-	if err != nil {
-		t.Fatalf("does not load: %v", err)
-	}
+	check.NoError(t, err)
 
 	if _, err = loaded.ValidateAsClient(metal{}, validation.WithLocal()); err != nil {
 		t.Fatalf("does not validate: %v", err)
@@ -148,14 +113,10 @@ func TestMaskedConfigShowsNoSecret(t *testing.T) {
 		withRegistries(t, &in)
 
 		config, err := machineconfig.Render(in)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		masked, err := config.Masked()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		for name, secret := range secretsOf(in) {
 			if !strings.Contains(string(config.Bytes), secret) {

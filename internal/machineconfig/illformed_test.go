@@ -6,6 +6,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // wrongAlone lists patches that are invalid whatever they are merged with. Both rendering and admission reject them.
@@ -118,9 +120,7 @@ func TestPatchesThatAreValidAloneAreAccepted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if err := renderTalos(t, tc.contract, tc.document); err != nil {
-				t.Error(err)
-			}
+			check.NoError(t, renderTalos(t, tc.contract, tc.document))
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) {
@@ -37,9 +38,7 @@ func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) 
 			}
 
 			rendered, err := machineconfig.Render(in)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			if got := strings.Join(rendered.Warnings, "\n"); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 				t.Errorf("warnings = %q, want %q", got, test.want)

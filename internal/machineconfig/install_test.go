@@ -14,6 +14,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // vanilla is the Image Factory's schematic without any extension.
@@ -105,9 +106,7 @@ func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 			clusterConfig(&in).Spec.Talos = tc.talos
 			in.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: tc.image}
 
-			if diff := cmp.Diff(tc.want, renderOf(t, in).legacy().MachineConfig.MachineInstall.InstallImage); diff != "" {
-				t.Errorf("image (-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, renderOf(t, in).legacy().MachineConfig.MachineInstall.InstallImage)
 		})
 	}
 }
@@ -264,9 +263,7 @@ func TestContainersMayMountHostDirectories(t *testing.T) {
 		object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
 
 		patch, err := machineconfig.TalosPatch(object, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		in := input(t, "v1.13", false)
 		in.TalosConfig.Spec.Platform = platform

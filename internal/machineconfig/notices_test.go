@@ -12,6 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
@@ -64,17 +65,13 @@ func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 			object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
 
 			patch, err := machineconfig.TalosPatch(object, tc.document)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			in := input(t, tc.contract, tc.controlPlane)
 			in.Patches = append(in.Patches, patch)
 
 			config, err := machineconfig.Render(in)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			has := func(text string) bool {
 				return slices.ContainsFunc(config.Warnings, func(warning string) bool { return strings.Contains(warning, text) })
@@ -116,9 +113,7 @@ func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 			in.Patches = append(in.Patches, documentPatch(t, tc.document))
 
 			config, err := machineconfig.Render(in)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			got := strings.Join(config.Warnings, "\n")
 			if tc.want == "" && got != "" || !strings.HasPrefix(got, tc.want) {

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
@@ -82,18 +82,14 @@ func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 			}
 
 			_, err := machineconfig.Render(in)
-			if diff := cmp.Diff(want("Cluster layer: TalosConfigPatch tunnel spec.documents[1]: WireguardConfig: /privateKeySecretRef"), said(err)); diff != "" {
-				t.Errorf("patch (-want +got):\n%s", diff)
-			}
+			check.Equal(t, want("Cluster layer: TalosConfigPatch tunnel spec.documents[1]: WireguardConfig: /privateKeySecretRef"), said(err))
 
 			config := in.ClusterConfig
 			config.Spec.ClusterName = "c1"
 			config.Spec.Registries = []bootstrapv1.Registry{{Host: "r.example.com", AuthSecretRef: ref(tc.name)}}
 
 			_, err = machineconfig.ResolveCredentials(config, map[string]machineconfig.Object{tc.name: object})
-			if diff := cmp.Diff(want("System layer: TalosClusterConfig c1 spec.registries[r.example.com]: authSecretRef"), said(err)); diff != "" {
-				t.Errorf("registry (-want +got):\n%s", diff)
-			}
+			check.Equal(t, want("System layer: TalosClusterConfig c1 spec.registries[r.example.com]: authSecretRef"), said(err))
 
 			if text := fmt.Sprintf("%v %+v %#v", object, object, object); strings.Contains(text, wireguardKey) {
 				t.Error("the value is shown")

@@ -54,9 +54,7 @@ func onNode(t *testing.T, in, earlier machineconfig.Input) machineconfig.Input {
 	t.Helper()
 
 	running, err := machineconfig.Render(earlier)
-	if err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	in.Running = running.Bytes
 

@@ -5,10 +5,9 @@ package machineconfig_test
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A Machine keeps the Talos config contract of its first render. A MachinePool uses the requested contract for its new instances.
@@ -32,13 +31,9 @@ func TestConfigContractIsPinnedForMachinesButNotMachinePools(t *testing.T) {
 			contract, err := machineconfig.SelectContract(config, nil, machineconfig.Pins{
 				Machine: machineconfig.MachinePin(config, machineconfig.Machine{Kind: test.kind}), Cluster: "v1.12",
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
-			if diff := cmp.Diff(test.want, contract.String()); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, contract.String())
 		})
 	}
 }

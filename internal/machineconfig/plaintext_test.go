@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const plainValue = "hunter2-do-not-show"
@@ -177,9 +178,7 @@ func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 
 	want := "Cluster layer: TalosConfigPatch p spec.documents[0]: EventSinkConfig: /endpoint: has a user or password in a URL, which " +
 		"anyone who can read the patch would see: remove it; for registries use TalosClusterConfig.spec.registries[].authSecretRef [rule: plaintext-secret]"
-	if diff := cmp.Diff(want, fmt.Sprint(err)); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, fmt.Sprint(err))
 }
 
 // The warning names the environment variable, but not its value.
@@ -191,15 +190,11 @@ func TestVariablesWithSecretNamesCauseAWarning(t *testing.T) {
 		"{kind: Config, config: {machine: {env: {API_TOKEN: "+plainValue+", KEYBOARD: de, TOKENS: a, http_proxy: 'http://p:1'}}}}"))
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := []string{
 		"Cluster layer: TalosConfigPatch p spec.documents[0]: Config: /machine/env/API_TOKEN: the variable API_TOKEN appears to hold a secret, which can be read in the patch " +
 			"and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef) [rule: possible-secret]",
 	}
-	if diff := cmp.Diff(want, config.Warnings); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, config.Warnings)
 }

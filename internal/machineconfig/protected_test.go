@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The test has its own copy of the list of protected settings, so that it notices a row missing from the renderer's.
@@ -65,9 +65,7 @@ func TestProtectedSettingsMatchTheExpectedList(t *testing.T) {
 		got[kind] = rules.Protected(merge.ID{Kind: kind}, "/any").Error()
 	}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 // Every Talos kind is either allowed in patches or reserved for the base config, never both.
@@ -106,14 +104,10 @@ func TestSecretsInTheBaseConfigCannotBePatched(t *testing.T) {
 				withInstall(&in)
 
 				rendered, err := machineconfig.Render(in)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				loaded, err := configloader.NewFromBytes(rendered.Bytes)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				masked := leavesOf(loaded.RedactSecrets("REDACTED").Documents())
 				secrets := 0

@@ -6,11 +6,10 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // explained is a config value with its source, as the explain command shows it.
@@ -66,9 +65,7 @@ func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	layered(t, &in)
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := explained{
 		Value: "4",
@@ -80,31 +77,23 @@ func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 			"Cluster layer: TalosConfigPatch a-early spec.documents[0] = 0",
 		},
 	}
-	if diff := cmp.Diff(want, explain(t, config, "SysctlConfig", "/params/vm.max_map_count")); diff != "" {
-		t.Errorf("vm.max_map_count differs (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, explain(t, config, "SysctlConfig", "/params/vm.max_map_count"))
 
 	want = explained{
 		Value:   "75%",
 		SetBy:   "Pool layer: TalosConfigPatch pool spec.documents[1]",
 		Covered: []string{"System layer: TalosStorage longhorn = 100%"},
 	}
-	if diff := cmp.Diff(want, explain(t, config, "UserVolumeConfig/longhorn", "/provisioning/maxSize")); diff != "" {
-		t.Errorf("maxSize differs (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, explain(t, config, "UserVolumeConfig/longhorn", "/provisioning/maxSize"))
 
 	want = explained{Value: `disk.transport == "nvme" && !system_disk`, SetBy: "System layer: TalosStorage longhorn"}
-	if diff := cmp.Diff(want, explain(t, config, "UserVolumeConfig/longhorn", "/provisioning/diskSelector/match")); diff != "" {
-		t.Errorf("diskSelector differs (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, explain(t, config, "UserVolumeConfig/longhorn", "/provisioning/diskSelector/match"))
 
 	wantIneffective := []machineconfig.Source{
 		{Layer: machineconfig.LayerMachine, Kind: machineconfig.KindTalosConfigPatch, Name: "same", Path: "spec.documents[0]"},
 		{Layer: machineconfig.LayerMachine, Kind: machineconfig.KindTalosConfigPatch, Name: "same", Path: "spec.deletions[0]"},
 	}
-	if diff := cmp.Diff(wantIneffective, config.Provenance.Ineffective); diff != "" {
-		t.Errorf("ineffective sources differ (-want +got):\n%s", diff)
-	}
+	check.Equal(t, wantIneffective, config.Provenance.Ineffective)
 }
 
 func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
@@ -136,9 +125,7 @@ func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 		in.Provenance = true
 
 		config, err := machineconfig.Render(in)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		for at, want := range leaves {
 			if got := explain(t, config, at[0], at[1]).SetBy; got != want {
@@ -159,16 +146,12 @@ func TestEveryConfigValueHasARecordedSource(t *testing.T) {
 		withStorage(&in)
 
 		without, err := machineconfig.Render(in)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		in.Provenance = true
 
 		with, err := machineconfig.Render(in)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		if !bytes.Equal(without.Bytes, with.Bytes) {
 			t.Errorf("%s: the config differs with provenance", contract)

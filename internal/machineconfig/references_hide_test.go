@@ -11,15 +11,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func parsed(t *testing.T, documents string) *Patch {
 	t.Helper()
 
 	object := &bootstrapv1.TalosConfigPatch{}
-	if err := yaml.UnmarshalStrict([]byte("metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, documents: ["+documents+"]}"), object); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.UnmarshalStrict([]byte("metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, documents: ["+documents+"]}"), object))
 
 	return ParsePatch(object)
 }
@@ -53,9 +52,7 @@ func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 			t.Parallel()
 
 			got := references.hide(tc.err, []*Patch{patch})
-			if diff := cmp.Diff(tc.want, got.Error()); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, got.Error())
 
 			if got := len(Errors(got)); got != tc.faults {
 				t.Errorf("%d faults, want %d", got, tc.faults)

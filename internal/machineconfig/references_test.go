@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // wireguardKey is a WireGuard private key as stored in a Secret, with the newline that `wg genkey` writes.
@@ -41,9 +40,7 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	in.Patches = append(in.Patches, patch(t, tunnel), patch(t, strings.NewReplacer("tunnel", "other", "c1", "c2", "wg", "elsewhere").Replace(tunnel)))
 
 	want := []machineconfig.ObjectKey{{Kind: machineconfig.KindSecret, Name: "wg"}}
-	if diff := cmp.Diff(want, machineconfig.ReferencedObjects(in)); diff != "" {
-		t.Errorf("objects (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, machineconfig.ReferencedObjects(in))
 
 	if _, err := machineconfig.Render(in); err == nil || len(machineconfig.Errors(err)) > 0 {
 		t.Errorf("nothing was resolved: got %v, want an error of the caller", err)
@@ -53,13 +50,9 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	in.Provenance = true
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if !strings.Contains(string(config.Bytes), "privateKey: "+wireguardKey+"\n") {
-		t.Errorf("the key is not in the config:\n%s", config.Bytes)
-	}
+	check.Contains(t, string(config.Bytes), "privateKey: "+wireguardKey+"\n")
 
 	for _, input := range config.Inputs {
 		if input == (machineconfig.Source{Layer: machineconfig.LayerCluster, Kind: machineconfig.KindSecret, Name: "wg"}) {
@@ -72,9 +65,7 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	}
 
 	masked, err := config.Masked()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for _, leaf := range config.Provenance.Leaves {
 		if leaf.Path == "/privateKey" && (!leaf.Secret || leaf.SetBy.String() != "Cluster layer: TalosConfigPatch tunnel spec.documents[1]") {
@@ -113,9 +104,7 @@ func TestMissingReferencesAreReported(t *testing.T) {
 			in.References = machineconfig.NewReferences(tc.objects)
 
 			_, err := machineconfig.Render(in)
-			if err == nil || err.Error() != tc.want {
-				t.Errorf("got %v, want %q", err, tc.want)
-			}
+			check.Error(t, err, tc.want)
 
 			if reason := machineconfig.ReasonOf(err); reason != machineconfig.ReasonInvalidReference {
 				t.Errorf("reason is %q", reason)
@@ -165,16 +154,12 @@ func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	in := input(t, "v1.14", false)
 
 	left, paths := patch(t, tunnel).Without(machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "wg"})
-	if diff := cmp.Diff([]string{"spec.documents[1]"}, paths); diff != "" {
-		t.Errorf("paths (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"spec.documents[1]"}, paths)
 
 	in.Patches = append(in.Patches, left)
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if text := string(config.Bytes); strings.Contains(text, "WireguardConfig") || !strings.Contains(text, "vm.swappiness") {
 		t.Errorf("the config has\n%s", text)
@@ -257,18 +242,12 @@ func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 				return
 			}
 
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
-			if !strings.Contains(string(config.Bytes), tc.want) {
-				t.Errorf("want %q in the config", tc.want)
-			}
+			check.Contains(t, string(config.Bytes), tc.want)
 
 			masked, err := config.Masked()
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			text := fmt.Sprintf("%s %+v %v", masked, config.Provenance, config.Warnings)
 			if tc.hidden != "" && strings.Contains(text, tc.hidden) {

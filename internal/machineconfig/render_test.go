@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Rendering without resolving Secrets first is a caller error, and must not yield a config that lacks their values.
@@ -33,9 +34,7 @@ func TestConcurrentRendersDoNotRace(t *testing.T) {
 	layered(t, &in)
 
 	want, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var group sync.WaitGroup
 
@@ -67,9 +66,7 @@ func TestReferenceToAPatchForAnotherClusterWarns(t *testing.T) {
 	in.TalosConfig.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "p"}}
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if len(config.Warnings) != 1 || !strings.Contains(config.Warnings[0], `spec.patchRefs[0]: TalosConfigPatch "p" targets other clusters`) {
 		t.Errorf("warnings %q, want one of the reference", config.Warnings)

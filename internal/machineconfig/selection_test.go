@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestContractIsSelectedByPrecedence(t *testing.T) {
@@ -85,9 +85,7 @@ func TestContractIsSelectedByPrecedence(t *testing.T) {
 			}
 
 			contract, err := machineconfig.SelectContract(talosConfig, clusterConfig, tc.in.pins)
-			if diff := cmp.Diff(tc.want, contract.String()); diff != "" {
-				t.Errorf("contract (-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, contract.String())
 
 			at := ""
 			if faults := machineconfig.Errors(err); len(faults) > 0 {
@@ -156,9 +154,7 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 			}
 
 			for _, part := range tc.tells {
-				if !strings.Contains(err.Error(), part) {
-					t.Errorf("the error does not tell %q: %v", part, err)
-				}
+				check.Contains(t, err.Error(), part)
 			}
 		})
 	}
@@ -239,9 +235,7 @@ func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 				slices.Reverse(in.Patches)
 
 				config, err := machineconfig.Render(in)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				var got []string
 
@@ -251,9 +245,7 @@ func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 					}
 				}
 
-				if diff := cmp.Diff(tc.want, got); diff != "" {
-					t.Errorf("patches (-want +got):\n%s", diff)
-				}
+				check.Equal(t, tc.want, got)
 			}
 		})
 	}
@@ -274,9 +266,7 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 	}
 
 	got := machineconfig.NewMachine(machine)
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("machine (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 
 	if got.Role() != bootstrapv1.MachineRoleWorker {
 		t.Errorf("role %s", got.Role())
@@ -295,7 +285,5 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 		Name: "p", Kind: machineconfig.KindMachinePool, Labels: map[string]string{"on": "the template"},
 		KubernetesVersion: "v1.34.2", InfrastructureName: "infra", Taints: taints,
 	}
-	if diff := cmp.Diff(want, machineconfig.NewMachinePool(pool)); diff != "" {
-		t.Errorf("pool (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, machineconfig.NewMachinePool(pool))
 }

@@ -7,10 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const filesPatch = `metadata: {name: NAME}
@@ -79,9 +78,7 @@ func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 				t.Errorf("got %q, want %s first", err, size)
 			}
 
-			if diff := cmp.Diff(tc.want, size.ReplaceAllString(err.Error(), "")); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, size.ReplaceAllString(err.Error(), ""))
 		})
 	}
 }
@@ -105,7 +102,5 @@ func TestTrustRootsCountTowardTheConfigSize(t *testing.T) {
 	}
 
 	_, err = machineconfig.Render(in)
-	if err == nil || !strings.Contains(err.Error(), `make its largest inputs smaller: Secret "ca", which TalosClusterConfig c1 refers to (20`) {
-		t.Errorf("got %v, want the Secret and its size", err)
-	}
+	check.ErrorContains(t, err, `make its largest inputs smaller: Secret "ca", which TalosClusterConfig c1 refers to (20`)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // controlPlaneTaint keeps pods off control-plane nodes. allowSchedulingOnControlPlanes removes it.
@@ -111,14 +112,10 @@ func renderOf(t *testing.T, in machineconfig.Input) rendered {
 	t.Helper()
 
 	config, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	provider, err := configloader.NewFromBytes(config.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return rendered{provider, config.Warnings}
 }
@@ -147,9 +144,7 @@ func TestEachSettingTakesEffectInTheConfig(t *testing.T) {
 						want = each.want(o)
 					}
 
-					if diff := cmp.Diff(want, after); diff != "" {
-						t.Errorf("with the setting (-want +got):\n%s", diff)
-					}
+					check.Equal(t, want, after)
 
 					if each.effective(o) == cmp.Equal(before, after) {
 						t.Errorf("without the setting %v, with it %v, effective %t", before, after, each.effective(o))

@@ -8,10 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A patch is rejected if it uses a value that the machine's Talos version does not support, even if that version knows the kind and field.
@@ -75,9 +74,7 @@ func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 
 			slices.Sort(got)
 
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, got)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Setting the same value both in a dedicated document kind and in the legacy v1alpha1 document is reported as a conflict, because Talos
@@ -76,14 +77,10 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 			}
 
 			for _, want := range []string{tc.other, "; the other one is set in the Cluster layer: TalosConfigPatch all spec.documents[0]"} {
-				if !strings.Contains(got, want) {
-					t.Errorf("got %v, want %q in it", got, want)
-				}
+				check.Contains(t, got, want)
 			}
 
-			if text := strings.Replace(got, "write all of it", "write it", 1); !strings.Contains(text, "write it as "+tc.write) {
-				t.Errorf("got %v, want it to say what to write: %s", got, tc.write)
-			}
+			check.Contains(t, strings.Replace(got, "write all of it", "write it", 1), "write it as "+tc.write)
 
 			if strings.Contains(got, "p1") || strings.Contains(got, "p2") {
 				t.Errorf("shows a value: %v", got)
@@ -114,9 +111,7 @@ func TestLegacyAndModernFormConflictWarningNamesEachSourceOnce(t *testing.T) {
 		"machine: {sysctls: {vm.swappiness: '1'}}\n---\n{apiVersion: v1alpha1, kind: SysctlConfig, params: {vm.swappiness: '2'}}")}
 
 	got = renderWarnings(t, in)
-	if strings.Count(got, "TalosConfigPatch") != 1 {
-		t.Errorf("got %v, want the one object in it", got)
-	}
+	check.Equal(t, 1, strings.Count(got, "TalosConfigPatch"))
 }
 
 // talosPatch returns a patch built from documents in Talos' own format.
@@ -127,9 +122,7 @@ func talosPatch(t *testing.T, name string, layer bootstrapv1.PatchLayer, documen
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace},
 		Spec:       bootstrapv1.TalosConfigPatchSpec{ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: "c1"}, Layer: layer},
 	}, document)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return patch
 }

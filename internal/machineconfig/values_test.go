@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // document returns a document in Talos' format.
@@ -234,9 +235,7 @@ func admitTalos(t *testing.T, document string) error {
 	object.Spec.Layer = bootstrapv1.PatchLayerCluster
 
 	patch, err := machineconfig.TalosPatch(object, document)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return patch.Check()
 }
@@ -304,9 +303,7 @@ func TestValidValuesInPatchesAreAccepted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if err := renderTalos(t, tc.contract, tc.document); err != nil {
-				t.Error(err)
-			}
+			check.NoError(t, renderTalos(t, tc.contract, tc.document))
 		})
 	}
 }

@@ -80,9 +80,7 @@ func renderWarnings(t *testing.T, in machineconfig.Input) string {
 	t.Helper()
 
 	rendered, err := machineconfig.Render(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	return strings.Join(rendered.Warnings, "\n")
 }

@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func sameText(a, b string) bool { return unsafe.StringData(a) == unsafe.StringData(b) }
@@ -63,9 +65,7 @@ func TestEqualMapsAreShared(t *testing.T) {
 		t.Error("nil became a map")
 	}
 
-	if diff := cmp.Diff(map[string]string{"cluster": "c", "pool": "p"}, first); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, map[string]string{"cluster": "c", "pool": "p"}, first)
 }
 
 func TestUniqueValuesDoNotGrowThePoolWithoutBound(t *testing.T) {

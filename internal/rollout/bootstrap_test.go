@@ -16,10 +16,6 @@ import (
 func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T) {
 	t.Parallel()
 
-	unreachable := func(i int) func(*rollout.Snapshot) {
-		return func(s *rollout.Snapshot) { s.Machines[i].Etcd = etcd.View{Problem: "no answer"} }
-	}
-
 	called := func(s *rollout.Snapshot) { s.Machines[0].BootstrapCalled = s.Now.Add(-time.Minute) }
 	deleted := func(s *rollout.Snapshot) { s.Machines[0].Deletion = &rollout.Deletion{Since: s.Now, AtHook: true} }
 
@@ -41,15 +37,10 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 			t.Parallel()
 
 			s := settled(2)
-			uninitialized(&s)
+			unbootstrapped(&s)
 
-			if mark := (rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}); tc.recorded {
+			if mark := markFor("cp01"); tc.recorded {
 				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
-			}
-
-			for i := range s.Machines {
-				clearEtcdState(&s, i)
-				s.Machines[i].AddressRecorded = true
 			}
 
 			s.Machines[1].Deletion = &rollout.Deletion{Since: s.Now, AtHook: true}
@@ -57,14 +48,9 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 				change(&s)
 			}
 
-			released := ""
 			d := rollout.Plan(s)
-			if hook, ok := d.Action.(rollout.ReleaseHook); ok {
-				released = hook.Machine
-			}
-
-			if released != tc.released {
-				t.Errorf("the hook of %q is removed, want %q: %s: %s", released, tc.released, d.Reason, d.Message)
+			if hook, _ := d.Action.(rollout.ReleaseHook); hook.Machine != tc.released {
+				t.Errorf("the hook of %q is removed, want %q: %s: %s", hook.Machine, tc.released, d.Reason, d.Message)
 			}
 		})
 	}
@@ -94,7 +80,7 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 			s := settled(1)
 			uninitialized(&s)
 
-			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
+			mark := markFor("cp01")
 			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
 			s.Machines[0].Hook, s.Machines[0].NodeName = false, "cp01"
 			markDeleting(&s, 0, stages[atHook])
@@ -159,20 +145,15 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 			t.Parallel()
 
 			s := settled(2)
-			uninitialized(&s)
+			unbootstrapped(&s)
 
-			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
+			mark := markFor("cp01")
 			if tc.own {
 				s.ControlPlane.Bootstrap = mark
 			}
 
 			if tc.bundle {
 				s.ControlPlane.BundleBootstrap = mark
-			}
-
-			for i := range s.Machines {
-				clearEtcdState(&s, i)
-				s.Machines[i].AddressRecorded = true
 			}
 
 			tc.change(&s)

@@ -94,6 +94,21 @@ func clearEtcdState(s *rollout.Snapshot, i int) {
 	m.Etcd, m.RecordedMembers, m.HadAddress = etcd.View{Answered: true, Data: etcd.DataAbsent}, nil, true
 }
 
+// markFor returns a record that etcd is to be bootstrapped on the machine.
+func markFor(machine string) rollout.BootstrapMark {
+	return rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: machine}}
+}
+
+// unbootstrapped makes the control plane one whose nodes have an address, but no etcd data yet.
+func unbootstrapped(s *rollout.Snapshot) {
+	uninitialized(s)
+
+	for i := range s.Machines {
+		clearEtcdState(s, i)
+		s.Machines[i].AddressRecorded = true
+	}
+}
+
 // joining returns a change in which cp04 is being deleted, has lost its hook and does not respond, while cp03 is joining etcd. etcd has
 // listed cp03's learner, under the hostname talos-b, for the given time. cp03's own probe is older, so the learner matches no Machine.
 func joining(since time.Duration) func(*rollout.Snapshot) {
@@ -252,12 +267,8 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		},
 		"records differ, and initialization is unknown": {
 			3, func(s *rollout.Snapshot) {
-				mark := func(machine string) rollout.BootstrapMark {
-					return rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: machine}}
-				}
-
 				uninitialized(s)
-				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark("cp01"), mark("cp02")
+				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = markFor("cp01"), markFor("cp02")
 				markDeleting(s, 2, stages[3])
 			},
 			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
@@ -274,12 +285,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		},
 		"not bootstrapped, and a machine that had an address before a move is unreachable": {
 			2, func(s *rollout.Snapshot) {
-				uninitialized(s)
-
-				for i := range s.Machines {
-					clearEtcdState(s, i)
-					s.Machines[i].AddressRecorded, s.Machines[i].HadAddress = true, true
-				}
+				unbootstrapped(s)
 
 				s.Machines[0].Addresses, s.Machines[0].Etcd = nil, etcd.View{}
 			},
@@ -287,13 +293,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		},
 		"not bootstrapped, and a machine that never had an address is unreachable": {
 			2, func(s *rollout.Snapshot) {
-				uninitialized(s)
-
-				for i := range s.Machines {
-					clearEtcdState(s, i)
-					s.Machines[i].AddressRecorded = true
-				}
-
+				unbootstrapped(s)
 				s.Machines[0].Addresses, s.Machines[0].Etcd, s.Machines[0].HadAddress, s.Machines[0].AddressRecorded = nil, etcd.View{}, false, false
 			},
 			decision{rollout.RecordBootstrap{Record: rollout.BootstrapRecord{Machine: "cp02"}}, controlplanev1.PlanRecordingReason},

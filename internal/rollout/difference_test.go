@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -20,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // storedObjects is a machine as stored in a management cluster.
@@ -41,14 +41,10 @@ func load(t *testing.T, name string) *storedObjects {
 	t.Helper()
 
 	data, err := os.ReadFile(filepath.Join("testdata", "stored", name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	out := &storedObjects{}
-	if err = yaml.UnmarshalStrict(data, out); err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
+	check.NoError(t, yaml.UnmarshalStrict(data, out), name)
 
 	return out
 }
@@ -167,9 +163,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 			s := load(t, "0001-full.yaml")
 			tc.change(s)
 
-			if diff := cmp.Diff(tc.want, s.differences()); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, tc.want, s.differences())
 		})
 	}
 }
@@ -196,9 +190,7 @@ func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 
 	walk(reflect.TypeFor[bootstrapv1.TalosConfigSpec](), "")
 
-	if diff := cmp.Diff(leaves, rollout.ConfigFields()); diff != "" {
-		t.Errorf("fields of a TalosConfigSpec (-) and those that are compared (+):\n%s", diff)
-	}
+	check.Equal(t, leaves, rollout.ConfigFields())
 }
 
 func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
@@ -209,9 +201,7 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
 
 	got, err := rollout.MachineOf(&s.Spec, "2b7c0ad4-7f0e-4a55-9c0f-0d8b5c1f3a11", stored, now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := rollout.Machine{
 		Name: "demo-cp-x7k2p", Created: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC), Ours: true, Hook: true,
@@ -223,9 +213,7 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 		RecordedMembers: []etcd.MemberID{0xabc, 0x8e9e05c52164694d}, Conditions: s.Machine.Status.Conditions,
 	}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, got)
 
 	if got, err = rollout.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || got.Orphan {
 		t.Errorf("the Machine of another control plane: %+v, %v", got, err)
@@ -286,7 +274,5 @@ func TestOnlyTheLatestEightEtcdMemberIDsAreRecorded(t *testing.T) {
 		all = parsed
 	}
 
-	if value := rollout.FormatMembers([]etcd.MemberID{1, 2, 3}, 1); value != "2,3,1" {
-		t.Errorf("recording a known member again gives %q, want it listed once, at the end", value)
-	}
+	check.Equal(t, "2,3,1", rollout.FormatMembers([]etcd.MemberID{1, 2, 3}, 1))
 }

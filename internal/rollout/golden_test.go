@@ -3,45 +3,18 @@
 package rollout_test
 
 import (
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "regenerate the golden files")
-
-// golden compares text with a file of testdata.
-func golden(t *testing.T, name, got string) {
-	t.Helper()
-
-	file := filepath.Join("testdata", name)
-
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); diff != "" {
-		t.Errorf("%s differs (go test -update regenerates it):\n%s", file, diff)
-	}
-}
 
 // transcript records the decisions in a model while a test injects events, until nothing is left to do.
 type transcript struct {
@@ -55,6 +28,12 @@ type transcript struct {
 func (s *transcript) note(format string, args ...any) {
 	fmt.Fprintf(&s.text, "%s  ## %s\n", s.now.Format(time.TimeOnly), fmt.Sprintf(format, args...))
 	s.last = ""
+}
+
+// deletes notes and performs a user's deletion of a Machine.
+func (s *transcript) deletes(machine, remark string) {
+	s.note("a user deletes Machine %s%s", machine, remark)
+	s.userDeletes(s.node(machine))
 }
 
 // step makes one decision, applies it, and advances the clock by 30 seconds.
@@ -164,23 +143,19 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.steps(2)
 
 			for range 3 {
-				name := s.oldestOutdated()
-				s.note("a user deletes Machine %s", name)
-				s.userDeletes(s.node(name))
+				s.deletes(s.oldestOutdated(), "")
 				s.until(controlplanev1.PlanScalingUpReason)
 				s.steps(8)
 			}
 		}},
 		"a user deletes a machine": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user deletes Machine cp01, the leader")
-			s.userDeletes(s.node("cp01"))
+			s.deletes("cp01", ", the leader")
 			s.until(upToDate)
 		}},
 		"a user deletes the only machine": {1, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user deletes Machine cp01")
-			s.userDeletes(s.node("cp01"))
+			s.deletes("cp01", "")
 			s.until(upToDate)
 		}},
 		"a machine that comes up is deleted": {3, rolling, func(s *transcript) {
@@ -188,8 +163,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.until(controlplanev1.PlanScalingUpReason)
 			s.node("cp02").pullTicks = 20
 			s.untilAction("RecordAddress")
-			s.note("a user deletes Machine cp02, whose node has not joined etcd yet")
-			s.userDeletes(s.node("cp02"))
+			s.deletes("cp02", ", whose node has not joined etcd yet")
 			s.until(upToDate)
 		}},
 		"a member that does not leave": {3, rolling, func(s *transcript) {
@@ -243,8 +217,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 		}},
 		"the machine of the record is gone": {1, rolling, func(s *transcript) {
 			s.untilAction("RecordBootstrap")
-			s.note("a user deletes Machine cp01 before etcd is bootstrapped on it")
-			s.userDeletes(s.node("cp01"))
+			s.deletes("cp01", " before etcd is bootstrapped on it")
 			s.until(controlplanev1.PlanBootstrapMachineGoneReason)
 			s.note("the user removes the record from the control plane")
 			s.own = rollout.BootstrapMark{}
@@ -332,21 +305,13 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 
 			s := &transcript{world: newWorld(tc.replicas, tc.strategy), t: t}
 			tc.play(s)
-			golden(t, strings.ReplaceAll(strings.ReplaceAll(name, " ", "-"), ",", "")+".golden", s.text.String())
+			golden.Compare(t, filepath.Join("testdata", strings.ReplaceAll(strings.ReplaceAll(name, " ", "-"), ",", "")+".golden"), s.text.String())
 		})
 	}
 }
 
 func (s *transcript) oldestOutdated() string {
-	for _, n := range s.nodes {
-		if n.version != s.spec.Version {
-			return n.Name
-		}
-	}
-
-	s.t.Fatal("no machine is outdated")
-
-	return ""
+	return s.nodes[slices.IndexFunc(s.nodes, func(n *node) bool { return n.version != s.spec.Version })].Name
 }
 
 // The golden file lists every safety gate in readable form.
@@ -364,5 +329,5 @@ func TestGatesMatchGoldenFile(t *testing.T) {
 		}
 	}
 
-	golden(t, "gates.golden", b.String())
+	golden.Compare(t, filepath.Join("testdata", "gates.golden"), b.String())
 }

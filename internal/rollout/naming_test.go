@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMachineNameFollowsTheTemplate(t *testing.T) {
@@ -35,9 +36,7 @@ func TestMachineNameFollowsTheTemplate(t *testing.T) {
 				t.Errorf("got %q, %v; want %q", got, err, tc.want)
 			}
 
-			if err = rollout.CheckNaming(tc.template); err != nil {
-				t.Errorf("the template is rejected: %v", err)
-			}
+			check.NoError(t, rollout.CheckNaming(tc.template))
 		})
 	}
 }
@@ -79,9 +78,7 @@ func TestInvalidNamingTemplateIsRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if err := rollout.CheckNaming(tc.template); err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want an error with %q", err, tc.want)
-			}
+			check.ErrorContains(t, rollout.CheckNaming(tc.template), tc.want)
 		})
 	}
 }

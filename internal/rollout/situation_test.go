@@ -5,6 +5,7 @@ package rollout_test
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
 // changeMember3 changes etcd member 3 in the member list of every node.
@@ -195,7 +197,7 @@ func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 		b.WriteString("\n")
 	}
 
-	golden(t, "situations.golden", b.String())
+	golden.Compare(t, filepath.Join("testdata", "situations.golden"), b.String())
 }
 
 func describeHealth(m etcd.MemberState) string {

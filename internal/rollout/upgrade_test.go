@@ -17,6 +17,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // storedControlPlane is a control plane as stored in a management cluster.
@@ -32,17 +33,13 @@ func readControlPlane(t *testing.T, file string) storedControlPlane {
 	t.Helper()
 
 	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	out := storedControlPlane{configs: map[string]*bootstrapv1.TalosConfig{}, infrastructure: map[string]map[string]string{}}
 
 	for document := range bytes.SplitSeq(data, []byte("\n---\n")) {
 		var kind metav1.TypeMeta
-		if err = yaml.Unmarshal(document, &kind); err != nil {
-			t.Fatalf("%s: %v", file, err)
-		}
+		check.NoError(t, yaml.Unmarshal(document, &kind), file)
 
 		switch kind.Kind {
 		case "TalosControlPlane":
@@ -61,9 +58,7 @@ func readControlPlane(t *testing.T, file string) storedControlPlane {
 			out.infrastructure[infrastructure.Name] = infrastructure.Annotations
 		}
 
-		if err != nil {
-			t.Fatalf("%s: %s: %v", file, kind.Kind, err)
-		}
+		check.NoError(t, err, file, kind.Kind)
 	}
 
 	return out
@@ -93,9 +88,7 @@ func (s storedControlPlane) snapshot(t *testing.T, now time.Time) rollout.Snapsh
 		}
 
 		m, err := rollout.MachineOf(&s.controlPlane.Spec, s.controlPlane.UID, stored, now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		out.Machines = append(out.Machines, m)
 		members = append(members, etcd.Member{ID: m.RecordedMembers[0], Name: m.NodeName, PeerURLs: []string{peer(m.Addresses[0])}})

@@ -5,10 +5,9 @@ package schematic_test
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The expected IDs are those that the Talos Image Factory publishes for these schematics.
@@ -52,9 +51,7 @@ customization:
             - siderolabs/btrfs
 `
 
-	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, string(got))
 }
 
 func TestSchematicsInUseAreListedForRegistration(t *testing.T) {
@@ -71,9 +68,7 @@ func TestSchematicsInUseAreListedForRegistration(t *testing.T) {
 		{Field: "spec.talos.schematic", Schematic: &zfs, Version: "v1.13.9"},
 		{Field: "spec.talos.pools[own].schematic", Schematic: &zfs, Version: "v1.14.1"},
 	}
-	if diff := cmp.Diff(want, schematic.ToRegister(spec)); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, schematic.ToRegister(spec))
 
 	spec.ImageFactory.Registration = bootstrapv1.Disabled
 	if got := schematic.ToRegister(spec); got != nil {

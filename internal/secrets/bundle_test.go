@@ -5,6 +5,7 @@ package secrets_test
 import (
 	"bytes"
 	"encoding/base64"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestNewBundleIsCompleteForEveryContract(t *testing.T) {
@@ -23,18 +25,12 @@ func TestNewBundleIsCompleteForEveryContract(t *testing.T) {
 
 	for _, each := range append([]version.Contract{contract(t, "v1.0"), contract(t, "v1.2"), contract(t, "v1.3")}, version.Supported()...) {
 		bundle, err := secrets.New(clock(), each, secrets.WithECDSAServiceAccountKey())
-		if err != nil {
-			t.Fatalf("%s: %v", each, err)
-		}
+		check.NoError(t, err, each)
 
-		if err := secrets.Check(bundle, each); err != nil {
-			t.Errorf("%s: %v", each, err)
-		}
+		check.NoError(t, secrets.Check(bundle, each), each)
 
 		// Talos machinery and Check must agree on which bundles are complete.
-		if err := bundle.Validate(each.Machinery()); err != nil {
-			t.Errorf("%s: machinery: %v", each, err)
-		}
+		check.NoError(t, bundle.Validate(each.Machinery()), each)
 	}
 
 	if _, err := secrets.New(clock(), version.Contract{}); err == nil {
@@ -47,24 +43,14 @@ func TestBundleSurvivesEncodingAndDecoding(t *testing.T) {
 
 	bundle := newBundle(t)
 
-	data, err := secrets.Encode(bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := encode(t, bundle)
 
 	decoded, err := secrets.Decode(data, bundle.Clock)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(bundle, decoded, cmp.AllowUnexported(machinerysecrets.SystemClock{})); diff != "" {
-		t.Errorf("bundle (-want +got):\n%s", diff)
-	}
+	check.Equal(t, bundle, decoded, cmp.AllowUnexported(machinerysecrets.SystemClock{}))
 
-	again, err := secrets.Encode(decoded)
-	if err != nil {
-		t.Fatal(err)
-	}
+	again := encode(t, decoded)
 
 	if !bytes.Equal(data, again) {
 		t.Error("encoded twice, the bytes differ")
@@ -72,27 +58,18 @@ func TestBundleSurvivesEncodingAndDecoding(t *testing.T) {
 
 	// Machinery, and therefore talosctl and other Talos providers, can read the encoded bundle.
 	path := t.TempDir() + "/secrets.yaml"
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, os.WriteFile(path, data, 0o600))
 
 	loaded, err := machinerysecrets.LoadBundle(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(bundle.Certs, loaded.Certs); diff != "" {
-		t.Errorf("as machinery reads it (-want +got):\n%s", diff)
-	}
+	check.Equal(t, bundle.Certs, loaded.Certs)
 }
 
 func TestOnlyWellFormedSecretsBundlesAreDecoded(t *testing.T) {
 	t.Parallel()
 
-	data, err := secrets.Encode(newBundle(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := encode(t, newBundle(t))
 
 	good := string(data)
 
@@ -129,11 +106,9 @@ func TestOnlyWellFormedSecretsBundlesAreDecoded(t *testing.T) {
 			t.Parallel()
 
 			_, err := secrets.Decode([]byte(tc.yaml), clock())
-			if got := errorText(err); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
-				t.Errorf("error %q, want %q", got, tc.want)
-			}
+			check.ErrorContains(t, err, tc.want)
 
-			if strings.Contains(errorText(err), "hunter") {
+			if strings.Contains(fmt.Sprint(err), "hunter") {
 				t.Errorf("the error reveals content: %v", err)
 			}
 		})
@@ -146,10 +121,7 @@ func TestErrorsContainNoSecret(t *testing.T) {
 
 	bundle := newBundle(t)
 
-	data, err := secrets.Encode(bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := encode(t, bundle)
 
 	// Collect every six-character substring of the secrets. That is long enough not to occur in an error message by chance.
 	pieces := map[string]bool{}
@@ -291,9 +263,7 @@ secrets bundle: certs is missing`
 			bundle := newBundle(t)
 			tc.change(t, bundle)
 
-			if diff := cmp.Diff(tc.want, errorText(secrets.Check(bundle, version.Newest()))); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, secrets.Check(bundle, version.Newest()), tc.want)
 		})
 	}
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // birth is the creation time of the test clusters.
@@ -30,9 +31,7 @@ func contract(t *testing.T, text string) version.Contract {
 	t.Helper()
 
 	parsed, err := version.ParseContract(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return parsed
 }
@@ -41,9 +40,7 @@ func newBundle(t *testing.T) *secrets.Bundle {
 	t.Helper()
 
 	bundle, err := secrets.New(clock(), version.Newest(), secrets.WithECDSAServiceAccountKey())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return bundle
 }
@@ -59,9 +56,7 @@ func authority(t *testing.T, options ...x509.Option) (certificate, key []byte) {
 	made, err := x509.NewSelfSignedCertificateAuthority(append([]x509.Option{
 		x509.Organization("example"), x509.NotBefore(birth), x509.NotAfter(birth.AddDate(10, 0, 0)), x509.ECDSA(true),
 	}, options...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return made.CrtPEM, made.KeyPEM
 }
@@ -71,21 +66,15 @@ func unsigning(t *testing.T, pair *x509.PEMEncodedCertificateAndKey) []byte {
 	t.Helper()
 
 	certificate, err := pair.GetCert()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	key, err := pair.GetKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	certificate.KeyUsage = stdx509.KeyUsageDigitalSignature
 
 	made, err := stdx509.CreateCertificate(rand.Reader, certificate, certificate, certificate.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return pem.EncodeToMemory(&pem.Block{Type: x509.PEMTypeCertificate, Bytes: made})
 }
@@ -94,14 +83,10 @@ func pkcs8Key(t *testing.T) []byte {
 	t.Helper()
 
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	der, err := stdx509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
@@ -114,10 +99,11 @@ func tlsSecret(name string, certificate, key []byte) *corev1.Secret {
 	return secretOf(name, map[string][]byte{"tls.crt": certificate, "tls.key": key})
 }
 
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
+func encode(t *testing.T, bundle *secrets.Bundle) []byte {
+	t.Helper()
 
-	return err.Error()
+	data, err := secrets.Encode(bundle)
+	check.NoError(t, err)
+
+	return data
 }

@@ -8,6 +8,7 @@ import (
 	stdx509 "crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // allSecrets returns the Secrets of one cluster.
@@ -28,14 +30,10 @@ func allSecrets(t *testing.T, bundle *secrets.Bundle) []*corev1.Secret {
 	t.Helper()
 
 	own, err := secrets.BundleSecret(cluster(), bundle, contract(t, "v1.13"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	objects, err := secrets.AuthoritySecrets(cluster(), bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return append(objects, own, issued(t, bundle, year))
 }
@@ -76,9 +74,7 @@ func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testi
 			meta.Annotations = map[string]string{}
 		}
 
-		if diff := cmp.Diff(meta, object.ObjectMeta); diff != "" {
-			t.Errorf("metadata (-want +got):\n%s", diff)
-		}
+		check.Equal(t, meta, object.ObjectMeta)
 
 		if object.Type != "cluster.x-k8s.io/secret" {
 			t.Errorf("%s: type %s", object.Name, object.Type)
@@ -89,13 +85,9 @@ func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testi
 		"c-ca": {"tls.crt", "tls.key"}, "c-etcd": {"tls.crt", "tls.key"}, "c-proxy": {"tls.crt", "tls.key"}, "c-sa": {"tls.crt", "tls.key"},
 		"c-talos": {"bundle"}, "c-talosconfig": {"talosconfig"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("Secrets and keys (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 
-	if diff := cmp.Diff([]string{"c-ca", "c-etcd", "c-proxy", "c-sa"}, secrets.AuthorityNames("c")); diff != "" {
-		t.Errorf("names (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"c-ca", "c-etcd", "c-proxy", "c-sa"}, secrets.AuthorityNames("c"))
 }
 
 // Cluster API's helpers generate kubeconfigs from <cluster>-ca, so they must be able to read it with any key type.
@@ -104,9 +96,7 @@ func TestClusterAPICanReadTheCAs(t *testing.T) {
 
 	for _, object := range allSecrets(t, newBundle(t))[:4] {
 		key, err := certs.DecodePrivateKeyPEM(object.Data["tls.key"])
-		if err != nil {
-			t.Fatalf("%s: %v", object.Name, err)
-		}
+		check.NoError(t, err, object.Name)
 
 		var public crypto.PublicKey
 
@@ -124,9 +114,7 @@ func TestClusterAPICanReadTheCAs(t *testing.T) {
 			}
 		}
 
-		if err != nil {
-			t.Fatalf("%s: %v", object.Name, err)
-		}
+		check.NoError(t, err, object.Name)
 
 		if own, ok := key.Public().(interface{ Equal(x crypto.PublicKey) bool }); !ok || !own.Equal(public) {
 			t.Errorf("%s: key and certificate do not belong together", object.Name)
@@ -140,23 +128,17 @@ func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 	bundle := newBundle(t)
 
 	object, err := secrets.BundleSecret(cluster(), bundle, contract(t, "v1.13"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	read, pinned, err := secrets.FromSecret(object, clock())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if pinned != contract(t, "v1.13") || secrets.CheckSameBundle(bundle, "s", read) != nil {
 		t.Errorf("reads another bundle, or contract %s", pinned)
 	}
 
 	unpinned, err := secrets.BundleSecret(cluster(), bundle, version.Contract{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if _, pinned, err := secrets.FromSecret(unpinned, clock()); err != nil || !pinned.IsZero() {
 		t.Errorf("contract %q, error %v, want neither", pinned, err)
@@ -184,8 +166,8 @@ func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if _, _, err := secrets.FromSecret(tc.object, clock()); !strings.HasPrefix(errorText(err), tc.want) {
-				t.Errorf("error %q, want %q", errorText(err), tc.want)
+			if _, _, err := secrets.FromSecret(tc.object, clock()); !strings.HasPrefix(fmt.Sprint(err), tc.want) {
+				t.Errorf("error %q, want %q", fmt.Sprint(err), tc.want)
 			}
 		})
 	}
@@ -199,20 +181,13 @@ func TestAdoptImportsSuppliedCAs(t *testing.T) {
 	account := pkcs8Key(t)
 	bundle := newBundle(t)
 
-	before, err := secrets.Encode(bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := encode(t, bundle)
 
 	adopted, err := secrets.Adopt(bundle, "c",
 		tlsSecret("c-ca", certificate, key), tlsSecret("c-etcd", etcdCertificate, etcdKey), secretOf("c-sa", map[string][]byte{"tls.key": account}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if err := secrets.Check(adopted, version.Newest()); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, secrets.Check(adopted, version.Newest()))
 
 	got := [][]byte{adopted.Certs.K8s.Crt, adopted.Certs.K8s.Key, adopted.Certs.Etcd.Crt, adopted.Certs.Etcd.Key, adopted.Certs.K8sServiceAccount.Key, adopted.Certs.K8sAggregator.Key, adopted.Certs.OS.Key}
 	want := [][]byte{certificate, key, etcdCertificate, etcdKey, account, bundle.Certs.K8sAggregator.Key, bundle.Certs.OS.Key}
@@ -221,18 +196,13 @@ func TestAdoptImportsSuppliedCAs(t *testing.T) {
 		t.Error("the adopted bundle has not the user's authorities, or has lost its own")
 	}
 
-	after, err := secrets.Encode(bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	after := encode(t, bundle)
 
 	if !bytes.Equal(before, after) {
 		t.Error("the given bundle was changed")
 	}
 
-	if err := secrets.CheckSupplied(adopted, "c", allSecrets(t, adopted)...); err != nil {
-		t.Errorf("the Secrets of the bundle differ from it: %v", err)
-	}
+	check.NoError(t, secrets.CheckSupplied(adopted, "c", allSecrets(t, adopted)...))
 }
 
 func TestAdoptRejectsIncompleteExpiredOrMalformedCASecrets(t *testing.T) {
@@ -266,11 +236,11 @@ func TestAdoptRejectsIncompleteExpiredOrMalformedCASecrets(t *testing.T) {
 			t.Parallel()
 
 			_, err := secrets.Adopt(newBundle(t), "c", tc.object)
-			if !strings.HasPrefix(errorText(err), tc.want) {
-				t.Errorf("error %q, want %q", errorText(err), tc.want)
+			if !strings.HasPrefix(fmt.Sprint(err), tc.want) {
+				t.Errorf("error %q, want %q", fmt.Sprint(err), tc.want)
 			}
 
-			if strings.Contains(errorText(err), "hunter") {
+			if strings.Contains(fmt.Sprint(err), "hunter") {
 				t.Errorf("the error reveals content: %v", err)
 			}
 		})
@@ -317,9 +287,7 @@ func TestSuppliedCAOrKeyThatDiffersFromTheBundleIsAMismatch(t *testing.T) {
 				want = found.Error()
 			}
 
-			if errorText(err) != want {
-				t.Errorf("error %q, want %q", errorText(err), want)
-			}
+			check.Error(t, err, want)
 		})
 	}
 }
@@ -329,9 +297,7 @@ func TestDifferentSecretsBundleIsReportedAsAMismatch(t *testing.T) {
 
 	bundle := newBundle(t)
 
-	if err := secrets.CheckSameBundle(bundle, "mine", bundle); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, secrets.CheckSameBundle(bundle, "mine", bundle))
 
 	found := &secrets.MismatchError{}
 	if err := secrets.CheckSameBundle(bundle, "mine", newBundle(t)); !errors.As(err, &found) || found.Secret != "mine" {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // An API error can quote the Secret in any form, so its text is dropped and only its type is kept.
@@ -61,9 +62,7 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := secrets.WithoutWords(test.err)
-			if diff := cmp.Diff(test.want, got.Error()); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got.Error())
 
 			if !test.is(got) {
 				t.Errorf("%v does not mean any more what %v does", got, test.err)
@@ -75,9 +74,7 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 		})
 	}
 
-	if err := secrets.WithoutWords(nil); err != nil {
-		t.Errorf("got %v", err)
-	}
+	check.NoError(t, secrets.WithoutWords(nil))
 }
 
 // A webhook's denial counts as a rejection whatever its code. Transient errors and conflicts do not.

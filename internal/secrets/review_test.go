@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // issued returns a Secret with a talosconfig issued when the test cluster was created.
@@ -21,9 +22,7 @@ func issued(t *testing.T, bundle *secrets.Bundle, ttl time.Duration) *corev1.Sec
 	t.Helper()
 
 	object, err := secrets.TalosconfigSecret(cluster(), talosconfig(t, bundle, ttl))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return object
 }
@@ -37,16 +36,12 @@ func edited(t *testing.T, data []byte, edit func(*clientconfig.Config)) []byte {
 	t.Helper()
 
 	parsed, err := clientconfig.FromBytes(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	edit(parsed)
 
 	out, err := parsed.Bytes()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return out
 }
@@ -67,9 +62,7 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 	good := talosconfig(t, bundle, year)
 
 	reader, err := bundle.GenerateTalosAPIClientCertificate(role.MakeSet(role.Reader))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	readers := edited(t, good, func(c *clientconfig.Config) {
 		c.Contexts["c"].Crt = base64.StdEncoding.EncodeToString(reader.Crt)
@@ -156,9 +149,7 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 			}
 
 			got := secrets.ReviewTalosconfig(tc.object, "c", tc.bundle, birth.Add(tc.after))
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, got)
 		})
 	}
 }
@@ -197,9 +188,7 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 			before := edited(t, talosconfig(t, bundle, year), tc.edit)
 
 			after, err := secrets.RenewTalosconfig(before, bundle, "c", year, later)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			// The renewed talosconfig differs only in the certificate and its key.
 			want := edited(t, before, func(c *clientconfig.Config) { c.Contexts[tc.name].Crt, c.Contexts[tc.name].Key = "", "" })
@@ -210,9 +199,7 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 				key = c.Contexts[tc.name].Key
 				c.Contexts[tc.name].Crt, c.Contexts[tc.name].Key = "", ""
 			})
-			if diff := cmp.Diff(string(want), string(got)); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, string(want), string(got))
 
 			edited(t, before, func(c *clientconfig.Config) {
 				if key == "" || key == c.Contexts[tc.name].Key {
@@ -221,14 +208,10 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 			})
 
 			object := written(nil)
-			if err := secrets.SetTalosconfig(object, "c", after); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, secrets.SetTalosconfig(object, "c", after))
 
 			review := secrets.ReviewTalosconfig(object, "c", bundle, later)
-			if diff := cmp.Diff(secrets.Review{Next: later.Add((year - clockSkew) / 2)}, review); diff != "" {
-				t.Errorf("after the renewal (-want +got):\n%s", diff)
-			}
+			check.Equal(t, secrets.Review{Next: later.Add((year - clockSkew) / 2)}, review)
 		})
 	}
 
@@ -236,9 +219,7 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 		t.Parallel()
 
 		after, err := secrets.RenewTalosconfig([]byte("{hunter2"), bundle, "c", year, later)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		edited(t, after, func(c *clientconfig.Config) {
 			if c.Context != "c" || len(c.Contexts) != 1 {
@@ -253,13 +234,11 @@ func TestTalosconfigCanBeIssuedByAnRSACA(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
-	certificate, key := authority(t, x509.RSA(true))
+	certificate, key := authority(t, x509.RSA(true), x509.Bits(2048))
 	bundle.Certs.OS = &x509.PEMEncodedCertificateAndKey{Crt: certificate, Key: key}
 
 	review := secrets.ReviewTalosconfig(issued(t, bundle, year), "c", bundle, birth)
-	if diff := cmp.Diff(secrets.Review{Next: birth.Add(year / 2)}, review); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, secrets.Review{Next: birth.Add(year / 2)}, review)
 }
 
 // Each value of the rotate annotation triggers one rotation, and is then copied to the rotated annotation. Removing the rotate annotation
@@ -289,9 +268,7 @@ func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 			before := object.DeepCopy()
 
 			changed := secrets.SettleRotation(object)
-			if diff := cmp.Diff(tc.want, object.Annotations); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, object.Annotations)
 
 			if changed == cmp.Equal(before, object) {
 				t.Errorf("changed: %t", changed)

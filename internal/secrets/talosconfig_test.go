@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/certs"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const year = 365 * 24 * time.Hour
@@ -23,9 +24,7 @@ func talosconfig(t *testing.T, bundle *secrets.Bundle, ttl time.Duration) []byte
 	t.Helper()
 
 	data, err := secrets.Talosconfig(bundle, "c", []string{"192.0.2.1", "192.0.2.2"}, ttl, birth)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return data
 }
@@ -35,9 +34,7 @@ func clientCertificate(t *testing.T, bundle *secrets.Bundle) *corev1.Secret {
 	t.Helper()
 
 	pair, err := bundle.GenerateTalosAPIClientCertificate(role.MakeSet(role.Reader))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return tlsSecret("c-ca", pair.Crt, pair.Key)
 }
@@ -48,37 +45,27 @@ func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	bundle := newBundle(t)
 
 	parsed, err := clientconfig.FromBytes(talosconfig(t, bundle, year))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	current := parsed.Contexts["c"]
 	if parsed.Context != "c" || current == nil || len(parsed.Contexts) != 1 {
 		t.Fatalf("context %q of %d", parsed.Context, len(parsed.Contexts))
 	}
 
-	if diff := cmp.Diff([]string{"192.0.2.1", "192.0.2.2"}, current.Endpoints); diff != "" {
-		t.Errorf("endpoints (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"192.0.2.1", "192.0.2.2"}, current.Endpoints)
 
 	if current.CA != base64.StdEncoding.EncodeToString(bundle.Certs.OS.Crt) {
 		t.Error("the CA is not the Talos API's")
 	}
 
 	data, err := base64.StdEncoding.DecodeString(current.Crt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	certificate, err := certs.DecodeCertPEM(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339), strings.Join(certificate.Subject.Organization, ",")}
-	if diff := cmp.Diff([]string{"2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z", "os:admin"}, got); diff != "" {
-		t.Errorf("certificate (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z", "os:admin"}, got)
 }
 
 // A talosconfig's client certificate is backdated by a few minutes, but never to before its CA became valid, because it would not be
@@ -97,24 +84,16 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 		"a clock that is behind": {birth.AddDate(-2, 0, 0), "2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z"},
 	} {
 		data, err := secrets.Talosconfig(bundle, "c", nil, year, test.now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		parsed, err := clientconfig.FromBytes(data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		text, err := base64.StdEncoding.DecodeString(parsed.Contexts["c"].Crt)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		certificate, err := certs.DecodeCertPEM(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339)}
 		if diff := cmp.Diff([]string{test.begin, test.end}, got); diff != "" {
@@ -145,24 +124,16 @@ func TestTalosconfigDoesNotOutliveItsCA(t *testing.T) {
 	bundle := newBundle(t)
 
 	parsed, err := clientconfig.FromBytes(talosconfig(t, bundle, 100*year))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	data, err := base64.StdEncoding.DecodeString(parsed.Contexts["c"].Crt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	client, err := certs.DecodeCertPEM(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	own, err := certs.DecodeCertPEM(bundle.Certs.OS.Crt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if !client.NotAfter.Equal(own.NotAfter) {
 		t.Errorf("expires %s, its CA %s", client.NotAfter, own.NotAfter)
@@ -193,9 +164,7 @@ func TestIssuingATalosconfigFailsWithoutALifetimeOrAUsableCA(t *testing.T) {
 			tc.change(bundle)
 
 			_, err := secrets.Talosconfig(bundle, "c", nil, tc.ttl, tc.now)
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 		})
 	}
 }

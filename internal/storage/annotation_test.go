@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestDisksAnnotationIsValidated(t *testing.T) {
@@ -104,9 +103,7 @@ func TestUnknownDiskFieldsAreListed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(test.want, storage.UnknownDiskFields(test.value)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Equal(t, test.want, storage.UnknownDiskFields(test.value))
 		})
 	}
 }

@@ -63,18 +63,18 @@ type verdictCase struct {
 	want, text string
 }
 
-func checkVerdicts(t *testing.T, check func(*storage.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
+func checkVerdicts(t *testing.T, decide func(*storage.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
 	t.Helper()
 
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := test.given.build()
-			test.check(t, check(c.state(), c.request))
+			test.expect(t, decide(c.state(), c.request))
 		})
 	}
 }
 
-func (test verdictCase) check(t *testing.T, verdict storage.Verdict) {
+func (test verdictCase) expect(t *testing.T, verdict storage.Verdict) {
 	t.Helper()
 
 	words := []string{string(verdict.Result)}

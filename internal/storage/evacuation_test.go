@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 type holders = map[string]storage.Holder
@@ -99,9 +98,7 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 				got = append(got, describeStep(step))
 			}
 
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, test.want, got)
 		})
 	}
 }

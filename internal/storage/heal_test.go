@@ -94,12 +94,12 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 			baseline := test.before.build().state().Baseline("a")
 			after := given{all(test.before...), all(test.after...)}.build().state()
 
-			verdictCase{want: test.want, text: test.text}.check(t, after.Healed("a", baseline))
+			verdictCase{want: test.want, text: test.text}.expect(t, after.Healed("a", baseline))
 		})
 	}
 }
 
 func TestStorageRecoveryIsUnknownWhileLonghornIsUnreadable(t *testing.T) {
 	verdict := storage.Unreadable(errors.New("timeout")).Healed("a", storage.Baseline{Ready: true})
-	verdictCase{want: "unknown LonghornUnreadable", text: "timeout"}.check(t, verdict)
+	verdictCase{want: "unknown LonghornUnreadable", text: "timeout"}.expect(t, verdict)
 }

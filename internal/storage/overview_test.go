@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
@@ -36,7 +35,5 @@ func TestOverviewReportsTheStateAndReplicasOfEachNode(t *testing.T) {
 	got := given{data("a b"), cordoned("a"), down("b"), evicting("c")}.build().state().Overview().Nodes
 	want := []storage.NodeOverview{{Name: "a", Ready: true, Cordoned: true, Replicas: 1}, {Name: "b", Replicas: 1}, {Name: "c", Ready: true, Evicting: true}}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, got)
 }

@@ -3,14 +3,11 @@
 package storage_test
 
 import (
-	"flag"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/configpatcher"
@@ -26,9 +23,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "write the golden files")
 
 func object(spec bootstrapv1.TalosStorageSpec) *bootstrapv1.TalosStorage {
 	return &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "s"}, Spec: spec}
@@ -83,27 +80,11 @@ func TestGeneratedStorageConfigMatchesGoldenFiles(t *testing.T) {
 				t.Parallel()
 
 				preparation, err := storage.Prepare(object(spec), contract)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
-				golden := filepath.Join("testdata", name+"."+contract.String()+".yaml")
 				got := describe(t, preparation)
 
-				if *update {
-					if err := os.WriteFile(golden, []byte(got), 0o600); err != nil {
-						t.Fatal(err)
-					}
-				}
-
-				want, err := os.ReadFile(golden)
-				if err != nil {
-					t.Fatal(err)
-				}
-
-				if diff := cmp.Diff(string(want), got); diff != "" {
-					t.Errorf("preparation (-want +got):\n%s", diff)
-				}
+				golden.Compare(t, filepath.Join("testdata", name+"."+contract.String()+".yaml"), got)
 			})
 		}
 	}
@@ -116,9 +97,7 @@ func describe(t *testing.T, preparation storage.Preparation) string {
 		"nodeLabels": preparation.NodeLabels, "nodeAnnotations": preparation.NodeAnnotations,
 		"diskPath": preparation.DiskPath, "warnings": preparation.Warnings,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return string(node) + "---\n" + string(encode(t, preparation))
 }
@@ -127,14 +106,10 @@ func encode(t *testing.T, preparation storage.Preparation) []byte {
 	t.Helper()
 
 	provider, err := container.New(preparation.Documents...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	data, err := provider.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return data
 }
@@ -149,30 +124,20 @@ func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 				t.Parallel()
 
 				preparation, err := storage.Prepare(object(spec), contract)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				patch, err := configpatcher.LoadPatch(encode(t, preparation))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				for _, machineType := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
 					merged, err := configpatcher.Apply(configpatcher.WithConfig(base(t, contract, machineType)), []configpatcher.Patch{patch})
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
 					data, err := merged.Bytes()
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
 					provider, err := configloader.NewFromBytes(data)
-					if err != nil {
-						t.Fatal(err)
-					}
+					check.NoError(t, err)
 
 					if _, err := provider.ValidateAsClient(cloud{}); err != nil {
 						t.Errorf("%s: %v", machineType, err)
@@ -181,9 +146,7 @@ func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 
 				for _, document := range preparation.Documents {
 					kind := document.Kind()
-					if err := version.CheckDocument(contract.Talos(), kind); err != nil {
-						t.Errorf("the oldest Talos of the contract does not know it: %v", err)
-					}
+					check.NoError(t, version.CheckDocument(contract.Talos(), kind))
 				}
 			})
 		}
@@ -200,20 +163,14 @@ func base(t *testing.T, contract version.Contract, machineType machine.Type) con
 	t.Helper()
 
 	bundle, err := secrets.NewBundle(secrets.NewClock(), contract.Machinery(), secrets.WithECDSAServiceAccountKey())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	input, err := generate.NewInput("c", "https://192.0.2.1:6443", "1.35.1",
 		generate.WithVersionContract(contract.Machinery()), generate.WithSecretsBundle(bundle), generate.WithSkipUnattendedInstallConfig(true))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	provider, err := input.Config(machineType)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return provider
 }
@@ -224,18 +181,12 @@ func TestGeneratedLonghornAnnotationsAreValid(t *testing.T) {
 
 	for name, spec := range prepared {
 		preparation, err := storage.Prepare(object(spec), version.Newest())
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
+		check.NoError(t, err, name)
 
-		if err := storage.CheckDisksConfig(preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation]); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
+		check.NoError(t, storage.CheckDisksConfig(preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation]), name)
 
 		if tags, found := preparation.NodeAnnotations[storage.LonghornNodeTagsAnnotation]; found {
-			if err := storage.CheckNodeTags(tags); err != nil {
-				t.Errorf("%s: %v", name, err)
-			}
+			check.NoError(t, storage.CheckNodeTags(tags), name)
 		}
 	}
 }
@@ -251,18 +202,12 @@ func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	slices.Reverse(reordered.DiskTags)
 
 	one, err := storage.Prepare(object(spec), version.Newest())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	other, err := storage.Prepare(object(reordered), version.Newest())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(describe(t, one), describe(t, other)); diff != "" {
-		t.Errorf("(-one +other):\n%s", diff)
-	}
+	check.Equal(t, describe(t, one), describe(t, other))
 }
 
 func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
@@ -272,9 +217,7 @@ func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
 		spec := bootstrapv1.TalosStorageSpec{Preset: bootstrapv1.StoragePresetLonghornV1, StorageReserved: reserved}
 
 		preparation, err := storage.Prepare(object(spec), version.Newest())
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		return preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation], strings.Join(preparation.Warnings, "; ")
 	}
@@ -298,14 +241,10 @@ func TestReservingMoreThanTheMinimumVolumeSizeWarns(t *testing.T) {
 		Volume:          bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MinSize: "10GiB"},
 		StorageReserved: quantity("20Gi"),
 	}), version.Newest())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := []string{"spec.storageReserved 20Gi is not less than spec.volume.minSize: on a disk of that size Longhorn ignores its disk configuration"}
-	if diff := cmp.Diff(want, preparation.Warnings); diff != "" {
-		t.Errorf("warnings (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, preparation.Warnings)
 }
 
 func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {

@@ -6,12 +6,12 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 type target struct {
@@ -76,18 +76,14 @@ func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 				rand.New(rand.NewPCG(seed, 0)).Shuffle(len(objects), func(i, j int) { objects[i], objects[j] = objects[j], objects[i] })
 
 				governing, err := storage.Select(cluster, objects, map[string]string{"pool": "a"})
-				if diff := cmp.Diff(tc.wantErr, errorText(err)); diff != "" {
-					t.Fatalf("error (-want +got):\n%s", diff)
-				}
+				check.Error(t, err, tc.wantErr)
 
 				got := ""
 				if governing != nil {
 					got = governing.Name
 				}
 
-				if got != tc.want {
-					t.Errorf("governed by %q, want %q", got, tc.want)
-				}
+				check.Equal(t, tc.want, got)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const incomplete = "unknown DataIncomplete"
@@ -29,8 +30,8 @@ func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 			request := given{}.build().request
 			_, message := test.state.Unavailable()
 
-			verdictCase{want: test.reboot, text: message}.check(t, test.state.Reboot(request))
-			verdictCase{want: test.delete, text: message}.check(t, test.state.Delete(request))
+			verdictCase{want: test.reboot, text: message}.expect(t, test.state.Reboot(request))
+			verdictCase{want: test.delete, text: message}.expect(t, test.state.Delete(request))
 
 			if test.state.Installed() || test.state.HoldsData("a") != test.holdsData {
 				t.Errorf("Installed is %t and HoldsData is %t", test.state.Installed(), test.state.HoldsData("a"))
@@ -97,15 +98,11 @@ func TestNodesAreFoundByProviderID(t *testing.T) {
 	}.build().state()
 
 	for id, want := range map[string]string{"sim://c": "c", "sim://z": "", "": ""} {
-		if got := state.NodeWithProviderID(id); got != want {
-			t.Errorf("provider ID %q belongs to %q, want %q", id, got, want)
-		}
+		check.Equal(t, want, state.NodeWithProviderID(id))
 	}
 
 	for node, want := range map[string]bool{"a": false, "b": true, "c": true, "z": false} {
-		if got := state.HoldsData(node); got != want {
-			t.Errorf("HoldsData(%s) is %t", node, got)
-		}
+		check.Equal(t, want, state.HoldsData(node))
 	}
 }
 
@@ -119,7 +116,7 @@ func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 	}.build()
 	verdict := c.state().Delete(c.request)
 
-	verdictCase{want: moves, text: "1 volume blocks node a: claim db/pg (volume data): its data must move"}.check(t, verdict)
+	verdictCase{want: moves, text: "1 volume blocks node a: claim db/pg (volume data): its data must move"}.expect(t, verdict)
 
 	if verdict.Progress != 47 || len(verdict.Volumes) != 3 {
 		t.Errorf("got progress %d and %d volumes, want 47 from the blocking volume alone and 3", verdict.Progress, len(verdict.Volumes))

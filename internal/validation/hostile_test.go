@@ -11,6 +11,7 @@ import (
 	"time"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
@@ -29,9 +30,7 @@ func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		t.Run(name, func(t *testing.T) {
 			patch := &bootstrapv1.TalosConfigPatch{}
-			if err := json.Unmarshal([]byte(`{"metadata":{"name":"hostile"},"spec":`+specs[name]+`}`), patch); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, json.Unmarshal([]byte(`{"metadata":{"name":"hostile"},"spec":`+specs[name]+`}`), patch))
 
 			var before, after runtime.MemStats
 
@@ -60,9 +59,7 @@ func BenchmarkHostile(b *testing.B) {
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		b.Run(name, func(b *testing.B) {
 			patch := &bootstrapv1.TalosConfigPatch{}
-			if err := json.Unmarshal([]byte(`{"metadata":{"name":"hostile"},"spec":`+specs[name]+`}`), patch); err != nil {
-				b.Fatal(err)
-			}
+			check.NoError(b, json.Unmarshal([]byte(`{"metadata":{"name":"hostile"},"spec":`+specs[name]+`}`), patch))
 
 			b.ReportAllocs()
 

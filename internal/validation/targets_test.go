@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
@@ -40,9 +40,7 @@ func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
 				got = append(got, fault.Path()+": "+fault.Message)
 			}
 
-			if diff := cmp.Diff([]string{test.want}, got); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Equal(t, []string{test.want}, got)
 		})
 	}
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/validation"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
@@ -21,9 +21,7 @@ func look(t *testing.T, kind, spec string) validation.Report {
 	t.Helper()
 
 	read := func(into any) {
-		if err := yaml.UnmarshalStrict([]byte("metadata: {name: x, namespace: default}\nspec: "+spec), into); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, yaml.UnmarshalStrict([]byte("metadata: {name: x, namespace: default}\nspec: "+spec), into))
 	}
 
 	switch kind {
@@ -241,9 +239,7 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 				got = append(got, text)
 			}
 
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got)
 
 			if strings.Contains(strings.Join(got, "\n"), "u:pw") {
 				t.Error("a fault shows the password")
@@ -311,9 +307,7 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 				}
 			}
 
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got)
 
 			if strings.Contains(strings.Join(got, "\n"), "hunter2") {
 				t.Error("a warning shows the secret")
@@ -357,9 +351,7 @@ func TestReservedSecretNamesAreRejected(t *testing.T) {
 				got = append(got, fault.Error().Error())
 			}
 
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, want, got)
 		})
 	}
 }

@@ -4,17 +4,16 @@ package version
 
 import (
 	"fmt"
-	"strings"
 	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 	t.Parallel()
 
 	for talos, want := range map[string]string{"v1.12.8": "needs Talos v1.12.9", "v1.12.9": "<nil>", "v1.13.3": "needs Talos v1.13.4", "v1.13.4": "<nil>"} {
-		if got := fmt.Sprint(CheckDocument(mustTalos(talos), "OOMConfig", "/strictCgroupClassOrdering")); !strings.Contains(got, want) {
-			t.Errorf("%s: got %s, want %s", talos, got, want)
-		}
+		check.Contains(t, fmt.Sprint(CheckDocument(mustTalos(talos), "OOMConfig", "/strictCgroupClassOrdering")), want)
 	}
 
 	for talos, want := range map[string]bool{"v1.13.5": false, "v1.13.6": true} {

@@ -8,22 +8,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/gendata"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func mustContract(t *testing.T, s string) version.Contract {
 	t.Helper()
 
 	contract, err := version.ParseContract(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return contract
 }
@@ -32,20 +30,9 @@ func mustTalos(t *testing.T, s string) version.Talos {
 	t.Helper()
 
 	talos, err := version.ParseTalos(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return talos
-}
-
-// errorText returns the error's message, or an empty string for nil.
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-
-	return err.Error()
 }
 
 func TestParseContractAcceptsOnlyKnownMinors(t *testing.T) {
@@ -85,9 +72,7 @@ func TestParseContractAcceptsOnlyKnownMinors(t *testing.T) {
 			t.Parallel()
 
 			contract, err := version.ParseContract(tc.in)
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Fatalf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 
 			if tc.want == "" && contract.String() != tc.in {
 				t.Errorf("String() = %q, want %q", contract, tc.in)
@@ -106,9 +91,7 @@ func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 
 	// The expected list is hard-coded, so that upgrading Talos machinery fails this test until someone has reviewed the new config
 	// contract.
-	if diff := cmp.Diff([]string{"v1.12", "v1.13", "v1.14"}, got); diff != "" {
-		t.Errorf("supported contracts (-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"v1.12", "v1.13", "v1.14"}, got)
 
 	if !strings.HasPrefix(gendata.VersionTag, version.Newest().String()+".") {
 		t.Errorf("newest contract is %s, machinery is %s", version.Newest(), gendata.VersionTag)
@@ -138,21 +121,15 @@ func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 			}
 
 			bundle, err := secrets.NewBundle(secrets.NewClock(), contract.Machinery(), secrets.WithECDSAServiceAccountKey())
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			input, err := generate.NewInput("c", "https://192.0.2.1:6443", "1.36.1",
 				generate.WithVersionContract(contract.Machinery()), generate.WithSecretsBundle(bundle), generate.WithInstallDisk("/dev/vda"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			for _, machineType := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
 				provider, err := input.Config(machineType)
-				if err != nil {
-					t.Fatalf("%s: %v", machineType, err)
-				}
+				check.NoError(t, err, machineType)
 
 				if _, err := provider.ValidateAsClient(metal{}); err != nil {
 					t.Errorf("%s: %v", machineType, err)
@@ -191,18 +168,14 @@ func TestContractsAreOrderedByMinor(t *testing.T) {
 		"1.12 >= 14": false, "1.14 >= 12": true, "unset >= 0": false, "equal": true, "unset": true, "v1.0 unset": false,
 	}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("order (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 func TestContractMapsToItsFirstSupportedTalos(t *testing.T) {
 	t.Parallel()
 
 	got := []string{mustContract(t, "v1.14").Talos().String(), mustContract(t, "v1.12").Talos().String(), mustContract(t, "v1.5").Talos().String(), version.Contract{}.Talos().String()}
-	if diff := cmp.Diff([]string{"v1.14.0", "v1.12.0", "v1.12.0", ""}, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, []string{"v1.14.0", "v1.12.0", "v1.12.0", ""}, got)
 }
 
 func TestUnsetContractDoesNotConvertToAMachineryContract(t *testing.T) {
@@ -242,9 +215,7 @@ func TestContractMustNotBeNewerThanTalos(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(tc.want, errorText(version.CheckContract(tc.contract, tc.talos))); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, version.CheckContract(tc.contract, tc.talos), tc.want)
 		})
 	}
 }

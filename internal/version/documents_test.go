@@ -15,9 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestFieldMapsToTheTalosReleaseThatIntroducedIt(t *testing.T) {
@@ -107,9 +106,7 @@ func TestFieldsTooNewForTheTalosVersionAreRejected(t *testing.T) {
 			t.Parallel()
 
 			err := version.CheckDocument(mustTalos(t, tc.talos), tc.kind, tc.fields...)
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 		})
 	}
 
@@ -129,9 +126,7 @@ func TestTooNewErrorNamesTheField(t *testing.T) {
 	}
 
 	want := []string{"UserVolumeConfig", "/scrub", "v1.14", "v1.13.2"}
-	if diff := cmp.Diff(want, []string{got.Kind, got.Field, got.Since.String(), got.Talos.String()}); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, []string{got.Kind, got.Field, got.Since.String(), got.Talos.String()})
 }
 
 // version.Kinds must list every document kind registered in Talos machinery's source. If a new kind were missing, Ichor could send it to an
@@ -144,9 +139,7 @@ func TestKindsTableListsExactlyTheDocumentKindsOfTalosMachinery(t *testing.T) {
 		t.Fatalf("found only %d kinds in machinery's source: %v", len(registered), registered)
 	}
 
-	if diff := cmp.Diff(registered, version.Kinds()); diff != "" {
-		t.Errorf("kinds (-machinery +table):\n%s", diff)
-	}
+	check.Equal(t, registered, version.Kinds())
 }
 
 // registeredKinds reads the first argument of each registry.Register call in machinery's document packages: a string constant.
@@ -154,9 +147,7 @@ func registeredKinds(t *testing.T) []string {
 	t.Helper()
 
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/siderolabs/talos/pkg/machinery").Output()
-	if err != nil {
-		t.Fatalf("find machinery: %v", err)
-	}
+	check.NoError(t, err)
 
 	var kinds []string
 
@@ -169,9 +160,7 @@ func registeredKinds(t *testing.T) []string {
 
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	slices.Sort(kinds)
 
@@ -182,9 +171,7 @@ func kindsOfPackage(t *testing.T, dir string) []string {
 	t.Helper()
 
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var (
 		arguments []ast.Expr
@@ -197,9 +184,7 @@ func kindsOfPackage(t *testing.T, dir string) []string {
 		}
 
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		ast.Inspect(file, func(node ast.Node) bool {
 			switch n := node.(type) {

@@ -9,6 +9,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A newer machinery may bring a newer etcd, whose flags need a review.
@@ -21,13 +22,9 @@ func TestEtcdVersionOfTheNewestTalosMatchesMachinery(t *testing.T) {
 	}
 
 	older, err := version.ParseTalos("v1.13.4")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if got := version.EtcdOf(older); got != "3.6" {
-		t.Errorf("Talos %s: got etcd %q, want 3.6", older, got)
-	}
+	check.Equal(t, "3.6", version.EtcdOf(older))
 
 	if got := version.EtcdOf(version.Talos{}); got != "" {
 		t.Errorf("no Talos: got etcd %q", got)
@@ -50,9 +47,7 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 		{"v1.14.1", 7, ""},
 	} {
 		talos, err := version.ParseTalos(tc.talos)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		got := ""
 		if err = version.CheckEtcd(talos, tc.minor); err != nil {
@@ -64,7 +59,5 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 		}
 	}
 
-	if err := version.CheckEtcd(version.Talos{}, 5); err != nil {
-		t.Errorf("no Talos: %v", err)
-	}
+	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))
 }

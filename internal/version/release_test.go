@@ -8,15 +8,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func mustKubernetes(t *testing.T, s string) version.Kubernetes {
 	t.Helper()
 
 	kubernetes, err := version.ParseKubernetes(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return kubernetes
 }
@@ -60,9 +59,7 @@ func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 			t.Parallel()
 
 			talos, err := version.ParseTalos(tc.in)
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Fatalf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 
 			if tc.want != "" {
 				return
@@ -89,13 +86,9 @@ func TestReleasesAreOrderedSemantically(t *testing.T) {
 				want = 1
 			}
 
-			if got := mustTalos(t, older).Compare(mustTalos(t, newer)); got != want {
-				t.Errorf("Talos %s compared to %s: %d, want %d", older, newer, got, want)
-			}
+			check.Equal(t, want, mustTalos(t, older).Compare(mustTalos(t, newer)))
 
-			if got := mustKubernetes(t, older).Compare(mustKubernetes(t, newer)); got != want {
-				t.Errorf("Kubernetes %s compared to %s: %d, want %d", older, newer, got, want)
-			}
+			check.Equal(t, want, mustKubernetes(t, older).Compare(mustKubernetes(t, newer)))
 		}
 	}
 }
@@ -125,9 +118,7 @@ func TestParseKubernetesRequiresAFullVersion(t *testing.T) {
 			t.Parallel()
 
 			kubernetes, err := version.ParseKubernetes(tc.in)
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Fatalf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 
 			if kubernetes.Number() != tc.number {
 				t.Errorf("Number() = %q, want %q", kubernetes.Number(), tc.number)
@@ -167,9 +158,7 @@ func TestKubernetesVersionMustSuitTheTalosVersion(t *testing.T) {
 			t.Parallel()
 
 			err := version.CheckKubernetes(mustTalos(t, tc.talos), mustKubernetes(t, tc.kubernetes))
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 		})
 	}
 

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestValuesTooNewForTheTalosVersionAreRejected(t *testing.T) {
@@ -62,9 +61,7 @@ func TestValuesTooNewForTheTalosVersionAreRejected(t *testing.T) {
 
 				return value, set
 			})
-			if diff := cmp.Diff(tc.want, errorText(err)); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			check.Error(t, err, tc.want)
 
 			if tooNew := (&version.TooNewError{}); errors.As(err, &tooNew) && tooNew.Value == "" {
 				t.Error("the error does not tell the value")

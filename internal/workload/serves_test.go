@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
@@ -44,14 +45,10 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
 
 	content, key, err := cert.GenerateSelfSignedCertKey("127.0.0.1", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	another, err := tls.X509KeyPair(content, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	foreign := server(func(s *httptest.Server) {
 		s.TLS = &tls.Config{Certificates: []tls.Certificate{another}, MinVersion: tls.VersionTLS12}
@@ -68,9 +65,7 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 
 	// A load balancer without a backend accepts connections but never responds.
 	mute, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	t.Cleanup(func() { _ = mute.Close() })
 
@@ -108,13 +103,9 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 	}
 
 	_, alien, _ := expiredOf(t)
-	if err := workload.Serves(t.Context(), old.URL, alien); err == nil || !strings.Contains(err.Error(), "unknown authority") {
-		t.Errorf("an expired certificate of another authority is a proof: %v", err)
-	}
+	check.ErrorContains(t, workload.Serves(t.Context(), old.URL, alien), "unknown authority")
 
-	if err := workload.Serves(t.Context(), old.URL, renewed); err != nil {
-		t.Errorf("an expired certificate is no proof when its authority was renewed after it: %v", err)
-	}
+	check.NoError(t, workload.Serves(t.Context(), old.URL, renewed))
 
 	if err := workload.Serves(t.Context(), secure.URL, []byte("none")); err == nil {
 		t.Error("verified without a CA")
@@ -141,9 +132,7 @@ func expiredOf(t *testing.T) (serving tls.Certificate, authority, renewed []byte
 	root.NotBefore = time.Now().Add(-time.Hour)
 
 	again, err := x509.CreateCertificate(rand.Reader, root, root, &signer.PublicKey, signer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	encode := func(content []byte) []byte {
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: content})
@@ -157,9 +146,7 @@ func signedBy(t *testing.T, template, parent *x509.Certificate, signer *ecdsa.Pr
 	t.Helper()
 
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if signer == nil {
 		signer = key

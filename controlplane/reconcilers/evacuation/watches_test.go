@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestOnlyRelevantChangesOfAMachineCauseAReconcile(t *testing.T) {
@@ -21,8 +22,6 @@ func TestOnlyRelevantChangesOfAMachineCauseAReconcile(t *testing.T) {
 		"status: {conditions: [{type: Ready, reason: Ready}]}":                        false,
 		"metadata: {annotations: {" + controlplanev1.OperationAnnotation + ": '{}'}}": false,
 	} {
-		if got := machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}); got != want {
-			t.Errorf("%s: got %t", change, got)
-		}
+		check.Equal(t, want, machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}))
 	}
 }

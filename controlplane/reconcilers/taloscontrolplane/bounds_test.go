@@ -23,20 +23,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Messages stay within the API's limit for any input from nodes, users and Cluster API, and any number of machines. So do the summaries
 // that Cluster API builds from a Machine's conditions.
 func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	content, err := os.ReadFile("../../../config/controlplane/crd/bases/controlplane.ichor.maesh.dev_taloscontrolplanes.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	definition := &apiextensionsv1.CustomResourceDefinition{}
-	if err := yaml.Unmarshal(content, definition); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal(content, definition))
 
 	status := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties
 	planLimit, conditionLimit := status["plan"].Properties["message"].MaxLength, status["conditions"].Items.Schema.Properties["message"].MaxLength

@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // healthyPlane returns a fully healthy control plane of three machines.
@@ -323,20 +324,13 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
 
 	for _, each := range []string{"a is refused", "c is refused"} {
-		if !strings.Contains(seen.controlPlane.Status.Plan.Message, each) {
-			t.Errorf("the plan does not report %q: %s", each, seen.controlPlane.Status.Plan.Message)
-		}
+		check.Contains(t, seen.controlPlane.Status.Plan.Message, each)
 	}
 }
 
 // contract: the control plane sets a Machine's UpToDate condition, with one line per difference.
 func TestUpToDateConditionListsEachDifference(t *testing.T) {
-	kubelet := func(version string) *clusterv1.Machine {
-		m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: "v1.36.1"}, Status: clusterv1.MachineStatus{NodeInfo: &corev1.NodeSystemInfo{}}}
-		m.Status.NodeInfo.KubeletVersion = version
-
-		return m
-	}
+	kubelet := func(version string) *clusterv1.Machine { return machineAt("v1.36.1", version) }
 
 	tests := map[string]struct {
 		machine     *clusterv1.Machine
@@ -356,9 +350,7 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := upToDate(test.machine, test.differences)
-			if text := string(got.Status) + " " + got.Reason + ": " + got.Message; text != test.want {
-				t.Errorf("%s\nwant %s", text, test.want)
-			}
+			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func planeWith(change func(*controlplanev1.TalosControlPlane)) *controlplanev1.TalosControlPlane {
@@ -71,9 +72,7 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 		t.Errorf("the Machine's version or failure domain changed: %+v", later.Spec)
 	}
 
-	if diff := cmp.Diff(created.Annotations, later.Annotations); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, created.Annotations, later.Annotations)
 
 	if _, ok := later.Labels["tier"]; ok {
 		t.Error("a label removed from the template remains on the Machine")
@@ -89,40 +88,28 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 
 // contract: status.versions is sorted semantically, and the kubelet's version takes precedence over the spec's.
 func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T) {
-	machine := func(version, kubelet string) *clusterv1.Machine {
-		m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: version}}
-		if kubelet != "" {
-			m.Status.NodeInfo = &corev1.NodeSystemInfo{}
-			m.Status.NodeInfo.KubeletVersion = kubelet
-		}
-
-		return m
-	}
-
 	tests := map[string]struct {
 		machines []*clusterv1.Machine
 		want     []clusterv1.StatusVersion
 	}{
 		"none": {nil, nil},
 		"sorted semantically": {
-			[]*clusterv1.Machine{machine("v1.36.10", ""), machine("v1.36.9", ""), machine("v1.36.10", "")},
+			[]*clusterv1.Machine{machineAt("v1.36.10", ""), machineAt("v1.36.9", ""), machineAt("v1.36.10", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.9", Replicas: 1}, {Version: "v1.36.10", Replicas: 2}},
 		},
 		"kubelet version takes precedence": {
-			[]*clusterv1.Machine{machine("v1.36.2", "v1.36.1"), machine("v1.36.2", "")},
+			[]*clusterv1.Machine{machineAt("v1.36.2", "v1.36.1"), machineAt("v1.36.2", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.1", Replicas: 1}, {Version: "v1.36.2", Replicas: 1}},
 		},
 		"a prerelease sorts first": {
-			[]*clusterv1.Machine{machine("v1.36.0", ""), machine("v1.36.0-rc.1", "")},
+			[]*clusterv1.Machine{machineAt("v1.36.0", ""), machineAt("v1.36.0-rc.1", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.0-rc.1", Replicas: 1}, {Version: "v1.36.0", Replicas: 1}},
 		},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, versionsOf(test.machines)); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, versionsOf(test.machines))
 		})
 	}
 }
@@ -146,4 +133,14 @@ func TestPlanTimestampChangesOnlyWithItsActionOrReason(t *testing.T) {
 	if got := tcp.Status.Plan; !got.Since.Time.Equal(begin.Add(2*time.Minute)) || len(got.Message) > maxMessage {
 		t.Errorf("since %s, %d bytes", got.Since, len(got.Message))
 	}
+}
+
+// machineAt returns a Machine with a version in its spec. An empty kubelet version means that it has no Node yet.
+func machineAt(version, kubelet string) *clusterv1.Machine {
+	m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: version}}
+	if kubelet != "" {
+		m.Status.NodeInfo = &corev1.NodeSystemInfo{KubeletVersion: kubelet}
+	}
+
+	return m
 }

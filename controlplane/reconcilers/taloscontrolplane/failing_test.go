@@ -8,70 +8,32 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// failingClient is a client that rejects some requests.
-type failingClient struct {
-	client.Client
-
-	// listErr fails every list. apply decides for each applied kind.
-	listErr error
-	apply   func(kind string) error
-}
-
-func (f failingClient) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
-	if f.listErr != nil {
-		return f.listErr
-	}
-
-	return f.Client.List(ctx, list, options...)
-}
-
-func (f failingClient) Apply(ctx context.Context, applied runtime.ApplyConfiguration, options ...client.ApplyOption) error {
-	if object, ok := applied.(client.Object); ok && f.apply != nil {
-		if err := f.apply(object.GetObjectKind().GroupVersionKind().Kind); err != nil {
-			return err
-		}
-	}
-
-	return f.Client.Apply(ctx, applied, options...)
-}
-
-func failures(t *testing.T, action string) float64 {
-	t.Helper()
-
-	var counter prometheus.Metric = actionsCounter.WithLabelValues(action, resultFailure)
-
-	out := &dto.Metric{}
-	if err := counter.Write(out); err != nil {
-		t.Fatal(err)
-	}
-
-	return out.GetCounter().GetValue()
-}
-
 // failToApply makes the creation of a kind of object fail, and returns the number of attempts.
 func (f *fixture) failToApply(failing string, err error) (attempts *int) {
 	attempts = new(0)
-	f.r.Client = failingClient{Client: f.store, apply: func(kind string) error {
-		if kind != failing {
-			return nil
-		}
+	f.r.Client = interceptor.NewClient(f.store, interceptor.Funcs{
+		Apply: func(ctx context.Context, c client.WithWatch, applied runtime.ApplyConfiguration, options ...client.ApplyOption) error {
+			if applied.(client.Object).GetObjectKind().GroupVersionKind().Kind != failing {
+				return c.Apply(ctx, applied, options...)
+			}
 
-		*attempts++
+			*attempts++
 
-		return err
-	}}
+			return err
+		},
+	})
 
 	return attempts
 }
@@ -136,9 +98,12 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	f := newFixture(t)
 	f.settle()
 
-	reason, counted := f.controlPlane().Status.Plan.Reason, failures(t, actionObserve)
+	failures := actionsCounter.WithLabelValues(actionObserve, resultFailure)
+	reason, counted := f.controlPlane().Status.Plan.Reason, testutil.ToFloat64(failures)
 	failure := apierrors.NewInternalError(errors.New(serverMessage))
-	f.r.Client = failingClient{Client: f.store, listErr: failure}
+	f.r.Client = interceptor.NewClient(f.store, interceptor.Funcs{
+		List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error { return failure },
+	})
 
 	result, err := f.reconcile(1)
 	f.Expect(err).To(MatchError(failure))
@@ -153,7 +118,7 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 
 	f.fails(2)
 	f.Expect(f.controlPlane().ResourceVersion).To(Equal(reported.ResourceVersion), "a retry does not write the status")
-	f.Expect(failures(t, actionObserve) - counted).To(Equal(5.0))
+	f.Expect(testutil.ToFloat64(failures) - counted).To(Equal(5.0))
 
 	f.r.Client = f.store
 	f.settle()

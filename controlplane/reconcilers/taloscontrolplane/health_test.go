@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // healthyNode returns the probe result of a fully healthy node in a single-node cluster.
@@ -129,9 +130,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 				got[c.Type] = string(c.Status) + " " + c.Reason + ": " + c.Message
 			}
 
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, want, got)
 		})
 	}
 }
@@ -173,9 +172,7 @@ func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 			}
 
 			got := memberHealth("cp-1", node, members)
-			if diff := cmp.Diff(test.want, string(got.Status)+" "+got.Reason+": "+got.Message); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
 		})
 	}
 }
@@ -249,9 +246,7 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 			test.change(&node)
 
 			got := talosHealth(node, test.othersReady)
-			if diff := cmp.Diff(test.want, string(got.Status)+" "+got.Reason+": "+got.Message); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
 		})
 	}
 }
@@ -280,9 +275,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := r.withGracePeriod(test.now, test.before, test.unreachable)
-			if diff := cmp.Diff(test.want, string(got.Status)+" "+got.Reason); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, string(got.Status)+" "+got.Reason)
 		})
 	}
 }

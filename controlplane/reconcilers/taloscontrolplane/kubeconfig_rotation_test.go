@@ -3,23 +3,17 @@
 package taloscontrolplane
 
 import (
-	"context"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
@@ -36,13 +30,8 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 		w.ensure()
 
 		after := w.content()
-		if after == before {
-			t.Fatalf("%q: the kubeconfig is the same", value)
-		}
-
-		if why := renewalReason([]byte(after), w.cluster, w.ca, time.Now()); why != "" {
-			t.Errorf("%q: %s", value, why)
-		}
+		w.Expect(after).NotTo(Equal(before), value)
+		w.Expect(renewalReason([]byte(after), w.cluster, w.ca, time.Now())).To(BeEmpty(), value)
 
 		w.reports("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
 
@@ -50,25 +39,20 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 		version := w.secret().ResourceVersion
 		w.ensure()
 
-		if w.secret().ResourceVersion != version {
-			t.Errorf("%q: it was written again", value)
-		}
+		w.Expect(w.secret().ResourceVersion).To(Equal(version), value)
 	}
 
 	before := w.content()
 	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
 	w.ensure()
 
-	if _, recorded := w.secret().Annotations[controlplanev1.RotatedAnnotation]; recorded || w.content() != before {
-		t.Errorf("a withdrawn request: recorded %t", recorded)
-	}
+	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
+	w.Expect(w.content()).To(Equal(before))
 
 	w.requestRotation("")
 	w.ensure()
 
-	if w.content() == before {
-		t.Error("the same value after the annotation was removed: the kubeconfig is the same")
-	}
+	w.Expect(w.content()).NotTo(Equal(before), "the same value after the annotation was removed")
 }
 
 // The kubeconfig Secret is left unchanged, and a condition reports the remedy.
@@ -83,25 +67,17 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 
 	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
 
-	if err := w.Reconciler.ensureKubeconfig(t.Context(), w.seen()); err == nil || err.Error() != want {
-		t.Errorf("immutable: %v", err)
-	}
-
-	if _, recorded := w.secret().Annotations[controlplanev1.RotatedAnnotation]; recorded || w.content() != string(before.Data["value"]) {
-		t.Errorf("immutable: recorded %t", recorded)
-	}
+	w.Expect(w.ensureKubeconfig(t.Context(), w.seen())).To(MatchError(want))
+	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
+	w.Expect(w.secret().Data).To(Equal(before.Data))
 
 	userOwned := before.DeepCopy()
 	userOwned.Type, userOwned.Immutable, userOwned.ResourceVersion = corev1.SecretTypeOpaque, nil, ""
 	userOwned.Annotations = map[string]string{controlplanev1.RotateAnnotation: "leaked"}
 
-	if err := w.Client.Delete(t.Context(), before); err != nil {
-		t.Fatal(err)
-	}
+	w.Expect(w.Client.Delete(t.Context(), before)).To(Succeed())
 
-	if err := w.Client.Create(t.Context(), userOwned); err != nil {
-		t.Fatal(err)
-	}
+	w.Expect(w.Client.Create(t.Context(), userOwned)).To(Succeed())
 
 	const userManaged = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
 		"a rotation: delete it to regenerate it, or remove the annotation"
@@ -110,40 +86,26 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Helper()
 
 		seen := w.seen()
-		if seen.kubeconfigErr, seen.kubeconfigChecked = w.Reconciler.ensureKubeconfig(t.Context(), seen), true; seen.kubeconfigErr != nil {
-			t.Fatal(seen.kubeconfigErr)
-		}
+		w.Expect(w.ensureKubeconfig(t.Context(), seen)).To(Succeed())
 
-		if got := certificatesCondition(seen); got.Status != metav1.ConditionTrue || got.Message != want {
-			t.Errorf("%s %q, want %q", got.Status, got.Message, want)
-		}
+		seen.kubeconfigChecked = true
+		w.Expect(certificatesCondition(seen)).To(And(HaveField("Status", metav1.ConditionTrue), HaveField("Message", want)))
 
 		// In a reconcile that does not check the kubeconfig, the certificates condition keeps its previous message.
 		conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
 		seen.kubeconfigChecked, seen.kubeconfigNote = false, ""
-		if got := certificatesCondition(seen); got.Message != want {
-			t.Errorf("without a reconcile: %q, want %q", got.Message, want)
-		}
+		w.Expect(certificatesCondition(seen).Message).To(Equal(want))
 	}
 
 	reports(userManaged)
 
-	if diff := cmp.Diff(userOwned, w.secret()); diff != "" {
-		t.Error(diff)
-	}
+	NewWithT(t).Expect(w.secret()).To(BeComparableTo(userOwned))
 
 	// Hide the user's kubeconfig Secret from the client's cache, so that only the metadata cache has it. It must still not be rotated.
 	all := w.Client
-	w.Reconciler.Client = interceptor.NewClient(w.stored, interceptor.Funcs{
-		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-			if key.Name == userOwned.Name {
-				return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
-			}
+	w.Reconciler.Client = withoutSecrets(w.stored, userOwned.Name)
 
-			return c.Get(ctx, key, object, options...)
-		},
-	})
 	reports(userManaged)
 
 	w.Reconciler.Client = all
@@ -154,6 +116,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 // kubeconfigEnv is a cluster with a CA. The reconciler sees all its Secrets.
 type kubeconfigEnv struct {
 	*Reconciler
+	*WithT
 
 	t       *testing.T
 	cluster *clusterv1.Cluster
@@ -165,24 +128,19 @@ type kubeconfigEnv struct {
 func newKubeconfigEnv(t *testing.T) *kubeconfigEnv {
 	t.Helper()
 
-	scheme := runtime.NewScheme()
-	if err := corev1.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-
 	cluster := &clusterv1.Cluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}},
 	}
-	ca := newCASecret(t, cluster)
+	ca := newCASecretAt(t, cluster, time.Now())
 	recorder := events.NewFakeRecorder(10)
-	stored := fake.NewClientBuilder().WithScheme(scheme).WithObjects(ca.DeepCopy()).Build()
+	stored := newFake().WithObjects(ca.DeepCopy()).Build()
 
 	return &kubeconfigEnv{
 		Reconciler: &Reconciler{
 			Client: stored, Metadata: secretMetadataCache{reader: stored}, Clock: clock.RealClock{}, deferrer: &deferralCounter{}, Recorder: recorder,
 		},
-		t: t, cluster: cluster, ca: ca, stored: stored, events: recorder,
+		WithT: NewWithT(t), t: t, cluster: cluster, ca: ca, stored: stored, events: recorder,
 	}
 }
 
@@ -193,18 +151,14 @@ func (w *kubeconfigEnv) seen() *observation {
 func (w *kubeconfigEnv) ensure() {
 	w.t.Helper()
 
-	if err := w.ensureKubeconfig(w.t.Context(), w.seen()); err != nil {
-		w.t.Fatal(err)
-	}
+	w.Expect(w.ensureKubeconfig(w.t.Context(), w.seen())).To(Succeed())
 }
 
 func (w *kubeconfigEnv) secret() *corev1.Secret {
 	w.t.Helper()
 
 	object := &corev1.Secret{}
-	if err := w.Client.Get(w.t.Context(), client.ObjectKey{Namespace: "ns", Name: "prod-kubeconfig"}, object); err != nil {
-		w.t.Fatal(err)
-	}
+	w.Expect(w.Client.Get(w.t.Context(), client.ObjectKey{Namespace: "ns", Name: "prod-kubeconfig"}, object)).To(Succeed())
 
 	return object
 }
@@ -221,9 +175,7 @@ func (w *kubeconfigEnv) change(change func(*corev1.Secret)) {
 	object := w.secret()
 	change(object)
 
-	if err := w.Client.Update(w.t.Context(), object); err != nil {
-		w.t.Fatal(err)
-	}
+	w.Expect(w.Client.Update(w.t.Context(), object)).To(Succeed())
 }
 
 func (w *kubeconfigEnv) requestRotation(value string) {
@@ -236,13 +188,5 @@ func (w *kubeconfigEnv) requestRotation(value string) {
 // reports checks that an event was emitted and that the next unread one contains want.
 func (w *kubeconfigEnv) reports(want string) {
 	w.t.Helper()
-
-	select {
-	case event := <-w.events.Events:
-		if !strings.Contains(event, want) {
-			w.t.Errorf("event: %s", event)
-		}
-	default:
-		w.t.Errorf("no event: %s", want)
-	}
+	w.Expect(w.events.Events).To(Receive(ContainSubstring(want)))
 }

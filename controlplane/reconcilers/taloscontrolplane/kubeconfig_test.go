@@ -5,13 +5,13 @@ package taloscontrolplane
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/tools/events"
@@ -21,44 +21,25 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
-
-// newCASecret returns a Secret with a new Kubernetes CA.
-func newCASecret(t *testing.T, cluster *clusterv1.Cluster) *corev1.Secret {
-	t.Helper()
-
-	return newCASecretAt(t, cluster, time.Now())
-}
 
 // newCASecretAt returns a cluster CA created at the given time.
 func newCASecretAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *corev1.Secret {
 	t.Helper()
 
-	bundle, err := secrets.New(testclock.NewFakePassiveClock(then), version.Newest())
-	if err != nil {
-		t.Fatal(err)
-	}
+	bundle, err := secrets.New(testclock.NewFakePassiveClock(then), version.Newest(), secrets.WithECDSAServiceAccountKey())
+	check.NoError(t, err)
 
 	all, err := secrets.AuthoritySecrets(cluster, bundle)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	for _, each := range all {
-		if each.Name == secret.Name(cluster.Name, secret.ClusterCA) {
-			return each
-		}
-	}
-
-	t.Fatal("no CA exists")
-
-	return nil
+	return all[slices.IndexFunc(all, func(each *corev1.Secret) bool { return each.Name == secret.Name(cluster.Name, secret.ClusterCA) })]
 }
 
 // Cluster API's client certificates are valid from the CA's start time, so an old CA must not make a new kubeconfig look due for renewal.
@@ -74,9 +55,7 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 			ca := newCASecretAt(t, cluster, time.Now().Add(-age))
 
 			content, err := newKubeconfig(cluster, ca)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
@@ -95,38 +74,28 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "fd00::1", Port: 6443}},
 	}
-	ca, other := newCASecret(t, cluster), newCASecret(t, cluster)
+	ca, other := newCASecretAt(t, cluster, time.Now()), newCASecretAt(t, cluster, time.Now())
 
 	content, err := newKubeconfig(cluster, ca)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	foreign, err := newKubeconfig(cluster, other)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	edited := func(change func(*api.Config)) []byte {
 		config, err := clientcmd.Load(content)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		change(config)
 
 		out, err := clientcmd.Write(*config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		return out
 	}
 
 	foreignConfig, err := clientcmd.Load(foreign)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	const year = 365 * 24 * time.Hour
 
@@ -153,9 +122,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, renewalReason(test.content, cluster, ca, time.Now().Add(test.after))); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, renewalReason(test.content, cluster, ca, time.Now().Add(test.after)))
 		})
 	}
 }
@@ -192,23 +159,13 @@ func (e secretMetadataCache) Get(ctx context.Context, key client.ObjectKey, obje
 // contract: <cluster>-kubeconfig has Cluster API's type and label, the key "value", and the control plane as its controller; a user's own
 // is not modified.
 func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
-	scheme := runtime.NewScheme()
-	if err := corev1.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-
-	cluster := &clusterv1.Cluster{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
-		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}},
-	}
-	ca := newCASecret(t, cluster)
+	w := newKubeconfigEnv(t)
+	cluster, ca := w.cluster, w.ca
 	labelled := map[string]string{clusterv1.ClusterNameLabel: "prod"}
 	before := metav1.OwnerReference{APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: "cp", UID: "before", Controller: new(true)}
 
 	content, err := newKubeconfig(cluster, ca)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	tests := map[string]struct {
 		existing *corev1.Secret
@@ -225,8 +182,8 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			key := client.ObjectKey{Namespace: "ns", Name: "prod-kubeconfig"}
-			cached := fake.NewClientBuilder().WithScheme(scheme).WithObjects(ca.DeepCopy())
-			all := fake.NewClientBuilder().WithScheme(scheme)
+			cached := newFake().WithObjects(ca.DeepCopy())
+			all := newFake()
 
 			if test.existing != nil {
 				existing := test.existing.DeepCopy()
@@ -245,9 +202,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 			}
 			seen := &observation{controlPlane: planeWith(nil), cluster: cluster, clusterName: "prod", bundle: &corev1.Secret{}}
 
-			if err := r.ensureKubeconfig(t.Context(), seen); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, r.ensureKubeconfig(t.Context(), seen))
 
 			got := &corev1.Secret{}
 
@@ -260,9 +215,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				return
 			}
 
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			if owner := metav1.GetControllerOf(got); owner == nil || owner.UID != "plane" || len(got.OwnerReferences) != 1 {
 				t.Errorf("owners: %v", got.OwnerReferences)

@@ -4,6 +4,7 @@ package taloscontrolplane
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -26,7 +27,7 @@ func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			if !cached {
-				f.r.Client = withoutSecrets(f.store)
+				f.r.Client = withoutSecrets(f.store, "")
 			}
 
 			earlier := f.cluster.DeepCopy()
@@ -57,11 +58,11 @@ func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 	}
 }
 
-// withoutSecrets is the manager's cache if no Secret has a cluster label.
-func withoutSecrets(all client.WithWatch) client.Client {
+// withoutSecrets is the manager's cache if the Secrets whose names start with prefix have no cluster label.
+func withoutSecrets(all client.WithWatch, prefix string) client.Client {
 	return interceptor.NewClient(all, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-			if _, isSecret := object.(*corev1.Secret); isSecret {
+			if _, isSecret := object.(*corev1.Secret); isSecret && strings.HasPrefix(key.Name, prefix) {
 				return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
 			}
 

@@ -10,13 +10,11 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -36,13 +34,6 @@ func (*deferralCounter) ClearConsistencyStore(client.ObjectKey, types.UID) {}
 //
 // contract: the dependents of a Machine that cannot be created are deleted.
 func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
-	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
-		if err := add(scheme); err != nil {
-			t.Fatal(err)
-		}
-	}
-
 	kind := schema.GroupResource{Group: clusterv1.GroupVersion.Group, Resource: "machines"}
 	rejected := apierrors.NewForbidden(kind, "cp-1", errors.New("no"))
 	timeout := apierrors.NewTimeoutError("it took too long", 1)
@@ -74,7 +65,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 			config := newConfig(planeWith(nil), "prod", "cp-1")
 			config.Namespace, config.UID = "ns", "config"
 
-			build := fake.NewClientBuilder().WithScheme(scheme).WithObjects(config)
+			build := newFake().WithObjects(config)
 			if test.machine != nil {
 				build = build.WithObjects(test.machine.DeepCopy())
 			}

@@ -17,6 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -50,9 +51,7 @@ func newOrphanedPlane(t *testing.T) *orphanedPlane {
 func (l *orphanedPlane) must(err error) {
 	l.t.Helper()
 
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	check.NoError(l.t, err)
 }
 
 // orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner remains because of its

@@ -57,9 +57,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 		before := writes.applied
 
 		for _, seen := range fleet {
-			if err := r.propagate(t.Context(), seen); err != nil {
-				t.Fatal(err)
-			}
+			NewWithT(t).Expect(r.propagate(t.Context(), seen)).To(Succeed())
 		}
 
 		return writes.applied - before

@@ -8,21 +8,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
@@ -61,9 +59,7 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 				got = append(got, r.nextReconcile(key, test.result, test.failure).RequeueAfter)
 			}
 
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, want, got)
 
 			if delay := r.nextReconcile(other, ctrl.Result{}, failure).RequeueAfter; delay != retryDelay {
 				t.Errorf("another control plane waits for %s", delay)
@@ -99,9 +95,7 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 
 			r.recordAction(&observation{controlPlane: planeWith(nil)}, rollout.Decision{Action: rollout.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
 
-			if got := len(recorder.Events); got != test.want {
-				t.Errorf("got %d events, want %d", got, test.want)
-			}
+			check.Equal(t, test.want, len(recorder.Events))
 		})
 	}
 }
@@ -112,13 +106,8 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 		tcp.Annotations = map[string]string{controlplanev1.BootstrapAnnotation: record.Marshal()}
 	})
 
-	scheme := runtime.NewScheme()
-	if err := controlplanev1.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-
 	r := &Reconciler{
-		APIReader: fake.NewClientBuilder().WithScheme(scheme).WithObjects(tcp).Build(),
+		APIReader: newFake().WithObjects(tcp).Build(),
 		Clock:     clocktesting.NewFakePassiveClock(time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)),
 	}
 	call := func(class error) error {
@@ -137,9 +126,7 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 		}
 	}
 
-	if err := call(talos.ErrAlreadyExists); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, call(talos.ErrAlreadyExists))
 }
 
 func TestStatusWriteErrorTakesPrecedenceOverAWaitError(t *testing.T) {

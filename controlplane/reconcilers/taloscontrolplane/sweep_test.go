@@ -336,11 +336,7 @@ func (w *sweepEnv) checkForeignObjectsAreKept() {
 	})
 	r, seen := w.manager(racing, time.Now().Add(sweepAge+time.Minute))
 
-	late := newMachine(w.plane, "prod", "of-a-late-machine", rollout.CreateMachine{})
-	late.Spec.Bootstrap.DataSecretName = new("late")
-	late.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: builder.GenericInfrastructureMachineKind, Name: late.Name,
-	}
+	late := completeMachine(w.plane, "of-a-late-machine")
 	w.create(late)
 
 	before := w.resourceVersions()
@@ -377,11 +373,7 @@ func (w *sweepEnv) checkNameCollision() {
 	w.plane = plane.DeepCopy()
 	w.plane.Spec.MachineNaming.Template = "only"
 
-	machine := newMachine(w.plane, "prod", "only", rollout.CreateMachine{})
-	machine.Spec.Bootstrap.DataSecretName = new("only")
-	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: builder.GenericInfrastructureMachineKind, Name: "only",
-	}
+	machine := completeMachine(w.plane, "only")
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "only"}}
 
 	for _, object := range []client.Object{machine, config, builder.InfrastructureMachine("ns", "only").Build()} {
@@ -410,11 +402,8 @@ func (w *sweepEnv) checkOrphaningDeletion() {
 
 	// Simulate a stale cache that shows a Machine without an owner. If the control plane adopted the Machine again, the garbage collector
 	// would delete the Machine.
-	machine := newMachine(plane, "prod", "cp-1", rollout.CreateMachine{})
-	machine.OwnerReferences, machine.Spec.Bootstrap.DataSecretName = nil, new("cp-1")
-	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: builder.GenericInfrastructureMachineKind, Name: "cp-1",
-	}
+	machine := completeMachine(plane, "cp-1")
+	machine.OwnerReferences = nil
 	w.create(machine)
 
 	r, seen := w.manager(w.client, time.Now())
@@ -441,4 +430,15 @@ func (w *sweepEnv) checkOrphaningDeletion() {
 
 	plane.Finalizers = []string{controlplanev1.TalosControlPlaneFinalizer}
 	w.Expect(decide().Action).To(Equal(rollout.ReleaseHooks{Machines: []string{"cp-1"}}), "without the orphan finalizer, the deletion includes the Machines")
+}
+
+// completeMachine returns a Machine of the control plane that the API server accepts.
+func completeMachine(plane *controlplanev1.TalosControlPlane, name string) *clusterv1.Machine {
+	machine := newMachine(plane, "prod", name, rollout.CreateMachine{})
+	machine.Spec.Bootstrap.DataSecretName = &name
+	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
+		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: builder.GenericInfrastructureMachineKind, Name: name,
+	}
+
+	return machine
 }

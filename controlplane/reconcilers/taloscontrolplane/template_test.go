@@ -18,6 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // clientResponding returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of calling respond.
@@ -25,9 +27,7 @@ func clientResponding(t *testing.T, respond func(ctx context.Context, kind strin
 	t.Helper()
 
 	scheme := runtime.NewScheme()
-	if err := metav1.AddMetaToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, metav1.AddMetaToScheme(scheme))
 
 	return interceptor.NewClient(fake.NewClientBuilder().WithScheme(scheme).Build(), interceptor.Funcs{
 		Get: func(ctx context.Context, _ client.WithWatch, _ client.ObjectKey, object client.Object, _ ...client.GetOption) error {
@@ -75,9 +75,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 			}
 		}
 
-		if err := r.observeTemplate(t.Context(), seen); err != nil {
-			t.Error(err)
-		}
+		check.NoError(t, r.observeTemplate(t.Context(), seen))
 
 		// Now the infrastructure template is readable, but the infrastructure machines cannot be listed.
 		listing := &observation{controlPlane: tcp, unread: seen.unread, template: &metav1.PartialObjectMetadata{}}

@@ -4,24 +4,21 @@ package convert_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
-
-var update = flag.Bool("update", false, "regenerate the golden files")
 
 // documents parses each string as a separate file: "a.yaml", "b.yaml", ...
 func documents(texts ...string) []convert.Document {
@@ -177,22 +174,16 @@ deletions:
 			t.Parallel()
 
 			result, err := convert.Convert(documents(tc.in...), options())
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
-			if diff := cmp.Diff(tree(t, tc.want), treeOf(t, spec{result.Patch.Spec.Documents, result.Patch.Spec.Deletions})); diff != "" {
-				t.Errorf("the patch (-want +got):\n%s", diff)
-			}
+			check.Equal(t, tree(t, tc.want), treeOf(t, spec{result.Patch.Spec.Documents, result.Patch.Spec.Deletions}))
 
 			var secret map[string]string
 			if result.Secret != nil {
 				secret = result.Secret.StringData
 			}
 
-			if diff := cmp.Diff(tc.secret, secret); diff != "" {
-				t.Errorf("the Secret (-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.secret, secret)
 		})
 	}
 }
@@ -201,9 +192,7 @@ func tree(t *testing.T, text string) any {
 	t.Helper()
 
 	var out any
-	if err := yaml.Unmarshal([]byte(text), &out); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal([]byte(text), &out))
 
 	return out
 }
@@ -212,9 +201,7 @@ func treeOf(t *testing.T, object any) any {
 	t.Helper()
 
 	data, err := yaml.Marshal(object)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return tree(t, string(data))
 }
@@ -226,9 +213,7 @@ func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
 	o.Namespace, o.Layer, o.Role = "fleet", bootstrapv1.PatchLayerRole, bootstrapv1.MachineRoleWorker
 
 	result, err := convert.Convert(documents("# of mine\napiVersion: v1alpha1\nkind: WireguardConfig\nname: wg0\nprivateKey: hunter2\n"), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := `
 - apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
@@ -244,9 +229,7 @@ func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
   type: Opaque
   stringData: {WireguardConfig.wg0.privateKey: hunter2}
 `
-	if diff := cmp.Diff(tree(t, want), treeOf(t, []any{result.Patch, result.Secret})); diff != "" {
-		t.Errorf("the objects (-want +got):\n%s", diff)
-	}
+	check.Equal(t, tree(t, want), treeOf(t, []any{result.Patch, result.Secret}))
 }
 
 func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
@@ -256,9 +239,7 @@ func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 		"machine:\n  network:\n    interfaces:\n    - {interface: eth0, $patch: delete}\n    - interface: eth1\n      mtu: 9000\n  sysctls:\n    a.b: x\n",
 		"\n---\napiVersion: v1alpha1\nkind: WireguardConfig\nname: wg0\nprivateKey: x\n",
 	), options())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for path, want := range map[string]string{
 		"spec.documents[0].config.machine.sysctls[a.b]":              "a.yaml:8 Config /machine/sysctls/a.b",
@@ -324,20 +305,7 @@ func TestUnconvertibleDocumentsAreExplained(t *testing.T) {
 		}
 	}
 
-	if *update {
-		if err := os.WriteFile("testdata/faults.txt", []byte(b.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	want, err := os.ReadFile("testdata/faults.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if diff := cmp.Diff(string(want), b.String()); diff != "" {
-		t.Errorf("run the test with -update if the difference is meant (-want +got):\n%s", diff)
-	}
+	golden.Compare(t, "testdata/faults.txt", b.String())
 }
 
 func TestConvertRejectsOversizedTooDeeplyNestedOrEmptyInput(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // sample is one of the real-world patches in testdata/patches; see its README.md.
@@ -31,9 +32,7 @@ func readSample(t *testing.T, file string) sample {
 	t.Helper()
 
 	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	s := sample{file: file}
 
@@ -92,7 +91,7 @@ func (s sample) convert(secrets string) (code int, out, told string) {
 func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 	t.Parallel()
 
-	for sort, check := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
+	for sort, verify := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
 		files := glob(t, sort)
 		if len(files) == 0 {
 			t.Errorf("there are no files in %s", sort)
@@ -101,7 +100,7 @@ func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 		for _, file := range files {
 			t.Run(sort+"/"+strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
 				t.Parallel()
-				check(t, readSample(t, file))
+				verify(t, readSample(t, file))
 			})
 		}
 	}
@@ -140,21 +139,15 @@ func (s sample) cluster(t *testing.T, converted, secret string) string {
 	t.Helper()
 
 	var patch bootstrapv1.TalosConfigPatch
-	if err := yaml.UnmarshalStrict([]byte(converted), &patch); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.UnmarshalStrict([]byte(converted), &patch))
 
 	patch.Spec.ClusterName = "sample"
 
 	contract, err := version.ParseContract(s.contract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if pinned, ok := machineconfig.ParsePatch(&patch).Kubernetes(); ok {
 		kubernetes = pinned
@@ -240,8 +233,6 @@ func checkMessages(t *testing.T, s sample, told string) {
 	told = strings.ReplaceAll(told, s.file, "F")
 
 	for _, want := range s.want {
-		if !strings.Contains(told, want) {
-			t.Errorf("got\n%s\nwant %q", told, want)
-		}
+		check.Contains(t, told, want)
 	}
 }

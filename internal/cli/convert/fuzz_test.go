@@ -11,7 +11,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -20,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // planted is the value that replaces the secrets in the fuzzer's seed documents, so that the test can search the output for it.
@@ -41,9 +41,7 @@ func FuzzConvert(f *testing.F) {
 	// The invalid corpus files are slow as seeds, and faulty already covers their mistakes.
 	for _, file := range glob(f, "good") {
 		data, err := os.ReadFile(file)
-		if err != nil {
-			f.Fatal(err)
-		}
+		check.NoError(f, err)
 
 		f.Add(string(data))
 	}
@@ -62,13 +60,9 @@ func FuzzConvert(f *testing.F) {
 
 		if admitted(t, result) {
 			again, err := convert.Convert(documents(talosForm(t, result)), options())
-			if err != nil {
-				t.Fatalf("what was converted cannot be converted: %v\n%s", err, encode(t, result.Patch))
-			}
+			check.NoError(t, err, encode(t, result.Patch))
 
-			if diff := cmp.Diff(string(encode(t, []any{result.Patch, result.Secret})), string(encode(t, []any{again.Patch, again.Secret}))); diff != "" {
-				t.Errorf("(-first +again):\n%s", diff)
-			}
+			check.Equal(t, string(encode(t, []any{result.Patch, result.Secret})), string(encode(t, []any{again.Patch, again.Secret})))
 		}
 	})
 }
@@ -77,9 +71,7 @@ func glob(t testing.TB, sort string) []string {
 	t.Helper()
 
 	files, err := filepath.Glob(filepath.Join("testdata", "patches", sort, "*.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return files
 }
@@ -135,22 +127,16 @@ func admitted(t *testing.T, result *convert.Result) bool {
 	t.Helper()
 
 	loaded, err := rules()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	patch := result.Patch.DeepCopy()
 	patch.Namespace = metav1.NamespaceDefault
 
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(patch)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	findings, err := loaded.Check(content)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for _, finding := range findings {
 		if _, ok := result.Find(finding.Field); !ok && finding.Field != "spec.documents" && finding.Field != "spec.deletions" {
@@ -169,9 +155,7 @@ func talosForm(t *testing.T, result *convert.Result) string {
 
 	for i := range result.Patch.Spec.Documents {
 		data, err := result.Patch.Spec.Documents[i].TalosJSON(valuesOf(result))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		b.WriteString("---\n" + string(data) + "\n")
 	}
@@ -248,9 +232,7 @@ func encode(t *testing.T, object any) []byte {
 	t.Helper()
 
 	data, err := yamlsyntax.Marshal(object)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return data
 }

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others stay in the patch.
@@ -18,15 +17,11 @@ func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 	document := head("ExtensionServiceConfig", "name: tailscale\nenvironment: [TS_ROUTES=10.0.0.0/8, TS_AUTHKEY=hunter2, KEYBOARD=us, TUNNEL_TOKEN=hunter2, API_KEY=, PGPASSWORD=hunter2]\n")
 
 	result, err := convert.Convert([]convert.Document{{File: "a.yaml", Data: []byte(document)}}, convert.Options{Name: "a", Layer: "Cluster", Secrets: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	converted := result.Patch.Spec.Documents[0].ExtensionServiceConfig
 
-	if diff := cmp.Diff([]string{"TS_ROUTES=10.0.0.0/8", "KEYBOARD=us", "API_KEY="}, converted.Environment); diff != "" {
-		t.Errorf("what stays (-want +got)\n%s", diff)
-	}
+	check.Equal(t, []string{"TS_ROUTES=10.0.0.0/8", "KEYBOARD=us", "API_KEY="}, converted.Environment)
 
 	var moved []string
 
@@ -40,7 +35,5 @@ func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 
 	slices.Sort(moved)
 
-	if diff := cmp.Diff([]string{"PGPASSWORD", "TS_AUTHKEY", "TUNNEL_TOKEN"}, moved); diff != "" {
-		t.Errorf("what moves (-want +got)\n%s", diff)
-	}
+	check.Equal(t, []string{"PGPASSWORD", "TS_AUTHKEY", "TUNNEL_TOKEN"}, moved)
 }

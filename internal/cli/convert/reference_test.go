@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
 // Credentials, whole pods and content with a recognizable secret move into the Secret. Everything else stays in the patch.
@@ -20,14 +20,10 @@ func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) 
 	t.Parallel()
 
 	data, err := os.ReadFile("testdata/references.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	result, err := convert.Convert(documents(string(data)), options())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if patch := encode(t, result.Patch); strings.Contains(string(patch), planted) {
 		t.Errorf("the patch shows a secret:\n%s", patch)
@@ -35,22 +31,7 @@ func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) 
 
 	got := string(encode(t, result.Patch)) + "---\n" + string(encode(t, result.Secret))
 
-	const golden = "testdata/references-converted.yaml"
-
-	if *update {
-		if err := os.WriteFile(golden, []byte(got), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("run the test with -update if the difference is meant (-want +got):\n%s", diff)
-	}
+	golden.Compare(t, "testdata/references-converted.yaml", got)
 }
 
 // This test fails for each document kind that a newer Talos machinery adds, until the kind is supported or rejected with a reason.

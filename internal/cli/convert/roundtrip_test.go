@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configpatcher"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
@@ -19,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // plainPatches are patches that Talos' own patcher applies without loss, each with its oldest config contract; 0 means any.
@@ -106,41 +106,27 @@ func TestConvertedPatchMergesLikeMachinery(t *testing.T) {
 				t.Parallel()
 
 				loaded, err := configpatcher.LoadPatch([]byte(tc.patch))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				want, err := configpatcher.Apply(configpatcher.WithConfig(generated(t, contract)), []configpatcher.Patch{loaded})
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				provider, err := want.Config()
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				result, err := convert.Convert(documents(tc.patch), options())
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				merged := merge.New(generated(t, contract))
 				apply(t, merged, result)
 
 				got, err := merged.Encode()
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				encoded, err := provider.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
-				if diff := cmp.Diff(string(encoded), string(got)); diff != "" {
-					t.Errorf("(-machinery +converted):\n%s", diff)
-				}
+				check.Equal(t, string(encoded), string(got))
 			})
 		}
 	}
@@ -152,18 +138,14 @@ func apply(t *testing.T, merged *merge.Config, result *convert.Result) {
 
 	for i := range result.Patch.Spec.Documents {
 		data, err := result.Patch.Spec.Documents[i].TalosJSON(valuesOf(result))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		patch, err := merge.Load(data)
 		if err == nil {
 			err = merged.Apply(patch, nil)
 		}
 
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 	}
 
 	for _, deletion := range result.Patch.Spec.Deletions {
@@ -202,14 +184,10 @@ func generated(t *testing.T, contract version.Contract) config.Provider {
 
 	input, err := generate.NewInput("test", endpoint.String(), "1.34.0", generate.WithVersionContract(contract.Machinery()), generate.WithSecretsBundle(bundle),
 		generate.WithInstallDisk("/dev/sda"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	provider, err := input.Config(machine.TypeControlPlane)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return provider
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // prologue is the package clause and imports of each fake Talos machinery source file in these tests.
@@ -57,13 +57,9 @@ func readTree(t *testing.T, files map[string]string) (map[string]Document, error
 
 	for name, content := range files {
 		path := filepath.Join(dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	}
 
 	r := &Release{Module: "example.com/m", Documents: map[string]Document{}, ControlPlaneOnly: map[string]bool{}}
@@ -88,9 +84,7 @@ func TestDocumentFieldsAreReadFromSource(t *testing.T) {
 			"type Bytes []byte\ntype Wrapped struct { netip.Addr }\n")
 
 	got, err := readTree(t, files)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	const a = "config/types/p.AV1."
 
@@ -107,9 +101,7 @@ func TestDocumentFieldsAreReadFromSource(t *testing.T) {
 		"/plain":           {Go: a + "Plain", Type: "bool", Form: "bool"},
 	}}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
@@ -142,9 +134,7 @@ func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 			t.Parallel()
 
 			_, err := readTree(t, tc.files)
-			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want an error about %q", err, tc.want)
-			}
+			check.ErrorContains(t, err, tc.want)
 		})
 	}
 }
@@ -179,24 +169,16 @@ func TestFirstTalosReleaseOfEachFieldIsFound(t *testing.T) {
 		release(4, forms("/a", "Args", "/list", FormList, "/list/*", FormObject, "/list/*/x", "string", "/list/*/y", "string",
 			"/new", FormObject, "/new/along", "string", "/new/later", "string", "/mode", "Mode")),
 	}, []FormChange{{From: "string", To: "Args", Items: 4, Reason: "a list"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	want := map[string]map[string]int{"A": {"/a/*": 4, "/list/*/y": 3, "/new": 3, "/new/later": 4}}
-	if diff := cmp.Diff(want, table.FirstFields); diff != "" {
-		t.Errorf("fields (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, table.FirstFields)
 
 	since := map[string]int{"p.A.list.*.y": 3, "p.A.new": 3, "p.A.new.later": 4}
-	if diff := cmp.Diff(since, table.Fields()); diff != "" {
-		t.Errorf("fields by name (-want +got):\n%s", diff)
-	}
+	check.Equal(t, since, table.Fields())
 
 	for pointer, want := range map[string]int{"": 2, "/a": 2, "/new/along": 3, "/new/later": 4, "/list/*/x": 2, "/list/*/y": 3} {
-		if got := table.First("A", pointer); got != want {
-			t.Errorf("First(A, %q) = %d, want %d", pointer, got, want)
-		}
+		check.Equal(t, want, table.First("A", pointer))
 	}
 }
 
@@ -206,22 +188,14 @@ func TestEnumValuesAndKindsAreTrackedAcrossTalosReleases(t *testing.T) {
 	mode := func(values ...string) Document { return Document{"/mode": {Form: "Mode", Values: values}} }
 
 	table, err := Compare([]*Release{release(2, mode("off")), release(3, mode("off", "on"))}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(map[string]map[string]map[string]int{"A": {"/mode": {"on": 3}}}, table.FirstValues); diff != "" {
-		t.Errorf("values (-want +got):\n%s", diff)
-	}
+	check.Equal(t, map[string]map[string]map[string]int{"A": {"/mode": {"on": 3}}}, table.FirstValues)
 
 	table, err = Compare([]*Release{release(2, nil), release(3, mode("off")), release(4, mode("off", "on"))}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if diff := cmp.Diff(map[string]int{"A": 3, "Other": 2}, table.FirstKinds); diff != "" {
-		t.Errorf("kinds (-want +got):\n%s", diff)
-	}
+	check.Equal(t, map[string]int{"A": 3, "Other": 2}, table.FirstKinds)
 }
 
 func TestIncompatibleChangesBetweenTalosReleasesAreReported(t *testing.T) {
@@ -248,9 +222,7 @@ func TestIncompatibleChangesBetweenTalosReleasesAreReported(t *testing.T) {
 			t.Parallel()
 
 			_, err := Compare([]*Release{tc.old, tc.now}, tc.changes)
-			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want an error about %q", err, tc.want)
-			}
+			check.ErrorContains(t, err, tc.want)
 		})
 	}
 }
@@ -259,12 +231,8 @@ func TestUnavailableMachineryModuleIsNamedInTheError(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module example.com/none\n\ngo 1.26\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module example.com/none\n\ngo 1.26\n"), 0o600))
 
 	_, err := Read(t.Context(), Source{Dir: dir, Module: "example.com/none/absent"})
-	if err == nil || !strings.Contains(err.Error(), "module example.com/none/absent") {
-		t.Errorf("got %v, want an error that names the module", err)
-	}
+	check.ErrorContains(t, err, "module example.com/none/absent")
 }

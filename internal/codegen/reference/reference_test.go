@@ -6,10 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/codegen/history"
 	"github.com/maesh-dev/ichor/internal/codegen/model"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // input returns a generator model with two kinds: a volume kind with a field of each type, and one that is not supported yet.
@@ -67,9 +66,7 @@ func TestReferencePagesDescribeEachKind(t *testing.T) {
 	t.Parallel()
 
 	pages, err := Pages(input())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	_, fields, found := strings.Cut(string(pages["VolumeConfig.md"]), "|---|---|---|---|---|\n")
 	if !found {
@@ -90,9 +87,7 @@ func TestReferencePagesDescribeEachKind(t *testing.T) {
 		"| `token` | refused | 1.12 |  | **Rejected:** a credential; use tokenSecretRef. |\n" +
 		"| `tokenSecretRef` | reference to a key of a Secret: `name`, `key` | 1.12 | like the field that it fills |  |\n" +
 		"| `config` | object: [KubeletConfiguration](type-KubeletConfiguration.md) | 1.12 | merges by field |  |\n"
-	if diff := cmp.Diff(want, fields); diff != "" {
-		t.Errorf("fields (-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, fields)
 
 	for page, parts := range map[string][]string{
 		"VolumeConfig.md": {
@@ -108,9 +103,7 @@ func TestReferencePagesDescribeEachKind(t *testing.T) {
 		},
 	} {
 		for _, part := range parts {
-			if !strings.Contains(string(pages[page]), part) {
-				t.Errorf("%s lacks %q:\n%s", page, part, pages[page])
-			}
+			check.Contains(t, string(pages[page]), part)
 		}
 	}
 }
@@ -134,9 +127,7 @@ func TestTasksAndExamplesForUnknownKindsOrFieldsAreErrors(t *testing.T) {
 			tc.change(&in)
 
 			_, err := Pages(in)
-			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want an error about %q", err, tc.want)
-			}
+			check.ErrorContains(t, err, tc.want)
 		})
 	}
 }

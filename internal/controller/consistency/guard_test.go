@@ -15,6 +15,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 var podKind = capicontroller.StructuredObject(corev1.SchemeGroupVersion, "Pod")
@@ -111,14 +113,10 @@ func TestClusterAPIWaitsForTheCacheOnlyIfRateLimitingGateIsEnabled(t *testing.T)
 		t.Errorf("%T, and Cluster API's controller waits", got)
 	}
 
-	if err := feature.MutableGates.Set("ReconcilerRateLimiting=false"); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, feature.MutableGates.Set("ReconcilerRateLimiting=false"))
 
 	t.Cleanup(func() {
-		if err := feature.MutableGates.Set("ReconcilerRateLimiting=true"); err != nil {
-			t.Error(err)
-		}
+		check.NoError(t, feature.MutableGates.Set("ReconcilerRateLimiting=true"))
 	})
 
 	if got := g.Deferrer(built); got != g {

@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The manager does not log API server warnings for requests about Secrets, because they may quote a Secret's content. It logs all other
@@ -33,20 +33,14 @@ func TestWarningsAboutSecretsAreNotLogged(t *testing.T) {
 	for path, want := range tests {
 		t.Run(path, func(t *testing.T) {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL+path, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			response, err := api.Do(request)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			defer response.Body.Close() //nolint:errcheck // it is empty
 
-			if diff := cmp.Diff(want, response.Header.Get("Warning")); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, want, response.Header.Get("Warning"))
 		})
 	}
 }

@@ -5,15 +5,15 @@ package lru
 import (
 	"errors"
 	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestGetOrAddKeepsTheFirstValue(t *testing.T) {
 	cache := New[string, int](1)
 	cache.GetOrAdd("key", 1)
 
-	if got := cache.GetOrAdd("key", 2); got != 1 {
-		t.Errorf("got %d, want 1", got)
-	}
+	check.Equal(t, 1, cache.GetOrAdd("key", 2))
 }
 
 func TestGetOrComputeCachesValuesButNotErrors(t *testing.T) {

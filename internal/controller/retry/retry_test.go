@@ -12,6 +12,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Failures are retried within the limit although the queue would wait an hour. Terminal errors are not retried.
@@ -33,9 +35,7 @@ func TestFailuresAreRetriedWithinTheMaximumDelay(t *testing.T) {
 
 			retried := Within(50*time.Millisecond, reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, fault }))
 
-			if err := retried.Source().Start(t.Context(), q); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, retried.Source().Start(t.Context(), q))
 
 			// reconciled simulates one reconcile of the named object that returns err, and updates the queue as controller-runtime would.
 			reconciled := func(name string, err error) {
@@ -90,9 +90,7 @@ func TestRequeueAfterShortensTheRetryDelay(t *testing.T) {
 		return ctrl.Result{RequeueAfter: time.Millisecond}, failure
 	}))
 
-	if err := capped.Source().Start(t.Context(), q); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, capped.Source().Start(t.Context(), q))
 
 	if result, err := capped.Reconcile(t.Context(), ctrl.Request{}); !errors.Is(err, failure) || !result.IsZero() {
 		t.Errorf("got %v, %v; want only the error", result, err)

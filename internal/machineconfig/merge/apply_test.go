@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // doc returns the YAML of a Talos document other than the legacy v1alpha1 config.
@@ -248,23 +249,30 @@ func TestPatchesAreMergedIntoTheBaseConfig(t *testing.T) {
 			c := configFrom(t, test.base)
 			replayed := leavesByDocument(c)
 
-			mustApply(t, c, mustLoad(t, test.patch), func(change Change) {
-				if replayed[change.ID] == nil {
-					replayed[change.ID] = map[string]string{}
-				}
+			mustApply(t, c, mustLoad(t, test.patch), replayInto(t, replayed))
 
-				replay(t, replayed[change.ID], change)
-			})
+			expectConfig(t, test.want, c)
 
-			if diff := cmp.Diff(encodeAll(t, configFrom(t, test.want)), encodeAll(t, c)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
-
-			if diff := cmp.Diff(leavesByDocument(c), replayed); diff != "" {
-				t.Errorf("changes: (-after +replayed)\n%s", diff)
-			}
+			check.Equal(t, leavesByDocument(c), replayed)
 		})
 	}
+}
+
+// replayInto returns an observer that applies each change to the leaves of its document.
+func replayInto(t *testing.T, replayed map[ID]map[string]string) Observer {
+	return func(change Change) {
+		if replayed[change.ID] == nil {
+			replayed[change.ID] = map[string]string{}
+		}
+
+		replay(t, replayed[change.ID], change)
+	}
+}
+
+// expectConfig compares a config with YAML documents.
+func expectConfig(t *testing.T, want string, got *Config) {
+	t.Helper()
+	check.Equal(t, encodeAll(t, configFrom(t, want)), encodeAll(t, got))
 }
 
 func leavesByDocument(c *Config) map[ID]map[string]string {
@@ -280,9 +288,7 @@ func encodeAll(t testing.TB, c *Config) string {
 	t.Helper()
 
 	b, err := c.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return string(b)
 }
@@ -306,13 +312,7 @@ func TestMergingValuesOfDifferentTypesIsRejected(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			err := configFrom(t, doc("KubeletConfig", "", test.base)).Apply(mustLoad(t, doc("KubeletConfig", "", test.patch)), nil)
-			if err == nil {
-				t.Fatal("want an error")
-			}
-
-			if diff := cmp.Diff(test.want, err.Error()); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Error(t, err, test.want)
 		})
 	}
 }
@@ -348,9 +348,7 @@ func TestDocumentsNamedByPatchesAreListed(t *testing.T) {
 	mustApply(t, c, mustLoad(t, docs(doc("KubePrismConfig", "", "port: 1"), doc("LinkConfig", "eth0", "mtu: 2"), doc("LinkConfig", "eth1", ""))), nil)
 
 	want := []ID{{Kind: "KubePrismConfig"}, {Kind: "LinkConfig", Name: "eth0"}, {Kind: "LinkConfig", Name: "eth1"}}
-	if diff := cmp.Diff(want, c.Reached()); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, c.Reached())
 }
 
 func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
@@ -368,9 +366,7 @@ func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
 		}
 	}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, got)
 
 	if pointers := c.ReachedPointers(ID{Kind: "KubePrismConfig"}); pointers != nil {
 		t.Errorf("pointers of a document that does not exist: %v", pointers)

@@ -11,6 +11,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/generate"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // benchPatches are typical for a worker: a mirror with credentials, a volume, sysctls, node labels and kubelet config.
@@ -73,20 +75,14 @@ func generated(t testing.TB, machineType machine.Type) coreconfig.Provider {
 	contract := coreconfig.TalosVersion1_14
 
 	bundle, err := secrets.NewBundle(secrets.NewFixedClock(time.Unix(1700000000, 0)), contract, secrets.WithECDSAServiceAccountKey())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	input, err := generate.NewInput("demo", "https://10.0.0.1:6443", "1.36.0",
 		generate.WithVersionContract(contract), generate.WithSecretsBundle(bundle), generate.WithInstallDisk("/dev/sda"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	provider, err := input.Config(machineType)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return provider
 }
@@ -128,16 +124,12 @@ func BenchmarkLoad(b *testing.B) {
 
 func BenchmarkApplyTalos(b *testing.B) {
 	patches, err := configpatcher.LoadPatches(benchPatches)
-	if err != nil {
-		b.Fatal(err)
-	}
+	check.NoError(b, err)
 
 	benchmarkBases(b, func(b *testing.B, base coreconfig.Provider) {
 		for b.Loop() {
 			out, err := configpatcher.Apply(configpatcher.WithConfig(base), patches)
-			if err != nil {
-				b.Fatal(err)
-			}
+			check.NoError(b, err)
 
 			if _, err := out.Config(); err != nil {
 				b.Fatal(err)

@@ -16,6 +16,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The encoded bytes equal those from Talos machinery, for a generated config with and without patches.
@@ -27,18 +29,12 @@ func TestEncodedConfigEqualsTalosEncoding(t *testing.T) {
 
 			for range 2 {
 				p, err := c.Provider()
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				want, err := p.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
-				if diff := cmp.Diff(string(want), encodeAll(t, c)); diff != "" {
-					t.Errorf("(-want +got)\n%s", diff)
-				}
+				check.Equal(t, string(want), encodeAll(t, c))
 
 				for _, text := range benchPatches {
 					mustApply(t, c, mustLoad(t, text), nil)
@@ -92,9 +88,7 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 		}
 	}
 
-	if diff := cmp.Diff(before, encodeAll(t, New(base))); diff != "" {
-		t.Errorf("the base was changed: (-before +after)\n%s", diff)
-	}
+	check.Equal(t, before, encodeAll(t, New(base)))
 }
 
 // Talos machinery's checks across documents also run on a merged config. Here two documents of different kinds configure the same link.
@@ -110,9 +104,7 @@ func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 // Talos machinery panics when it copies a config with an unquoted date. The merge must return an error instead.
 func TestBaseConfigThatCannotBeCopiedIsAnError(t *testing.T) {
 	base, err := configloader.NewFromBytes([]byte(doc("KubeletConfig", "", "config: {date: 2026-01-02}")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	c := New(base)
 
@@ -135,9 +127,7 @@ func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 	probe.ProbeInterval = time.Second
 
 	patch, err := Build(kubelet, probe)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	// Modifying the source document must not affect the built patch.
 	kubelet.KubeletConfig.Object["maxPods"] = 1
@@ -147,9 +137,7 @@ func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 
 	want := docs(doc("KubeletConfig", "", "image: example.com/kubelet:v2\nextraArgs: {a: b}\nconfig: {x: y, maxPods: 200}"),
 		doc("TCPProbeConfig", "up", "interval: 1s\ntimeout: 3s\nendpoint: a:1"))
-	if diff := cmp.Diff(encodeAll(t, configFrom(t, want)), encodeAll(t, c)); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	expectConfig(t, want, c)
 
 	if _, err := Build(nil); err == nil {
 		t.Error("want an error for no document")
@@ -164,9 +152,7 @@ func TestConfigDocumentsAreListedByKindAndName(t *testing.T) {
 	}
 
 	for want, text := range documents {
-		if got := IDOf(mustLoad(t, text).documents[0].doc).String(); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		check.Equal(t, want, IDOf(mustLoad(t, text).documents[0].doc).String())
 	}
 
 	var _ []config.Document = configFrom(t, documents["Config"]).Documents()

@@ -3,9 +3,10 @@
 package merge
 
 import (
+	"cmp"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const legacyNetwork = `machine:
@@ -84,22 +85,12 @@ func TestPatchDeleteSupportsEveryTalosForm(t *testing.T) {
 			c := configFrom(t, test.base)
 			replayed := leavesByDocument(c)
 
-			mustApply(t, c, mustLoad(t, test.patch), func(change Change) {
-				if replayed[change.ID] == nil {
-					replayed[change.ID] = map[string]string{}
-				}
+			mustApply(t, c, mustLoad(t, test.patch), replayInto(t, replayed))
 
-				replay(t, replayed[change.ID], change)
-			})
-
-			if diff := cmp.Diff(encodeAll(t, configFrom(t, test.want)), encodeAll(t, c)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			expectConfig(t, test.want, c)
 
 			for id, leaves := range leavesByDocument(c) {
-				if diff := cmp.Diff(leaves, replayed[id]); diff != "" {
-					t.Errorf("changes of %s: (-after +replayed)\n%s", id, diff)
-				}
+				check.Equal(t, leaves, replayed[id])
 			}
 		})
 	}
@@ -150,23 +141,8 @@ func TestDeleteRemovesDocumentsFieldsAndElements(t *testing.T) {
 
 			done, err := c.Delete(test.id, test.pointer, func(Change) { changes++ })
 
-			var text string
-			if err != nil {
-				text = err.Error()
-			}
-
-			if diff := cmp.Diff(test.err, text); diff != "" {
-				t.Fatalf("error: (-want +got)\n%s", diff)
-			}
-
-			want := test.want
-			if want == "" {
-				want = test.base
-			}
-
-			if diff := cmp.Diff(encodeAll(t, configFrom(t, want)), encodeAll(t, c)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Error(t, err, test.err)
+			expectConfig(t, cmp.Or(test.want, test.base), c)
 
 			if done != (test.want != "") || done != (changes > 0) {
 				t.Errorf("got done %v and %d changes, want done %v", done, changes, test.want != "")
@@ -191,9 +167,7 @@ func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
 		"move /machine/network/interfaces/1/interface /machine/network/interfaces/0/interface",
 		"move /machine/network/interfaces/1/mtu /machine/network/interfaces/0/mtu",
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
@@ -250,14 +224,7 @@ func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := ""
-			if err := CheckDeletion(test.id, test.pointer); err != nil {
-				got = err.Error()
-			}
-
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Error(t, CheckDeletion(test.id, test.pointer), test.want)
 		})
 	}
 }
@@ -306,14 +273,8 @@ func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got, err := ElementPointer(test.id, test.list, test.key, test.value)
 
-			text := ""
-			if err != nil {
-				text = err.Error()
-			}
-
-			if diff := cmp.Diff([]string{test.want, test.err}, []string{got, text}); diff != "" {
-				t.Fatalf("(-want +got)\n%s", diff)
-			}
+			check.Error(t, err, test.err)
+			check.Equal(t, test.want, got)
 
 			if err != nil {
 				return
@@ -324,9 +285,7 @@ func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			if diff := cmp.Diff(encodeAll(t, configFrom(t, test.rest)), encodeAll(t, c)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			expectConfig(t, test.rest, c)
 		})
 	}
 }
@@ -340,7 +299,5 @@ func TestNumberInADeletionPathMatchesAVLANIDNotAListIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if diff := cmp.Diff(encodeAll(t, configFrom(t, base)), encodeAll(t, c)); diff != "" {
-		t.Errorf("deleting the missing VLAN 1 removed another one (-want +got)\n%s", diff)
-	}
+	expectConfig(t, base, c)
 }

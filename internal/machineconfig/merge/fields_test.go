@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // For every field of every machinery kind, a patch with only that field sets it completely, keeps all others, and is idempotent.
@@ -49,9 +51,7 @@ func TestEveryFieldCanBePatchedAlone(t *testing.T) {
 		}
 
 		// Compare the encoded bytes, because machinery's own deep copy shares some pointers.
-		if diff := cmp.Diff(before, encode(t, base)); diff != "" {
-			t.Errorf("the base was changed: (-before +after)\n%s", diff)
-		}
+		check.Equal(t, before, encode(t, base))
 	})
 
 	if count < 540 {
@@ -69,9 +69,7 @@ func mustClone(t testing.TB, doc config.Document) config.Document {
 	t.Helper()
 
 	clone, err := cloneDocument(doc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return clone
 }
@@ -210,7 +208,5 @@ func TestEveryFieldCanBeSetToZero(t *testing.T) {
 		want[name] = true
 	}
 
-	if diff := cmp.Diff(want, without); diff != "" {
-		t.Errorf("types without a zero that a patch can set (-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, without)
 }

@@ -6,12 +6,12 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // In every document kind, each type with a custom text format has a description of that format for error messages.
@@ -53,14 +53,10 @@ func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 		}
 
 		empty, err := h.prototype()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		p, err := planFor(reflect.TypeOf(empty).Elem())
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		walk(p)
 	}
@@ -81,9 +77,7 @@ func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(test.want, namesOfEnum(test.typ)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Equal(t, test.want, namesOfEnum(test.typ))
 		})
 	}
 }

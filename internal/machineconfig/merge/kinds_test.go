@@ -22,6 +22,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // talosRegistry is machinery's internal registry of document kinds. Tests read it so that new kinds are covered automatically.
@@ -211,7 +213,12 @@ func enumNames(t reflect.Type) []string {
 	var names []string
 
 	// Try the small integers, plus 0x8100 and 0x88a8, which are the IEEE numbers of the VLAN protocols.
-	for _, i := range append(slices.Collect(countTo(64)), 0x8100, 0x88a8) {
+	numbers := make([]int, 64)
+	for i := range numbers {
+		numbers[i] = i
+	}
+
+	for _, i := range append(numbers, 0x8100, 0x88a8) {
 		v := reflect.New(t)
 		v.Elem().Set(reflect.ValueOf(i).Convert(t))
 
@@ -232,16 +239,6 @@ func enumNames(t reflect.Type) []string {
 	}
 
 	return names
-}
-
-func countTo(n int) func(func(int) bool) {
-	return func(yield func(int) bool) {
-		for i := range n {
-			if !yield(i) {
-				return
-			}
-		}
-	}
 }
 
 // full returns a Talos document with every field set.
@@ -275,9 +272,7 @@ func encode(t testing.TB, doc config.Document) string {
 	t.Helper()
 
 	b, err := encoder.NewEncoder(doc, encoder.WithComments(encoder.CommentsDisabled)).Encode()
-	if err != nil {
-		t.Fatalf("encode %s: %v", IDOf(doc), err)
-	}
+	check.NoError(t, err, IDOf(doc))
 
 	return string(b)
 }
@@ -289,12 +284,7 @@ func configOf(t testing.TB, docs ...config.Document) *Config {
 	c := &Config{}
 
 	for _, doc := range docs {
-		clone, err := cloneDocument(doc)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		c.docs = append(c.docs, &document{id: IDOf(doc), doc: clone, base: doc})
+		c.docs = append(c.docs, &document{id: IDOf(doc), doc: mustClone(t, doc), base: doc})
 	}
 
 	return c
@@ -304,9 +294,7 @@ func mustLoad(t testing.TB, text string) *Patch {
 	t.Helper()
 
 	p, err := Load([]byte(text))
-	if err != nil {
-		t.Fatalf("load: %v\n%s", err, text)
-	}
+	check.NoError(t, err, text)
 
 	return p
 }
@@ -314,9 +302,7 @@ func mustLoad(t testing.TB, text string) *Patch {
 func mustApply(t testing.TB, c *Config, p *Patch, observe Observer) {
 	t.Helper()
 
-	if err := c.Apply(p, observe); err != nil {
-		t.Fatalf("apply: %v", err)
-	}
+	check.NoError(t, c.Apply(p, observe))
 }
 
 // decode reads YAML into plain values.
@@ -324,9 +310,7 @@ func decode(t testing.TB, text string) any {
 	t.Helper()
 
 	var value any
-	if err := yaml.Unmarshal([]byte(text), &value); err != nil {
-		t.Fatalf("%v\n%s", err, text)
-	}
+	check.NoError(t, yaml.Unmarshal([]byte(text), &value), text)
 
 	return value
 }
@@ -354,5 +338,3 @@ func decodedLeaves(value any, pointer string, out map[string]bool) {
 		out[pointer] = true
 	}
 }
-
-func typeOf(value any) reflect.Type { return reflect.TypeOf(value) }

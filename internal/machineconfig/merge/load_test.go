@@ -4,11 +4,15 @@ package merge
 
 import (
 	"errors"
+	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Each mistake in a patch gets an error that explains it and does not quote a secret value from the patch.
@@ -88,15 +92,9 @@ func TestCommonMistakesInPatchesAreExplained(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			_, err := Load([]byte(test.patch))
-			if err == nil {
-				t.Fatal("want an error")
-			}
+			check.Error(t, err, test.want)
 
-			if diff := cmp.Diff(test.want, err.Error()); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
-
-			if strings.Contains(err.Error(), secretText) {
+			if strings.Contains(fmt.Sprint(err), secretText) {
 				t.Errorf("the error shows a secret: %v", err)
 			}
 		})
@@ -134,9 +132,7 @@ func TestLoadErrorExposesItsLocationAndMessage(t *testing.T) {
 	got.Err = nil
 
 	want := &Error{Index: 1, ID: ID{Kind: "LinkConfig", Name: "eth0"}, Pointer: "/mtuu", Line: 6}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 func TestAliasExplosionIsRejected(t *testing.T) {
@@ -152,9 +148,7 @@ func TestAliasExplosionIsRejected(t *testing.T) {
 	text := doc("KubeletConfig", "", "config:\n  "+strings.ReplaceAll(b.String(), "\n", "\n  "))
 
 	_, err := Load([]byte(text))
-	if err == nil || !strings.Contains(err.Error(), "too large once aliases are expanded") {
-		t.Errorf("got %v, want an error about aliases", err)
-	}
+	check.ErrorContains(t, err, "too large once aliases are expanded")
 }
 
 func TestLoadedPatchListsItsDocuments(t *testing.T) {
@@ -178,9 +172,7 @@ func TestLoadedPatchListsItsDocuments(t *testing.T) {
 		{Index: 2, ID: "LinkConfig/eth1", Deletions: []string{""}},
 		{Index: 3, ID: "Config", Deletions: []string{"/machine/sysctls/a~1b", "/machine/network/interfaces/interface=eth0"}},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 func TestUnknownMergeRuleIsRejected(t *testing.T) {
@@ -195,10 +187,8 @@ func TestUnknownMergeRuleIsRejected(t *testing.T) {
 		"recursive type":                 {value: recursive{}, want: "next: type merge.recursive contains itself, which merging does not support"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := planFor(typeOf(test.value))
-			if err == nil || err.Error() != test.want {
-				t.Errorf("got %v, want %s", err, test.want)
-			}
+			_, err := planFor(reflect.TypeOf(test.value))
+			check.Error(t, err, test.want)
 		})
 	}
 }
@@ -242,13 +232,7 @@ func FuzzMerge(f *testing.F) {
 
 		replayed := leavesByDocument(c)
 
-		err = c.Apply(second, func(change Change) {
-			if replayed[change.ID] == nil {
-				replayed[change.ID] = map[string]string{}
-			}
-
-			replay(t, replayed[change.ID], change)
-		})
+		err = c.Apply(second, replayInto(t, replayed))
 		if err != nil {
 			return
 		}

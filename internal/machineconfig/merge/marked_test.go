@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A value from a Secret stays masked in fields that are not secret themselves, wherever a merge moves it.
@@ -20,9 +22,7 @@ func TestValuesFromSecretsStayMasked(t *testing.T) {
 	config := configFrom(t, "machine: {pods: ["+pod("plain", "registry.example.com/plain")+"]}")
 
 	secret, err := LoadSecret([]byte("machine: {pods: ["+pod("hidden", "registry.example.com/hidden")+"]}"), []string{"/machine/pods/0"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	plain := mustLoad(t, "machine: {pods: ["+pod("last", "registry.example.com/last")+"]}")
 	static := mustLoad(t, "{apiVersion: v1alpha1, kind: KubeStaticPodConfig, name: a, pod: "+pod("b", "registry.example.com/b")+"}")
@@ -36,24 +36,16 @@ func TestValuesFromSecretsStayMasked(t *testing.T) {
 	}
 
 	for _, patch := range []*Patch{secret, plain, static} {
-		if err := config.Apply(patch, observe); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, config.Apply(patch, observe))
 	}
 
 	whole, err := LoadSecret([]byte("{apiVersion: v1alpha1, kind: KubeStaticPodConfig, name: a, pod: "+pod("c", "registry.example.com/c")+"}"), []string{"/pod"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if err := config.Apply(whole, observe); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, config.Apply(whole, observe))
 
 	clone, err := config.Clone()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for name, each := range map[string]*Config{"config": config, "clone": clone} {
 		var masked []string
@@ -70,9 +62,7 @@ func TestValuesFromSecretsStayMasked(t *testing.T) {
 		}
 
 		text, err := each.EncodeMasked()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		for value, want := range map[string]bool{"hidden": false, "/c": false, "plain": true, "last": true} {
 			if got := strings.Contains(string(text), "registry.example.com/"+strings.TrimPrefix(value, "/")); got != want {

@@ -13,6 +13,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // place is one scalar of a document that is not inside an appending list. Places are found by walking the Go types, independently of the
@@ -198,9 +200,7 @@ func patchText(t testing.TB, doc config.Document, values map[string]*yaml.Node, 
 	}
 
 	b, err := yaml.Marshal(root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return string(b)
 }
@@ -276,14 +276,10 @@ func wireOf(t testing.TB, value reflect.Value) *yaml.Node {
 	p.Elem().Set(value)
 
 	b, err := yaml.Marshal(p.Interface())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var node yaml.Node
-	if err := yaml.Unmarshal(b, &node); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal(b, &node))
 
 	return node.Content[0]
 }

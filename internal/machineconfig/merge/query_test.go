@@ -2,7 +2,11 @@
 
 package merge
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
 
 func TestCredentialsInAURLQueryAreDetected(t *testing.T) {
 	t.Parallel()
@@ -29,8 +33,6 @@ func TestCredentialsInAURLQueryAreDetected(t *testing.T) {
 	}
 
 	for text, want := range cases {
-		if got := HasCredentialQuery(text); got != want {
-			t.Errorf("%s: got %v, want %v", text, got, want)
-		}
+		check.Equal(t, want, HasCredentialQuery(text))
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configpatcher"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const rounds = 12
@@ -25,16 +27,12 @@ func TestRandomMergesEqualTalosStrategicMerge(t *testing.T) {
 			base, patch := f.document(empty), f.document(empty)
 
 			patched, err := configpatcher.StrategicMerge(providerOf(t, base), configpatcher.NewStrategicMergePatch(providerOf(t, patch)))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			want := encode(t, patched.Documents()[0])
 
 			built, err := Build(patch)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			c := configOf(t, base)
 			mustApply(t, c, built, nil)
@@ -50,9 +48,7 @@ func providerOf(t testing.TB, doc config.Document) *container.Container {
 	t.Helper()
 
 	p, err := container.New(mustClone(t, doc))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return p
 }
@@ -73,9 +69,7 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 			}
 
 			built, err := Build(loaded.documents[0].doc)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			dropZeros(loaded.documents[0].presence, loaded.documents[0].plan, reflect.ValueOf(loaded.documents[0].doc).Elem())
 
@@ -153,9 +147,7 @@ func TestReportedChangesMatchTheActualDifference(t *testing.T) {
 			base, patch := f.document(empty), f.document(empty)
 
 			built, err := Build(patch)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			c := configOf(t, base)
 			replayed := leafMap(c.Leaves())
@@ -246,9 +238,7 @@ func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 			baseText, patchText := encode(t, base), encode(t, patch)
 
 			built, err := Build(patch)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			inPatch := encode(t, built.documents[0].doc)
 
@@ -257,9 +247,7 @@ func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 
 				// Apply a second patch too, because merging into values that came from the first patch could modify that patch.
 				again, err := Build(f.document(empty))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				mustApply(t, c, again, nil)
 				scribble(reflect.ValueOf(c.docs[0].doc).Elem())

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestRedactorMasksOnlySecrets(t *testing.T) {
@@ -19,9 +20,7 @@ cluster:
   apiServer:
     env: {PROXY_PASSWORD: 'hun"ter2'}
 `))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for text, want := range map[string]string{
 		"token abcdef.0123456789abcdef expired":    "token ******** expired",
@@ -31,8 +30,6 @@ cluster:
 		"dial https://robot:pass@example.com/":     "dial https://********@example.com/",
 		"stat /var/authz/kubeconfig: no such file": "stat /var/authz/kubeconfig: no such file",
 	} {
-		if got := redact(text); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		check.Equal(t, want, redact(text))
 	}
 }

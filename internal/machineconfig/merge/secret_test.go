@@ -12,10 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // redacted lists the fields that Talos redacts. The test finds them by running Redact; the list documents them and detects additions in a
@@ -93,9 +94,7 @@ func TestSecretFieldsMatchTalosRedaction(t *testing.T) {
 		}
 	})
 
-	if diff := cmp.Diff(redacted, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
+	check.Equal(t, redacted, got)
 }
 
 // Each field that Ichor masks in addition to those that Talos redacts must exist and be treated as secret.
@@ -111,19 +110,13 @@ func TestFieldsMaskedBeyondTalosRedactionExistInMachinery(t *testing.T) {
 		}
 
 		p, err := planFor(reflect.TypeOf(empty).Elem())
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		for _, pattern := range patterns {
 			tokens, err := splitPointer(pattern)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
-			if err := checkTokens(p, tokens); err != nil {
-				t.Errorf("%s %s: %v", kind, pattern, err)
-			}
+			check.NoError(t, checkTokens(p, tokens), kind, pattern)
 		}
 	}
 }
@@ -149,36 +142,26 @@ func TestNoOutputFormShowsASecret(t *testing.T) {
 		c := configOf(t, doc)
 
 		built, err := Build(doc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		var changes []Change
 
 		mustApply(t, c, built, func(change Change) { changes = append(changes, change) })
 
 		encoded, err := c.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		masked, err := c.EncodeMasked()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		var printed strings.Builder
 
 		for _, leaf := range c.Leaves() {
 			asJSON, err := json.Marshal(leaf)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			asYAML, err := yaml.Marshal(leaf)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			fmt.Fprintf(&printed, "%v %+v %#v %s %q %x %d %s %s\n", leaf, leaf, leaf, leaf.Value, leaf.Value, leaf.Value, leaf.Value, asJSON, asYAML)
 		}
@@ -223,14 +206,10 @@ func TestMaskingChangesOnlySecretValues(t *testing.T) {
 		c := configOf(t, seeded(t, 3, true).document(empty))
 
 		encoded, err := c.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		masked, err := c.EncodeMasked()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		secrets := map[string]bool{}
 		for _, leaf := range c.Leaves() {
@@ -241,9 +220,7 @@ func TestMaskingChangesOnlySecretValues(t *testing.T) {
 		plainLeaves(decode(t, string(encoded)), "", secrets, want)
 		plainLeaves(decode(t, string(masked)), "", secrets, got)
 
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("(-encoded +masked)\n%s", diff)
-		}
+		check.Equal(t, want, got)
 	})
 }
 
@@ -296,9 +273,7 @@ func TestUserInfoInAURLIsSecret(t *testing.T) {
 	}
 
 	for text, want := range tests {
-		if got := HasUserInfo(text); got != want {
-			t.Errorf("%s: got %v, want %v", text, got, want)
-		}
+		check.Equal(t, want, HasUserInfo(text))
 	}
 }
 
@@ -307,9 +282,7 @@ func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	c := configFrom(t, doc("EventSinkConfig", "", "endpoint: 'u:"+secretText+"@m.example:9000'"))
 
 	masked, err := c.EncodeMasked()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if text := string(masked); strings.Contains(text, secretText) || !strings.Contains(text, Mask) {
 		t.Errorf("shown:\n%s", text)
@@ -322,9 +295,7 @@ func TestFieldsThatOnlySoundSecretAreNotMasked(t *testing.T) {
 
 	patch, err := Load([]byte("{apiVersion: v1alpha1, kind: KubeletConfig, config: {featureGates: {TokenRequestAudience: true}, " +
 		"tokenSource: {kind: Secret, apiVersion: v1, value: hunter2}, secretWord: hunter2}}"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	got := map[string]bool{}
 	for _, leaf := range LeavesOf(patch.Documents()[0].Document) {
@@ -340,7 +311,5 @@ func TestFieldsThatOnlySoundSecretAreNotMasked(t *testing.T) {
 		"/config/tokenSource/value":                 true,
 		"/config/secretWord":                        true,
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }

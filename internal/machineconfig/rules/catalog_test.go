@@ -7,15 +7,15 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestEveryRuleIsDocumented(t *testing.T) {
 	t.Parallel()
 
 	page, err := os.ReadFile("../../../docs/validation.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	names := map[Severity]string{
 		SeverityProtected: "protected", SeverityError: "error", SeverityNewError: "new error", SeverityWarning: "warning",

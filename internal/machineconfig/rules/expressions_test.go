@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The validator's table lists exactly the Talos config fields that hold a CEL expression.
@@ -28,9 +28,7 @@ func TestEveryCELExpressionFieldIsListed(t *testing.T) {
 		}
 
 		provider, err := configloader.NewFromBytes([]byte("apiVersion: v1alpha1\nkind: "+kind+"\n"), configloader.WithNoValidation())
-		if err != nil {
-			t.Fatalf("%s: %v", kind, err)
-		}
+		check.NoError(t, err, kind)
 
 		for _, pointer := range expressionsIn(reflect.TypeOf(provider.Documents()[0]).Elem(), nil) {
 			want = append(want, kind+pointer)
@@ -44,9 +42,7 @@ func TestEveryCELExpressionFieldIsListed(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(got)
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, got)
 
 	if len(got) < 10 {
 		t.Errorf("%d fields found", len(got))
@@ -86,9 +82,7 @@ func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 	t.Parallel()
 
 	patch, err := merge.Load([]byte("apiVersion: v1alpha1\nkind: OOMConfig\ntriggerExpression: 'true'\ncgroupRankingExpression: '1.0'\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	document := patch.Documents()[0].Document
 

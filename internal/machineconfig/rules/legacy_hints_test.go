@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -17,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
@@ -114,14 +114,10 @@ func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 			t.Parallel()
 
 			contract, err := version.ParseContract(tc.contract)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			provider, err := configloader.NewFromBytes([]byte("version: v1alpha1\n" + tc.config))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			got := map[string]string{}
 			for _, found := range misplaced(contract, provider.Documents()) {
@@ -133,9 +129,7 @@ func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 				want = map[string]string{}
 			}
 
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("findings (-want +got):\n%s", diff)
-			}
+			check.Equal(t, want, got)
 		})
 	}
 }
@@ -186,9 +180,7 @@ func TestMovedSettingsTableMatchesMachinery(t *testing.T) {
 		legacyDocument := legacyWith(t, row.pointer, sample)
 
 		settings, err := tree(legacyDocument)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		if !isSet(settings, row.pointer) {
 			t.Errorf("%s is not a setting of the legacy document", row.pointer)
@@ -233,9 +225,7 @@ func emptyDocument(t *testing.T, kind string) config.Document {
 	}
 
 	provider, err := configloader.NewFromBytes([]byte(text), configloader.WithNoValidation())
-	if err != nil {
-		t.Fatalf("%s: %v", kind, err)
-	}
+	check.NoError(t, err, kind)
 
 	return provider.Documents()[0]
 }
@@ -244,9 +234,7 @@ func legacyWith(t *testing.T, pointer, sample string) *v1alpha1.Config {
 	t.Helper()
 
 	var value any
-	if err := yaml.Unmarshal([]byte(sample), &value); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal([]byte(sample), &value))
 
 	for _, token := range slices.Backward(strings.Split(pointer[1:], "/")) {
 		value = map[string]any{token: value}
@@ -255,14 +243,10 @@ func legacyWith(t *testing.T, pointer, sample string) *v1alpha1.Config {
 	value.(map[string]any)["version"] = "v1alpha1" //nolint:forcetypeassert // made above
 
 	data, err := yaml.Marshal(value)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	provider, err := configloader.NewFromBytes(data)
-	if err != nil {
-		t.Fatalf("%s: %v", pointer, err)
-	}
+	check.NoError(t, err, pointer)
 
 	return provider.RawV1Alpha1()
 }

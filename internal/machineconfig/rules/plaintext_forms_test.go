@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Environment variables with secret-like names are detected both in maps and in lists of NAME=value. The patch is in Talos' format, so it
@@ -42,9 +41,7 @@ kind: KubeStaticPodConfig
 name: a
 pod: {spec: {containers: [{name: main-key, env: [{name: DB_PASSWORD, value: s3cr3t}, {name: API_KEY, valueFrom: {secretKeyRef: {name: a, key: b}}}]}]}}
 `))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var got []string
 
@@ -65,9 +62,7 @@ pod: {spec: {containers: [{name: main-key, env: [{name: DB_PASSWORD, value: s3cr
 		"KubeCredentialProviderConfig: /configuration/providers/0/env/1/value: the variable REGISTRY_TOKEN",
 		"KubeStaticPodConfig/a: /pod/spec/containers/0/env/0/value: the variable DB_PASSWORD",
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	check.Equal(t, want, got)
 }
 
 // Admission warnings and the convert command share the check for names that suggest a secret.
@@ -80,9 +75,7 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 		"": false, "___": false, "KEYBOARD": false, "MONKEY": false, "TLS_BYPASS": false, "COMPASS": false, "PASS_THROUGH": false,
 		"CREDENTIALS_FILE": false, "PASSENGER": false, "TOKENS": false, "http_proxy": false,
 	} {
-		if got := suggestsSecret(name); got != want {
-			t.Errorf("%s: got %t, want %t", name, got, want)
-		}
+		check.Equal(t, want, suggestsSecret(name))
 	}
 }
 
@@ -120,9 +113,7 @@ func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 			t.Parallel()
 
 			patch, err := merge.Load([]byte(head + tc.document))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			got := ""
 			for _, found := range plainSecrets(patch, nil) {
@@ -133,9 +124,7 @@ func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 				}
 			}
 
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			check.Equal(t, tc.want, got)
 		})
 	}
 }

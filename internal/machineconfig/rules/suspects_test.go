@@ -8,6 +8,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestSuspectsTellCredentialsFromPlainContent(t *testing.T) {
@@ -55,9 +56,7 @@ func TestSuspectsTellCredentialsFromPlainContent(t *testing.T) {
 		{argument, "siderolink.api=https://example.com?jointoken=hunter2", true},
 	} {
 		patch, err := merge.Load(fmt.Appendf(nil, tc.form, tc.text))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		if got := rules.Suspects(patch.Documents()[0].Document); len(got) > 0 != tc.want {
 			t.Errorf("%q: got suspects %v, want any: %v", tc.text, got, tc.want)

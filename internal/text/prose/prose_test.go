@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestNameListsAreSortedAndCapped(t *testing.T) {
@@ -31,9 +31,7 @@ func TestNameListsAreSortedAndCapped(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, test.got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, test.got)
 		})
 	}
 }
@@ -57,9 +55,7 @@ func TestShortenCutsAtCharacterBoundaries(t *testing.T) {
 
 func TestShortenedTextRespectsTheByteLimit(t *testing.T) {
 	for text, want := range map[string]string{"short": "short", "longer": "lo...", "äöü": "ä..."} {
-		if got := ShortenTo(text, 5); got != want {
-			t.Errorf("%s: got %q, want %q", text, got, want)
-		}
+		check.Equal(t, want, ShortenTo(text, 5))
 	}
 }
 
@@ -83,9 +79,7 @@ func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 	want := "Machine w-0, Machine w-1, Machine w-2, Machine w-3, Machine w-4 and 3 more: does not render; " +
 		"Machine w-0, Machine w-2, Machine w-4, Machine w-6: has no disk"
 	for _, got := range []string{forth.String(), back.String()} {
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Error(diff)
-		}
+		check.Equal(t, want, got)
 	}
 
 	var none Findings
@@ -115,8 +109,6 @@ func TestControlCharactersAreMadePrintable(t *testing.T) {
 		"a\u202eb\u2028c":       {`a\u202eb\u2028c`, `a\u202eb\u2028c`},
 		"two\n\tlines":          {"two\n\tlines", `two\n` + "\tlines"},
 	} {
-		if got := [2]string{Printable(text), InLine(text)}; got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
+		check.Equal(t, want, [2]string{Printable(text), InLine(text)})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
@@ -36,9 +37,7 @@ func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if got := suggest.Nearest(tc.name, tc.candidates); got != tc.want {
-				t.Errorf("got %q, want %q", got, tc.want)
-			}
+			check.Equal(t, tc.want, suggest.Nearest(tc.name, tc.candidates))
 		})
 	}
 }
@@ -62,9 +61,7 @@ func TestPartialNameSuggestsTheOnlyNameThatStartsOrEndsWithIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if got := suggest.Longer(tc.name, fields); got != tc.want {
-				t.Errorf("got %q, want %q", got, tc.want)
-			}
+			check.Equal(t, tc.want, suggest.Longer(tc.name, fields))
 		})
 	}
 }

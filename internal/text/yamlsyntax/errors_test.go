@@ -5,10 +5,10 @@ package yamlsyntax_test
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestSyntaxErrorsAreExplained(t *testing.T) {
@@ -44,9 +44,7 @@ func TestSyntaxErrorsAreExplained(t *testing.T) {
 				t.Fatal("want an error")
 			}
 
-			if diff := cmp.Diff(&test.want, yamlsyntax.Explain([]byte(test.text), err)); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
-			}
+			check.Equal(t, &test.want, yamlsyntax.Explain([]byte(test.text), err))
 		})
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestSchemaFieldsAreWrittenAsTableRows(t *testing.T) {
@@ -29,15 +30,11 @@ properties:
 		"| `pools[].selector` | LabelSelector |  |\n"
 
 	var object schema
-	if err := yaml.Unmarshal([]byte(source), &object); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal([]byte(source), &object))
 
 	var got strings.Builder
 
 	writeFields(&got, "", &object)
 
-	if diff := cmp.Diff(want, got.String()); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, got.String())
 }

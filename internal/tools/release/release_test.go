@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 var root = filepath.Join("..", "..", "..")
@@ -18,9 +20,7 @@ var root = filepath.Join("..", "..", "..")
 // A release version that clusterctl would not accept is rejected with an error that says how to fix it.
 func TestOnlyVersionsThatClusterctlAcceptsAreBuilt(t *testing.T) {
 	metadata, err := os.ReadFile(filepath.Join(root, MetadataFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	tests := map[string]struct{ version, want string }{
 		"release":        {"v0.1.0", ""},
@@ -38,9 +38,7 @@ func TestOnlyVersionsThatClusterctlAcceptsAreBuilt(t *testing.T) {
 				got = err.Error()
 			}
 
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, got)
 		})
 	}
 }
@@ -65,9 +63,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	output := t.TempDir()
 	options := Options{Root: root, Version: "v0.1.0", Registry: "registry.example.com/ichor", Output: filepath.Join(output, "release")}
 
-	if err := Write(t.Context(), options); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, Write(t.Context(), options))
 
 	for file, image := range map[string]string{
 		"bootstrap-components.yaml": "ichor-bootstrap-manager", "control-plane-components.yaml": "ichor-controlplane-manager",
@@ -92,9 +88,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 
 	options.Output = filepath.Join(output, "repository")
 	for _, options.Version = range []string{"v0.1.0", "v0.1.1"} {
-		if err := WriteRepository(t.Context(), options); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, WriteRepository(t.Context(), options))
 	}
 
 	for _, version := range []string{"v0.1.0", "v0.1.1"} {
@@ -102,9 +96,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 			"bootstrap-ichor": "ichor-bootstrap-manager", "control-plane-ichor": "ichor-controlplane-manager", "infrastructure-ichor": "ichor-infrastructure-manager",
 		} {
 			file := strings.TrimSuffix(label, "-ichor") + "-components.yaml"
-			if got := read(t, options.Output, label, version, file); !strings.Contains(got, image+":"+version+"\n") {
-				t.Errorf("the repository does not have version %s of %s", version, label)
-			}
+			check.Contains(t, read(t, options.Output, label, version, file), image+":"+version+"\n")
 		}
 
 		// clusterctl looks for templates with the infrastructure provider.
@@ -118,9 +110,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	}
 
 	entries, err := ReadConfig(filepath.Join(options.Output, ConfigFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	url := func(label, file string) string { return filepath.Join(options.Output, label, "latest", file) }
 	want := []Entry{
@@ -130,9 +120,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		{Name: "sim", Type: "InfrastructureProvider", URL: url("infrastructure-sim", "infrastructure-components.yaml")},
 	}
 
-	if diff := cmp.Diff(want, entries); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, entries)
 }
 
 // checkSums verifies that the checksum file covers exactly the files next to it, in sha256sum format.
@@ -140,9 +128,7 @@ func checkSums(t *testing.T, directory string) {
 	t.Helper()
 
 	files, err := os.ReadDir(directory)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var want strings.Builder
 
@@ -157,18 +143,14 @@ func checkSums(t *testing.T, directory string) {
 		t.Errorf("the release has %d files only", len(files))
 	}
 
-	if diff := cmp.Diff(want.String(), read(t, directory, checksumsFile)); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want.String(), read(t, directory, checksumsFile))
 }
 
 func read(t *testing.T, elements ...string) string {
 	t.Helper()
 
 	content, err := os.ReadFile(filepath.Join(elements...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return string(content)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -38,14 +39,10 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 			}
 
 			validator, err := tools.Path(t.Context(), name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			configs, err := filepath.Glob(filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", contract.String(), "*.yaml"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			if len(configs) < 8 {
 				t.Fatalf("%d golden configs, want at least both machine types with and without registries and storage", len(configs))
@@ -56,9 +53,7 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 			command := exec.CommandContext(t.Context(), validator, append([]string{"-mode", "metal"}, configs...)...)
 			command.Stdout, command.Stderr = &out, &out
 
-			if err = command.Run(); err != nil {
-				t.Errorf("%v:\n%s", err, out.String())
-			}
+			check.NoError(t, command.Run(), out.String())
 
 			if accepted := strings.Count(out.String(), `"ok":true`); accepted != len(configs) {
 				t.Errorf("%d of %d configs are accepted:\n%s", accepted, len(configs), out.String())
@@ -75,9 +70,7 @@ func TestOlderMachineryRejectsNewerConfigs(t *testing.T) {
 
 	for contract, name := range validators {
 		validator, err := tools.Path(t.Context(), name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		out, err := exec.CommandContext(t.Context(), validator, "-mode", "metal", newer).CombinedOutput()
 		if err == nil {

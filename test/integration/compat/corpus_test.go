@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -60,28 +61,20 @@ func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 
 	for contract, name := range validators {
 		validator, err := tools.Path(t.Context(), name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		talos, err := version.ParseTalos(contract + ".0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		base, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", contract, "controlplane-plain.yaml"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		for title, each := range corpus {
 			t.Run(contract+" "+title, func(t *testing.T) {
 				t.Parallel()
 
 				since, err := version.ParseContract(each.since)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				merged := mergeInto(t, base, each.patch)
 				takes := !talos.Contract().Less(since)
@@ -91,9 +84,7 @@ func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 				}
 
 				encoded, err := merged.Encode()
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				command := exec.CommandContext(t.Context(), validator, "-mode", "metal")
 				command.Stdin = bytes.NewReader(encoded)
@@ -110,19 +101,13 @@ func mergeInto(t *testing.T, base []byte, patch string) *merge.Config {
 	t.Helper()
 
 	provider, err := configloader.NewFromBytes(base)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	loaded, err := merge.Load([]byte(patch))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	merged := merge.New(provider)
-	if err := merged.Apply(loaded, nil); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, merged.Apply(loaded, nil))
 
 	return merged
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -21,14 +22,10 @@ func TestIchorsListOfEtcdFlagsMatchesTheEtcdBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	help, err := exec.CommandContext(t.Context(), etcd, "--help").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v:\n%s", err, help)
-	}
+	check.NoError(t, err, help)
 
 	var flags []string
 	for _, match := range helpFlag.FindAllStringSubmatch(string(help), -1) {
@@ -65,9 +62,7 @@ func TestEtcdFlagValueChecksMatchTheBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	for flag, refuses := range rules.EtcdRefuses("%") {
 		out, _ := exec.CommandContext(t.Context(), etcd, "--"+flag+"=%", "--version").CombinedOutput()
@@ -84,9 +79,7 @@ func TestIchorRejectsTheSameCORSOriginsAsTheEtcdBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	refused := 0
 
@@ -106,9 +99,7 @@ func TestIchorRejectsTheSameCORSOriginsAsTheEtcdBinary(t *testing.T) {
 		}
 	}
 
-	if refused != 7 {
-		t.Errorf("etcd refuses %d of the origins, want 7", refused)
-	}
+	check.Equal(t, 7, refused)
 }
 
 func TestIchorsListsOfKubernetesFlagsMatchTheComponentBinaries(t *testing.T) {
@@ -118,14 +109,10 @@ func TestIchorsListsOfKubernetesFlagsMatchTheComponentBinaries(t *testing.T) {
 
 	for name, known := range map[string][]string{tools.KubeAPIServer: apiServer, tools.KubeControllerManager: controllerManager} {
 		program, err := tools.Path(t.Context(), name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		help, err := exec.CommandContext(t.Context(), program, "--help").CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v:\n%.500s", name, err, help)
-		}
+		check.NoError(t, err, name, help)
 
 		var flags []string
 		for _, match := range regexp.MustCompile(`(?m)^ +(?:-[a-z], )?--([a-z0-9-]+)`).FindAllStringSubmatch(string(help), -1) {

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 	"github.com/maesh-dev/ichor/internal/codegen/tables"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -41,9 +42,7 @@ func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 	t.Parallel()
 
 	table, err := history.Make(t.Context(), tables.Releases(filepath.Join("..", "..", "..")), tables.FormChanges())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	samples := samplesOf(t, table)
 
@@ -60,9 +59,7 @@ func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 			t.Parallel()
 
 			talos, err := version.ParseTalos(contract + ".0")
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 
 			known := 0
 
@@ -98,9 +95,7 @@ func readBy(t *testing.T, name string, samples []sample) []string {
 	t.Helper()
 
 	validator, err := tools.Path(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	dir := t.TempDir()
 	answers := make([]string, 0, len(samples))
@@ -110,9 +105,7 @@ func readBy(t *testing.T, name string, samples []sample) []string {
 
 		for i, s := range chunk {
 			file := filepath.Join(dir, fmt.Sprintf("%d.yaml", i))
-			if err := os.WriteFile(file, s.json, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, os.WriteFile(file, s.json, 0o600))
 
 			files = append(files, file)
 		}
@@ -123,9 +116,7 @@ func readBy(t *testing.T, name string, samples []sample) []string {
 
 		for range chunk {
 			var verdict struct{ Error string }
-			if err := decoder.Decode(&verdict); err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
+			check.NoError(t, decoder.Decode(&verdict), name)
 
 			if !strings.HasPrefix(verdict.Error, "load: ") {
 				verdict.Error = ""

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 var root = filepath.Join("..", "..", "..")
@@ -27,9 +28,7 @@ func page(t *testing.T, name string) string {
 	t.Helper()
 
 	content, err := os.ReadFile(filepath.Join(root, "docs", name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return string(content)
 }
@@ -126,9 +125,7 @@ func eventReasons(t *testing.T, directory string) map[string]string {
 
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	return reasons
 }

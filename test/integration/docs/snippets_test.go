@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // snippetPages lists the pages whose Go snippets must compile.
@@ -78,9 +80,7 @@ func TestDocumentedSnippetsCompile(t *testing.T) {
 
 	for _, name := range snippetPages {
 		content, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		found := snippetPattern.FindAllSubmatchIndex(content, -1)
 		if len(found) == 0 {
@@ -129,9 +129,7 @@ func compileSnippets(t *testing.T, snippets map[string]string) []string {
 	fset := token.NewFileSet()
 
 	given, err := parser.ParseFile(fset, "given.go", "package snippet\n"+snippetGiven, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var (
 		faults []string
@@ -180,9 +178,7 @@ func loadImports(t *testing.T, fset *token.FileSet, files []*ast.File) importer 
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.NeedName | packages.NeedImports | packages.NeedTypes, Fset: fset, BuildFlags: raceFlag(),
 	}, paths...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	imports := importer{}
 

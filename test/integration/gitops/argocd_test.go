@@ -9,6 +9,8 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const group = "bootstrap.ichor.maesh.dev"
@@ -33,9 +35,7 @@ func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
 
 	state.SetGlobal("obj", luaValue(state, object.Object))
 
-	if err := state.DoFile(filepath.Join(argoDirectory, group, object.GetKind(), "health.lua")); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, state.DoFile(filepath.Join(argoDirectory, group, object.GetKind(), "health.lua")))
 
 	result, ok := state.Get(-1).(*lua.LTable)
 	if !ok {

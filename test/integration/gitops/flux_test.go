@@ -11,6 +11,8 @@ import (
 	"github.com/google/cel-go/ext"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // fluxExpression is one entry of spec.healthCheckExprs.
@@ -20,14 +22,10 @@ func fluxExpressions(t *testing.T) map[string]fluxExpression {
 	t.Helper()
 
 	data, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "gitops", "flux", "health-check-exprs.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var file struct{ HealthCheckExprs []fluxExpression }
-	if err := yaml.UnmarshalStrict(data, &file); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.UnmarshalStrict(data, &file))
 
 	byKind := map[string]fluxExpression{}
 
@@ -48,9 +46,7 @@ func (e fluxExpression) status(t *testing.T, object *unstructured.Unstructured) 
 	t.Helper()
 
 	observed, found, err := unstructured.NestedInt64(object.Object, "status", "observedGeneration")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	if found && observed != object.GetGeneration() {
 		return "InProgress"
@@ -79,9 +75,7 @@ func evaluate(t *testing.T, expression string, variables map[string]any) (bool, 
 
 	env, err := cel.NewEnv(cel.HomogeneousAggregateLiterals(), cel.DefaultUTCTimeZone(true), cel.CrossTypeNumericComparisons(true),
 		cel.OptionalTypes(), ext.Strings(), ext.Sets(), ext.Encoders())
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	parsed, issues := env.Parse(expression)
 	if issues.Err() != nil {
@@ -89,9 +83,7 @@ func evaluate(t *testing.T, expression string, variables map[string]any) (bool, 
 	}
 
 	program, err := env.Program(parsed)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	value, _, err := program.Eval(variables)
 	if err != nil {

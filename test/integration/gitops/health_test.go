@@ -10,10 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // verdicts holds how Argo CD, kstatus and Flux assess an object's health.
@@ -145,21 +146,15 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 	content := map[string]any{}
 
 	text := fmt.Sprintf("apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: %s\nmetadata: {name: x, namespace: default, generation: 2, %s}\n%s\n", s.kind, s.metadata, s.status)
-	if err := yaml.Unmarshal([]byte(text), &content, yaml.DisallowUnknownFields); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal([]byte(text), &content, yaml.DisallowUnknownFields))
 
 	// Decode the object as a client would, keeping integers as integers.
 	object := &unstructured.Unstructured{}
 
 	data, err := (&unstructured.Unstructured{Object: content}).MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
-	if err := object.UnmarshalJSON(data); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, object.UnmarshalJSON(data))
 
 	return object
 }
@@ -175,18 +170,14 @@ func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 				object := each.object(t)
 
 				computed, err := status.Compute(object)
-				if err != nil {
-					t.Fatal(err)
-				}
+				check.NoError(t, err)
 
 				got := verdicts{Argo: argoHealth(t, object), KStatus: computed.Status}
 				if expression, ok := expressions[each.kind]; ok {
 					got.Flux = expression.status(t, object)
 				}
 
-				if diff := cmp.Diff(each.want, got); diff != "" {
-					t.Errorf("want (-), got (+):\n%s", diff)
-				}
+				check.Equal(t, each.want, got)
 			})
 		}
 	}
@@ -203,24 +194,18 @@ func TestEveryKindHasAHealthCheck(t *testing.T) {
 
 	for _, base := range bases {
 		data, err := os.ReadFile(base)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		var crd struct {
 			Spec struct{ Names struct{ Kind string } }
 		}
-		if err := yaml.Unmarshal(data, &crd); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, yaml.Unmarshal(data, &crd))
 
 		want = append(want, fmt.Sprintf("resource.customizations.health.%s_%s=%s/%s/health.lua", group, crd.Spec.Names.Kind, group, crd.Spec.Names.Kind))
 	}
 
 	data, err := os.ReadFile(filepath.Join(argoDirectory, "kustomization.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	var kustomization struct {
 		ConfigMapGenerator []struct {
@@ -228,9 +213,7 @@ func TestEveryKindHasAHealthCheck(t *testing.T) {
 			Files []string
 		}
 	}
-	if err := yaml.Unmarshal(data, &kustomization); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, yaml.Unmarshal(data, &kustomization))
 
 	slices.Sort(want)
 
@@ -238,7 +221,5 @@ func TestEveryKindHasAHealthCheck(t *testing.T) {
 		t.Fatalf("one ConfigMap argocd-cm is to be generated, not %v", kustomization.ConfigMapGenerator)
 	}
 
-	if diff := cmp.Diff(want, kustomization.ConfigMapGenerator[0].Files); diff != "" {
-		t.Errorf("want (-), got (+):\n%s", diff)
-	}
+	check.Equal(t, want, kustomization.ConfigMapGenerator[0].Files)
 }

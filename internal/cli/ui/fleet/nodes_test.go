@@ -5,10 +5,9 @@ package fleet
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestEtcdMembersAreListedWithTheirMachines(t *testing.T) {
@@ -29,7 +28,5 @@ func TestEtcdMembersAreListedWithTheirMachines(t *testing.T) {
 		{Machine: "d", Problem: "its node has no etcd"},
 	}}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	check.Equal(t, want, got)
 }

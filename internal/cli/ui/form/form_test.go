@@ -10,6 +10,7 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 
 	"github.com/maesh-dev/ichor/internal/cli/ui/form"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 type (
@@ -45,9 +46,7 @@ func TestFormHasAControlForEachSchemaField(t *testing.T) {
 		t.Fatal(diff)
 	}
 
-	if name := fields[7].Item.Fields[0].Name; name != "f/routes/@0@/via" {
-		t.Errorf("the field of an item is named %s", name)
-	}
+	check.Equal(t, "f/routes/@0@/via", fields[7].Item.Fields[0].Name)
 }
 
 func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
@@ -72,9 +71,7 @@ func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 		},
 	} {
 		values, err := url.ParseQuery(test.query)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 
 		var faults []string
 
@@ -96,8 +93,6 @@ func TestFieldPathMapsToItsFormInputName(t *testing.T) {
 		"f/routes/7/via": {"routes", "0", "via"}, "f/routes/7": {"routes", "0", "other"}, "f/labels/5/value": {"labels", "a", "b"},
 		"f/name": {"name"}, "f": {"other"},
 	} {
-		if name := got.NameOf(path); name != want {
-			t.Errorf("%v: got %s, want %s", path, name, want)
-		}
+		check.Equal(t, want, got.NameOf(path))
 	}
 }
