@@ -5,6 +5,7 @@ package certmanager
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"time"
 
@@ -21,7 +22,10 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
+
+	"github.com/maesh-dev/ichor/test/framework/graceful"
 )
 
 // CRDs holds the CRDs as YAML. They must be served before Start.
@@ -29,8 +33,8 @@ import (
 //go:embed crds.yaml
 var CRDs []byte
 
-// syncTimeout bounds the wait for the caches, generously enough for a busy host.
-const syncTimeout = time.Minute
+// retry is the delay before a missing Issuer, Certificate or Secret is read again.
+const retry = 200 * time.Millisecond
 
 var (
 	groupVersion   = schema.GroupVersion{Group: "cert-manager.io", Version: "v1"}
@@ -45,8 +49,9 @@ func Start(ctx context.Context, config *rest.Config) (stop func() error, err err
 	utilruntime.Must(apiextensionsv1.AddToScheme(scheme))
 
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
-		Scheme:  scheme,
-		Metrics: server.Options{BindAddress: "0"},
+		Scheme:     scheme,
+		Controller: ctrlconfig.Controller{SkipNameValidation: new(true)},
+		Metrics:    server.Options{BindAddress: "0"},
 		Cache: cache.Options{ByObject: map[client.Object]cache.ByObject{
 			&corev1.Secret{}: {Field: fields.OneTermEqualSelector("type", string(corev1.SecretTypeTLS))},
 		}},
@@ -56,39 +61,16 @@ func Start(ctx context.Context, config *rest.Config) (stop func() error, err err
 		return nil, fmt.Errorf("cert-manager: %w", err)
 	}
 
-	if err := (&issuer{mgr.GetClient()}).setUp(mgr); err != nil {
+	if err := errors.Join(
+		ctrl.NewControllerManagedBy(mgr).For(newObject(certificateGVK)).Complete(issuer{mgr.GetClient()}),
+		addInjector(mgr, &admissionregistrationv1.ValidatingWebhookConfiguration{}, intoValidating),
+		addInjector(mgr, &admissionregistrationv1.MutatingWebhookConfiguration{}, intoMutating),
+		addInjector(mgr, &apiextensionsv1.CustomResourceDefinition{}, intoConversion),
+	); err != nil {
 		return nil, fmt.Errorf("cert-manager: %w", err)
 	}
 
-	for _, target := range []target{
-		{object: &admissionregistrationv1.ValidatingWebhookConfiguration{}, inject: intoValidating},
-		{object: &admissionregistrationv1.MutatingWebhookConfiguration{}, inject: intoMutating},
-		{object: &apiextensionsv1.CustomResourceDefinition{}, inject: intoConversion},
-	} {
-		if err := (&injector{mgr.GetClient(), target}).setUp(mgr); err != nil {
-			return nil, fmt.Errorf("cert-manager: %w", err)
-		}
-	}
-
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	ended := make(chan error, 1)
-
-	go func() { ended <- mgr.Start(ctx) }()
-
-	synced, stopWaiting := context.WithTimeout(ctx, syncTimeout)
-	defer stopWaiting()
-
-	if !mgr.GetCache().WaitForCacheSync(synced) {
-		cancel()
-
-		return nil, fmt.Errorf("cert-manager: the caches do not fill: %w", <-ended)
-	}
-
-	return func() error {
-		cancel()
-
-		return <-ended
-	}, nil
+	return graceful.Start(ctx, mgr, false)
 }
 
 func newObject(kind schema.GroupVersionKind) *unstructured.Unstructured {

@@ -25,7 +25,6 @@ spec:
             properties:
               secretName: {type: string}
               dnsNames: {type: array, items: {type: string}}
-              duration: {type: string}
               issuerRef:
                 type: object
                 required: [name]
@@ -36,27 +35,11 @@ spec:
               privateKey:
                 type: object
                 properties:
-                  algorithm: {type: string, enum: [RSA, ECDSA]}
                   rotationPolicy: {type: string, enum: [Never, Always]}
               subject:
                 type: object
                 properties:
                   organizations: {type: array, items: {type: string}}
-          status:
-            type: object
-            properties:
-              conditions:
-                type: array
-                items:
-                  type: object
-                  required: [type, status]
-                  properties:
-                    type: {type: string}
-                    status: {type: string, enum: ["True", "False", Unknown]}
-                    reason: {type: string}
-                    message: {type: string}
-                    lastTransitionTime: {type: string, format: date-time}
-                    observedGeneration: {type: integer, format: int64}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

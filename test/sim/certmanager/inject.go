@@ -3,172 +3,83 @@
 package certmanager
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"reflect"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime"
+	kerrors "k8s.io/apimachinery/pkg/util/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
 // injectAnnotation names the Certificate, as NAMESPACE/NAME, whose CA a webhook's clients must trust.
 const injectAnnotation = "cert-manager.io/inject-ca-from"
 
-// target is a kind with caBundle fields to inject into.
-type target struct {
-	object client.Object
-	inject func(object client.Object, authority []byte)
-}
-
-func intoValidating(object client.Object, authority []byte) {
-	configuration, ok := object.(*admissionregistrationv1.ValidatingWebhookConfiguration)
-	if !ok {
-		return
-	}
-
+func intoValidating(configuration *admissionregistrationv1.ValidatingWebhookConfiguration, ca []byte) {
 	for i := range configuration.Webhooks {
-		configuration.Webhooks[i].ClientConfig.CABundle = authority
+		configuration.Webhooks[i].ClientConfig.CABundle = ca
 	}
 }
 
-func intoMutating(object client.Object, authority []byte) {
-	configuration, ok := object.(*admissionregistrationv1.MutatingWebhookConfiguration)
-	if !ok {
-		return
-	}
-
+func intoMutating(configuration *admissionregistrationv1.MutatingWebhookConfiguration, ca []byte) {
 	for i := range configuration.Webhooks {
-		configuration.Webhooks[i].ClientConfig.CABundle = authority
+		configuration.Webhooks[i].ClientConfig.CABundle = ca
 	}
 }
 
 // intoConversion injects the CA into a CRD's conversion webhook. Like cert-manager, it skips a CRD that has none.
-func intoConversion(object client.Object, authority []byte) {
-	crd, ok := object.(*apiextensionsv1.CustomResourceDefinition)
-	if !ok || crd.Spec.Conversion == nil || crd.Spec.Conversion.Webhook == nil || crd.Spec.Conversion.Webhook.ClientConfig == nil {
-		return
+func intoConversion(crd *apiextensionsv1.CustomResourceDefinition, ca []byte) {
+	if conversion := crd.Spec.Conversion; conversion != nil && conversion.Webhook != nil && conversion.Webhook.ClientConfig != nil {
+		conversion.Webhook.ClientConfig.CABundle = ca
 	}
-
-	crd.Spec.Conversion.Webhook.ClientConfig.CABundle = authority
 }
 
-// injector maintains the CA bundles in objects of one kind.
-type injector struct {
-	client.Client
-	target target
-}
+// addInjector adds a controller that maintains the CA bundles in the objects of one kind.
+func addInjector[T client.Object](mgr ctrl.Manager, kind T, inject func(T, []byte)) error {
+	c := mgr.GetClient()
 
-func (r *injector) setUp(mgr ctrl.Manager) error {
-	gvk, err := apiutil.GVKForObject(r.target.object, mgr.GetScheme())
-	if err != nil {
-		return err
-	}
-
-	return ctrl.NewControllerManagedBy(mgr).
-		Named("ca-injector-"+strings.ToLower(gvk.Kind)).
-		For(r.target.object).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.annotated)).
-		WithOptions(controller.Options{SkipNameValidation: new(true)}).
-		Complete(r)
-}
-
-// annotated returns the objects that request the CA of the Secret's Certificate.
-func (r *injector) annotated(ctx context.Context, secret client.Object) []reconcile.Request {
-	gvk, err := apiutil.GVKForObject(r.target.object, r.Scheme())
-	if err != nil {
-		return nil
-	}
-
-	made, err := r.Scheme().New(gvk.GroupVersion().WithKind(gvk.Kind + "List"))
-	if err != nil {
-		return nil
-	}
-
-	list, ok := made.(client.ObjectList)
-	if !ok || r.List(ctx, list) != nil {
-		return nil
-	}
-
-	wanted := secret.GetNamespace() + "/" + secret.GetAnnotations()[certificateNameAnnotation]
-
-	var requests []reconcile.Request
-
-	_ = meta.EachListItem(list, func(item runtime.Object) error {
-		if object, ok := item.(client.Object); ok && object.GetAnnotations()[injectAnnotation] == wanted {
-			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(object)})
+	return ctrl.NewControllerManagedBy(mgr).For(kind).Complete(reconcile.AsReconciler(c, objectFunc[T](func(ctx context.Context, object T) (ctrl.Result, error) {
+		namespace, name, wanted := strings.Cut(object.GetAnnotations()[injectAnnotation], "/")
+		if !wanted {
+			return ctrl.Result{}, nil
 		}
 
-		return nil
-	})
+		ca, err := issuedCA(ctx, c, client.ObjectKey{Namespace: namespace, Name: name})
+		if err != nil {
+			return ctrl.Result{RequeueAfter: retry}, client.IgnoreNotFound(err)
+		}
 
-	return requests
+		before := object.DeepCopyObject()
+		inject(object, ca)
+
+		if equality.Semantic.DeepEqual(before, object) {
+			return ctrl.Result{}, nil
+		}
+
+		// Ignore a conflict, because the conflicting write triggers another reconcile.
+		return ctrl.Result{}, kerrors.FilterOut(c.Update(ctx, object), apierrors.IsConflict, apierrors.IsNotFound)
+	})))
 }
 
-// Reconcile injects the CA once the Certificate has one.
-func (r *injector) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	object, ok := r.target.object.DeepCopyObject().(client.Object)
-	if !ok {
-		return ctrl.Result{}, reconcile.TerminalError(fmt.Errorf("%T is no object", r.target.object))
-	}
+type objectFunc[T client.Object] func(context.Context, T) (ctrl.Result, error)
 
-	if err := r.Get(ctx, request.NamespacedName, object); err != nil {
-		return ctrl.Result{}, client.IgnoreNotFound(err)
-	}
-
-	namespace, name, ok := strings.Cut(object.GetAnnotations()[injectAnnotation], "/")
-	if !ok {
-		return ctrl.Result{}, nil
-	}
-
-	authority, err := r.authority(ctx, client.ObjectKey{Namespace: namespace, Name: name})
-	if err != nil || len(authority) == 0 {
-		return ctrl.Result{}, err
-	}
-
-	changed, ok := object.DeepCopyObject().(client.Object)
-	if !ok {
-		return ctrl.Result{}, nil
-	}
-
-	r.target.inject(changed, authority)
-
-	if reflect.DeepEqual(object, changed) {
-		return ctrl.Result{}, nil
-	}
-
-	err = r.Update(ctx, changed)
-	if apierrors.IsConflict(err) {
-		// Ignore the conflict, because the conflicting write triggers another reconcile.
-		return ctrl.Result{}, nil
-	}
-
-	return ctrl.Result{}, client.IgnoreNotFound(err)
+func (f objectFunc[T]) Reconcile(ctx context.Context, object T) (ctrl.Result, error) {
+	return f(ctx, object)
 }
 
-// authority returns the CA from a Certificate's issued Secret.
-func (r *injector) authority(ctx context.Context, certificate client.ObjectKey) ([]byte, error) {
-	secrets := &corev1.SecretList{}
-	if err := r.List(ctx, secrets, client.InNamespace(certificate.Namespace)); err != nil {
+// issuedCA returns the CA from a Certificate's Secret.
+func issuedCA(ctx context.Context, c client.Client, key client.ObjectKey) ([]byte, error) {
+	certificate, secret := newObject(certificateGVK), &corev1.Secret{}
+	if err := c.Get(ctx, key, certificate); err != nil {
 		return nil, err
 	}
 
-	for _, secret := range secrets.Items {
-		if secret.Annotations[certificateNameAnnotation] == certificate.Name {
-			return bytes.Clone(secret.Data["ca.crt"]), nil
-		}
-	}
+	err := c.Get(ctx, secretOf(certificate), secret)
 
-	return nil, nil
+	return secret.Data[caKey], err
 }

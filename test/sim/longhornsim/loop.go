@@ -4,7 +4,6 @@ package longhornsim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -21,13 +20,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
+	"github.com/maesh-dev/ichor/test/framework/graceful"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
 // loop reconciles whenever something changes.
 type loop struct {
-	cancel context.CancelFunc
-	ended  chan error
+	stop func() error
 	// news signals changes in the simulated machines, which cause no watch event.
 	news chan event.GenericEvent
 }
@@ -39,9 +38,6 @@ func (l *loop) trigger() {
 	default:
 	}
 }
-
-// syncTimeout bounds the wait for the caches.
-const syncTimeout = time.Minute
 
 // startLoop starts a manager with a single controller, because a change can affect any object.
 func (s *Sim) startLoop(ctx context.Context) (*loop, error) {
@@ -66,34 +62,16 @@ func (s *Sim) startLoop(ctx context.Context) (*loop, error) {
 		b = b.Watches(object, everything)
 	}
 
-	l := &loop{ended: make(chan error, 1), news: make(chan event.GenericEvent, 1)}
+	l := &loop{news: make(chan event.GenericEvent, 1)}
 	if err := b.WatchesRawSource(source.Channel(l.news, everything)).Complete(reconcile.Func(s.reconcile)); err != nil {
 		return nil, err
 	}
 
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	l.cancel = cancel
-
-	go func() { l.ended <- mgr.Start(ctx) }()
-
-	synced, stop := context.WithTimeout(ctx, syncTimeout)
-	defer stop()
-
-	if !mgr.GetCache().WaitForCacheSync(synced) {
-		return nil, errors.Join(errors.New("the cache of the simulated Longhorn does not fill"), l.stop())
+	if l.stop, err = graceful.Start(ctx, mgr, false); err != nil {
+		return nil, fmt.Errorf("start the simulated Longhorn: %w", err)
 	}
 
 	return l, nil
-}
-
-func (l *loop) stop() error {
-	l.cancel()
-
-	if err := <-l.ended; err != nil {
-		return fmt.Errorf("the simulated Longhorn: %w", err)
-	}
-
-	return nil
 }
 
 // reconcile runs the simulation once, and requeues for its next timed event. With a fake clock, timed events run only in Advance.

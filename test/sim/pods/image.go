@@ -16,9 +16,6 @@ type Image struct {
 	// empty if the manager has no such flag.
 	LeaseNamespaceFlag string
 
-	// Args are appended to the container's arguments.
-	Args []string
-
 	// ExclusivePorts are fixed ports that the manager always binds. The Pod waits until no other test process on this host uses them, as it
 	// would for host ports.
 	ExclusivePorts []int

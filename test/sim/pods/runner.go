@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -18,10 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
-)
 
-// syncTimeout bounds the wait for the cache, generously enough for a busy host.
-const syncTimeout = time.Minute
+	"github.com/maesh-dev/ichor/test/framework/graceful"
+)
 
 // nodeName is the node that all Pods are bound to. No such Node exists.
 const nodeName = "test-world"
@@ -45,10 +43,9 @@ type Options struct {
 // Runner runs Pods.
 type Runner struct {
 	client.Client
-	options   Options
-	clientset *kubernetes.Clientset
-	cancel    context.CancelFunc
-	ended     chan error
+	options     Options
+	clientset   *kubernetes.Clientset
+	stopManager func() error
 
 	mu   sync.Mutex
 	pods map[types.UID]*pod
@@ -69,11 +66,7 @@ func Start(ctx context.Context, options Options) (*Runner, error) {
 		return nil, fmt.Errorf("pods: %w", err)
 	}
 
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	r := &Runner{
-		Client: mgr.GetClient(), options: options, clientset: clientset, cancel: cancel,
-		ended: make(chan error, 1), pods: map[types.UID]*pod{},
-	}
+	r := &Runner{Client: mgr.GetClient(), options: options, clientset: clientset, pods: map[types.UID]*pod{}}
 
 	err = ctrl.NewControllerManagedBy(mgr).
 		Named("kubelet").
@@ -81,27 +74,16 @@ func Start(ctx context.Context, options Options) (*Runner, error) {
 		WithOptions(controller.Options{MaxConcurrentReconciles: 4, SkipNameValidation: new(true)}).
 		Complete(r)
 	if err != nil {
-		cancel()
-
 		return nil, fmt.Errorf("pods: %w", err)
 	}
 
 	// Start the Service informer now, because Services are also read from the cache.
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Service{}); err != nil {
-		cancel()
-
 		return nil, fmt.Errorf("pods: %w", err)
 	}
 
-	go func() { r.ended <- mgr.Start(ctx) }()
-
-	synced, stopWaiting := context.WithTimeout(ctx, syncTimeout)
-	defer stopWaiting()
-
-	if !mgr.GetCache().WaitForCacheSync(synced) {
-		cancel()
-
-		return nil, fmt.Errorf("pods: the cache does not fill: %w", <-r.ended)
+	if r.stopManager, err = graceful.Start(ctx, mgr, false); err != nil {
+		return nil, fmt.Errorf("pods: %w", err)
 	}
 
 	return r, nil
@@ -109,8 +91,7 @@ func Start(ctx context.Context, options Options) (*Runner, error) {
 
 // Stop stops all processes, and leaves the Pods unchanged.
 func (r *Runner) Stop() error {
-	r.cancel()
-	errs := []error{<-r.ended}
+	errs := []error{r.stopManager()}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()

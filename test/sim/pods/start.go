@@ -132,7 +132,7 @@ func (p *pod) arguments(image Image, object *corev1.Pod, container *corev1.Conta
 		}
 	}
 
-	return append(arguments, image.Args...)
+	return arguments
 }
 
 // environment returns the container's environment.

@@ -43,7 +43,6 @@ func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 	}{
 		"a lease with a flag":    {image: Image{LeaseNamespaceFlag: "--lease-in"}, want: append(moved[:6:6], "--lease-in=system")},
 		"a lease without a flag": {want: append(moved[:6:6], "--leader-elect=false")},
-		"more arguments":         {image: Image{LeaseNamespaceFlag: "--n", Args: []string{"--v=4"}}, want: append(moved[:6:6], "--n=system", "--v=4")},
 		"nothing to move": {
 			change: func(c *corev1.Container) { c.Args, c.Ports, c.VolumeMounts = []string{"--x"}, nil, nil },
 			want:   []string{"--x"},

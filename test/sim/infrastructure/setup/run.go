@@ -32,6 +32,9 @@ import (
 // managerName is the manager's name in user agents, events and leases.
 const managerName = "ichor-infrastructure-sim-manager"
 
+// concurrentMachines is how many SimMachines are reconciled at once.
+const concurrentMachines = 20
+
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
@@ -86,10 +89,6 @@ func NewScheme() *runtime.Scheme {
 // NewManager returns an unstarted manager with all reconcilers, and its machines, which stop with it unless the options supply them. Each
 // change function may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, *machines.Farm, error) {
-	if err := options.Validate(); err != nil {
-		return nil, nil, err
-	}
-
 	_, diagnostics, err := flags.GetManagerOptions(options.Diagnostics)
 	if err != nil {
 		return nil, nil, fmt.Errorf("diagnostics flags: %w", err)
@@ -103,9 +102,6 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 		HealthProbeBindAddress:        options.HealthAddress,
 		Metrics:                       *diagnostics,
 		Cache:                         cache.Options{DefaultTransform: cache.TransformStripManagedFields()},
-	}
-	if options.Namespace != "" {
-		managerOptions.Cache.DefaultNamespaces = map[string]cache.Config{options.Namespace: {}}
 	}
 
 	for _, each := range change {
@@ -132,8 +128,7 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) (*machines.Farm, error) {
 	farm := options.Farm
 	if farm == nil {
-		settings := options.Machines
-		settings.Full, settings.Kubernetes = options.Fidelity == FidelityFull, options.Fidelity == FidelityInMemory
+		settings := machines.Options{Full: true, Dir: options.DataDir}
 		if settings.Dir == noDirectory {
 			settings.Dir = ""
 		}
@@ -146,21 +141,21 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) (*m
 		}
 	}
 
-	clusters := &simcluster.Reconciler{Client: mgr.GetClient(), Farm: farm, WatchFilter: options.WatchFilter}
+	clusters := &simcluster.Reconciler{Client: mgr.GetClient(), Farm: farm}
 	if err := clusters.SetupWithManager(ctx, mgr, controller.Options{}); err != nil {
 		return nil, err
 	}
 
 	pools := &simmachinepool.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm, WatchFilter: options.WatchFilter,
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm,
 	}
 	if err := pools.SetupWithManager(ctx, mgr, controller.Options{}); err != nil {
 		return nil, err
 	}
 
 	reconciler := &simmachine.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm, WatchFilter: options.WatchFilter,
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm,
 	}
 
-	return farm, reconciler.SetupWithManager(mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
+	return farm, reconciler.SetupWithManager(mgr, controller.Options{MaxConcurrentReconciles: concurrentMachines})
 }

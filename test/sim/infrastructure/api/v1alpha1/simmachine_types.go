@@ -172,18 +172,6 @@ type Faults struct {
 	// +optional
 	EtcdNeverCatchesUp bool `json:"etcdNeverCatchesUp,omitempty"`
 
-	// pullFails is the message with which pulling an image fails.
-	// +optional
-	// +kubebuilder:validation:MinLength=1
-	// +kubebuilder:validation:MaxLength=512
-	PullFails string `json:"pullFails,omitempty"`
-
-	// installExitCode is the installer's exit code.
-	// +optional
-	// +kubebuilder:validation:Minimum=0
-	// +kubebuilder:validation:Maximum=255
-	InstallExitCode int32 `json:"installExitCode,omitempty"`
-
 	// bootFails is the suffix of an image reference that fails to boot, for example :v1.14.1.
 	// +optional
 	// +kubebuilder:validation:MinLength=1

@@ -28,7 +28,6 @@ spec:
         - "--leader-elect"
         - "--diagnostics-address=${CAPI_DIAGNOSTICS_ADDRESS:=:8443}"
         - "--insecure-diagnostics=${CAPI_INSECURE_DIAGNOSTICS:=false}"
-        - "--fidelity=${SIM_FIDELITY:=full}"
         - "--data-dir=${SIM_DATA_DIR:=none}"
         ports:
         - containerPort: 9440

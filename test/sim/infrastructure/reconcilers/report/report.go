@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package report writes the status of the provider's objects. It is not pure.
+// Package report has the steps that all reconcilers of the provider share: pausing, finalizers and writing the status. It is not pure.
 package report
 
 import (
@@ -8,17 +8,22 @@ import (
 	"errors"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kerrors "k8s.io/apimachinery/pkg/util/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/cluster-api/util/finalizers"
 	"sigs.k8s.io/cluster-api/util/patch"
+	"sigs.k8s.io/cluster-api/util/paused"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// Patch writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache
+// write writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache
 // still shows such an object briefly after its last finalizer is removed.
-func Patch(ctx context.Context, helper *patch.Helper, object client.Object) error {
+func write(ctx context.Context, helper *patch.Helper, object client.Object) error {
 	err := helper.Patch(ctx, object, patch.WithOwnedConditions{Conditions: []string{infrav1.ReadyCondition, clusterv1.PausedCondition}})
 	if err == nil || object.GetDeletionTimestamp().IsZero() {
 		return err
@@ -29,4 +34,38 @@ func Patch(ctx context.Context, helper *patch.Helper, object client.Object) erro
 	}
 
 	return kerrors.FilterOut(err, apierrors.IsNotFound)
+}
+
+// Reconcile calls maintain, or remove if the object is being deleted, and then writes the object's changes. It calls neither while the
+// object is paused or still lacks its finalizer.
+func Reconcile(
+	ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object paused.ConditionSetter, finalizer string, maintain, remove func() (ctrl.Result, error),
+) (ctrl.Result, error) {
+	if stop, changed, err := paused.EnsurePausedCondition(ctx, c, cluster, object); err != nil || stop || changed {
+		return ctrl.Result{}, err
+	}
+
+	step := remove
+
+	if object.GetDeletionTimestamp().IsZero() {
+		step = maintain
+
+		if added, err := finalizers.EnsureFinalizer(ctx, c, object, finalizer); err != nil || added {
+			return ctrl.Result{}, err
+		}
+	}
+
+	helper, err := patch.NewHelper(object, c)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	result, err := step()
+
+	return result, errors.Join(err, write(ctx, helper, object))
+}
+
+// SetReady sets the Ready condition.
+func SetReady(object conditions.Setter, status metav1.ConditionStatus, reason, message string) {
+	conditions.Set(object, metav1.Condition{Type: infrav1.ReadyCondition, Status: status, Reason: reason, Message: message})
 }

@@ -5,7 +5,6 @@ package simcluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -15,10 +14,6 @@ import (
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/cluster-api/util/finalizers"
-	"sigs.k8s.io/cluster-api/util/patch"
-	"sigs.k8s.io/cluster-api/util/paused"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -41,9 +36,6 @@ import (
 type Reconciler struct {
 	Client client.Client
 	Farm   *machines.Farm
-
-	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
-	WatchFilter string
 }
 
 // SetupWithManager adds the reconciler to a manager.
@@ -53,10 +45,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	err := ctrl.NewControllerManagedBy(mgr).
 		Named("simcluster").
-		For(&infrav1.SimCluster{}, builder.WithPredicates(
-			predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter),
-			predicates.ResourceIsNotExternallyManaged(mgr.GetScheme(), log),
-		)).
+		For(&infrav1.SimCluster{}, builder.WithPredicates(predicates.ResourceIsNotExternallyManaged(mgr.GetScheme(), log))).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(toInfrastructure),
 			builder.WithPredicates(predicates.ClusterPausedTransitions(mgr.GetScheme(), log))).
 		Watches(&infrav1.SimMachine{}, handler.EnqueueRequestsFromMapFunc(r.ofMachine)).
@@ -98,7 +87,7 @@ func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctr
 const retry = time.Second
 
 // Reconcile starts or stops the load balancer.
-func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (_ ctrl.Result, reterr error) {
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	object := &infrav1.SimCluster{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
@@ -119,28 +108,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (_ ctr
 		return ctrl.Result{}, nil
 	}
 
-	if stop, requeue, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, object); err != nil || stop || requeue {
-		return ctrl.Result{}, err
-	}
-
-	if object.DeletionTimestamp.IsZero() {
-		if added, err := finalizers.EnsureFinalizer(ctx, r.Client, object, infrav1.ClusterFinalizer); err != nil || added {
-			return ctrl.Result{}, err
-		}
-	}
-
-	helper, err := patch.NewHelper(object, r.Client)
-	if err != nil {
-		return ctrl.Result{}, err
-	}
-
-	defer func() { reterr = errors.Join(reterr, report.Patch(ctx, helper, object)) }()
-
-	if !object.DeletionTimestamp.IsZero() {
-		return r.delete(ctx, object)
-	}
-
-	return ctrl.Result{}, r.balance(cluster, object)
+	return report.Reconcile(ctx, r.Client, cluster, object, infrav1.ClusterFinalizer,
+		func() (ctrl.Result, error) { return ctrl.Result{}, r.balance(cluster, object) },
+		func() (ctrl.Result, error) { return r.delete(ctx, object) })
 }
 
 func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimCluster) error {
@@ -148,7 +118,7 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 
 	host, port, err := r.Farm.Balance(ClusterOf(cluster, object), wanted.Host, wanted.Port)
 	if err != nil {
-		setReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
+		report.SetReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
 
 		// Return an error to retry, because the address may become free later.
 		return fmt.Errorf("control-plane endpoint: %w", err)
@@ -157,7 +127,7 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 	object.Spec.ControlPlaneEndpoint = infrav1.APIEndpoint{Host: host, Port: port}
 	object.Status.FailureDomains = object.Spec.FailureDomains
 	object.Status.Initialization.Provisioned = new(true)
-	setReady(object, metav1.ConditionTrue, infrav1.ServingReason, "")
+	report.SetReady(object, metav1.ConditionTrue, infrav1.ServingReason, "")
 
 	return nil
 }
@@ -183,12 +153,12 @@ func (r *Reconciler) delete(ctx context.Context, object *infrav1.SimCluster) (ct
 	}
 
 	if count := len(list.Items) + len(pools.Items); count > 0 {
-		setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, fmt.Sprintf("SimMachines and SimMachinePools that are still there: %d", count))
+		report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, fmt.Sprintf("SimMachines and SimMachinePools that are still there: %d", count))
 
 		return ctrl.Result{RequeueAfter: retry}, nil
 	}
 
-	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
+	report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 
 	if err := r.Farm.CloseCluster(key); err != nil {
 		return ctrl.Result{}, err
@@ -241,10 +211,6 @@ func Find(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (mac
 	}
 
 	return ClusterOf(cluster, object), nil
-}
-
-func setReady(object *infrav1.SimCluster, status metav1.ConditionStatus, reason, message string) {
-	conditions.Set(object, metav1.Condition{Type: infrav1.ReadyCondition, Status: status, Reason: reason, Message: message})
 }
 
 // Moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if the paused

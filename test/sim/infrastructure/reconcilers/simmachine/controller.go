@@ -14,10 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/cluster-api/util/finalizers"
-	"sigs.k8s.io/cluster-api/util/patch"
-	"sigs.k8s.io/cluster-api/util/paused"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -47,9 +43,6 @@ type Reconciler struct {
 	// APIReader reads Secrets, which no cache should hold.
 	APIReader client.Reader
 	Farm      *machines.Farm
-
-	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
-	WatchFilter string
 }
 
 // SetupWithManager adds the reconciler to a manager.
@@ -63,7 +56,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 
 	err = ctrl.NewControllerManagedBy(mgr).
 		Named("simmachine").
-		For(&infrav1.SimMachine{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
+		For(&infrav1.SimMachine{}).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(
 			util.MachineToInfrastructureMapFunc(infrav1.GroupVersion.WithKind("SimMachine")))).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(ofCluster),
@@ -78,7 +71,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 }
 
 // Reconcile creates, observes or deletes the machine.
-func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (result ctrl.Result, reterr error) {
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	object := &infrav1.SimMachine{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
@@ -97,28 +90,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 		return ctrl.Result{}, nil // Cluster API does not own it yet
 	}
 
-	if stop, changed, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, object); err != nil || stop || changed {
-		return ctrl.Result{}, err
-	}
-
-	if object.DeletionTimestamp.IsZero() {
-		if added, err := finalizers.EnsureFinalizer(ctx, r.Client, object, infrav1.MachineFinalizer); err != nil || added {
-			return ctrl.Result{}, err
-		}
-	}
-
-	helper, err := patch.NewHelper(object, r.Client)
-	if err != nil {
-		return ctrl.Result{}, err
-	}
-
-	defer func() { reterr = errors.Join(reterr, report.Patch(ctx, helper, object)) }()
-
-	if !object.DeletionTimestamp.IsZero() {
-		return ctrl.Result{}, r.delete(object)
-	}
-
-	return r.reconcile(ctx, cluster, machine, object)
+	return report.Reconcile(ctx, r.Client, cluster, object, infrav1.MachineFinalizer,
+		func() (ctrl.Result, error) { return r.reconcile(ctx, cluster, machine, object) },
+		func() (ctrl.Result, error) { return ctrl.Result{}, r.delete(object) })
 }
 
 // owners returns the object's Machine and Cluster, or nil.
@@ -129,18 +103,16 @@ func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachine) (*c
 	}
 
 	cluster, err := util.GetClusterFromMetadata(ctx, r.Client, object.ObjectMeta)
-	if err != nil && !errors.Is(err, util.ErrNoCluster) && !isNotFound(err) {
+	if err != nil && !errors.Is(err, util.ErrNoCluster) && !apierrors.IsNotFound(err) {
 		return nil, nil, fmt.Errorf("cluster of SimMachine: %w", err)
 	}
 
 	return machine, cluster, nil
 }
 
-func isNotFound(err error) bool { return apierrors.IsNotFound(err) }
-
 // delete powers the machine off and wipes it. A machine that is already gone is not an error.
 func (r *Reconciler) delete(object *infrav1.SimMachine) error {
-	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
+	report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 
 	if err := r.Farm.Destroy(idOf(object)); err != nil {
 		return err
@@ -149,8 +121,4 @@ func (r *Reconciler) delete(object *infrav1.SimMachine) error {
 	controllerutil.RemoveFinalizer(object, infrav1.MachineFinalizer)
 
 	return nil
-}
-
-func setReady(object *infrav1.SimMachine, status metav1.ConditionStatus, reason, message string) {
-	conditions.Set(object, metav1.Condition{Type: infrav1.ReadyCondition, Status: status, Reason: reason, Message: message})
 }

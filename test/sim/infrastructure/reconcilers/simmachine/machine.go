@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/bootstrapdata"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/nodespec"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -39,7 +40,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 		// Restore the machine if an earlier process kept it. Report an error here only if no machine was returned: a restored machine that
 		// fails to boot still exists, and reports that failure itself.
 		if machine, err = r.Farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
-			setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
+			report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 
 			return ctrl.Result{RequeueAfter: pollInterval}, nil
 		}
@@ -48,7 +49,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	// The provider ID is written once the machine has booted. A lost machine is never recreated: its disk would be empty, and controllers
 	// that rely on its etcd member or volumes must learn of the loss.
 	if machine == nil && object.Spec.ProviderID != "" {
-		setReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
+		report.SetReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
 			"the machine and all that it held are gone, as when a provider that keeps its machines in memory (no --data-dir) has been restarted; "+
 				"delete the Machine, to have another one")
 
@@ -58,7 +59,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	if machine == nil || !machine.Provisioned() {
 		config, missing, err := bootstrapdata.Read(ctx, r.APIReader, cluster, owner.Namespace, owner.Spec.Bootstrap)
 		if config == nil {
-			setReady(object, metav1.ConditionFalse, missing.Reason, missing.Message)
+			report.SetReady(object, metav1.ConditionFalse, missing.Reason, missing.Message)
 
 			return ctrl.Result{}, err
 		}
@@ -70,7 +71,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			}
 
 			if machine, err = r.Farm.Make(of, nodespec.Options(object.Name, idOf(object), object.Spec)); err != nil {
-				setReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
+				report.SetReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
 
 				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
@@ -79,7 +80,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 		machine.SetFaults(nodespec.Faults(object.Spec.Faults))
 
 		if object.Spec.Power == infrav1.PowerOff {
-			setReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "spec.power is Off: the machine has never been on")
+			report.SetReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "spec.power is Off: the machine has never been on")
 
 			return ctrl.Result{}, nil
 		}
@@ -108,11 +109,11 @@ func (r *Reconciler) notProvisioned(object *infrav1.SimMachine, machine *machine
 
 	switch {
 	case errors.Is(err, machines.ErrRefused):
-		setReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
+		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
 	case machine.Node.BootError() != nil:
-		setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
+		report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 	default:
-		setReady(object, metav1.ConditionFalse, infrav1.ConfigNotAppliedReason, err.Error())
+		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigNotAppliedReason, err.Error())
 	}
 
 	return ctrl.Result{RequeueAfter: pollInterval}, nil
@@ -137,15 +138,15 @@ func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, obje
 
 	switch {
 	case !node.On():
-		setReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "")
+		report.SetReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "")
 	case node.BootError() != nil:
-		setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, node.BootError().Error())
+		report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, node.BootError().Error())
 	case maintenance && refusal != nil:
-		setReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
+		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
 	case node.Failure() != nil:
-		setReady(object, metav1.ConditionFalse, infrav1.ComponentFailedReason, node.Failure().Error())
+		report.SetReady(object, metav1.ConditionFalse, infrav1.ComponentFailedReason, node.Failure().Error())
 	default:
-		setReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
+		report.SetReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
 	}
 }
 

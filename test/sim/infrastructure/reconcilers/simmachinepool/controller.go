@@ -13,10 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/cluster-api/util/finalizers"
-	"sigs.k8s.io/cluster-api/util/patch"
-	"sigs.k8s.io/cluster-api/util/paused"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -46,9 +42,6 @@ type Reconciler struct {
 	// APIReader reads Secrets, which no cache should hold.
 	APIReader client.Reader
 	Farm      *machines.Farm
-
-	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
-	WatchFilter string
 }
 
 // SetupWithManager adds the reconciler to a manager.
@@ -62,7 +55,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	err = ctrl.NewControllerManagedBy(mgr).
 		Named("simmachinepool").
-		For(&infrav1.SimMachinePool{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
+		For(&infrav1.SimMachinePool{}).
 		Watches(&clusterv1.MachinePool{}, handler.EnqueueRequestsFromMapFunc(
 			util.MachinePoolToInfrastructureMapFunc(ctx, infrav1.GroupVersion.WithKind("SimMachinePool")))).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(ofCluster),
@@ -77,7 +70,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 }
 
 // Reconcile scales the pool to the desired replicas, or deletes it.
-func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (result ctrl.Result, reterr error) {
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	object := &infrav1.SimMachinePool{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
@@ -96,28 +89,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 		return ctrl.Result{}, nil // Cluster API does not own it yet
 	}
 
-	if stop, changed, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, object); err != nil || stop || changed {
-		return ctrl.Result{}, err
-	}
-
-	if object.DeletionTimestamp.IsZero() {
-		if added, err := finalizers.EnsureFinalizer(ctx, r.Client, object, infrav1.MachinePoolFinalizer); err != nil || added {
-			return ctrl.Result{}, err
-		}
-	}
-
-	helper, err := patch.NewHelper(object, r.Client)
-	if err != nil {
-		return ctrl.Result{}, err
-	}
-
-	defer func() { reterr = errors.Join(reterr, report.Patch(ctx, helper, object)) }()
-
-	if !object.DeletionTimestamp.IsZero() {
-		return ctrl.Result{}, r.delete(object)
-	}
-
-	return r.reconcile(ctx, cluster, pool, object)
+	return report.Reconcile(ctx, r.Client, cluster, object, infrav1.MachinePoolFinalizer,
+		func() (ctrl.Result, error) { return r.reconcile(ctx, cluster, pool, object) },
+		func() (ctrl.Result, error) { return ctrl.Result{}, r.delete(object) })
 }
 
 // owners returns the object's MachinePool and Cluster, or nil.
@@ -137,7 +111,7 @@ func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachinePool)
 
 // delete destroys all machines.
 func (r *Reconciler) delete(object *infrav1.SimMachinePool) error {
-	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
+	report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 
 	for _, instance := range r.instances(object) {
 		if err := r.Farm.Destroy(instance.id); err != nil {
@@ -148,8 +122,4 @@ func (r *Reconciler) delete(object *infrav1.SimMachinePool) error {
 	controllerutil.RemoveFinalizer(object, infrav1.MachinePoolFinalizer)
 
 	return nil
-}
-
-func setReady(object *infrav1.SimMachinePool, status metav1.ConditionStatus, reason, message string) {
-	conditions.Set(object, metav1.Condition{Type: infrav1.ReadyCondition, Status: status, Reason: reason, Message: message})
 }

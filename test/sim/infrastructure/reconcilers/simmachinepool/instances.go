@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/bootstrapdata"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/nodespec"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -59,7 +60,7 @@ func (r *Reconciler) instances(object *infrav1.SimMachinePool) []instance {
 func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, pool *clusterv1.MachinePool, object *infrav1.SimMachinePool) (ctrl.Result, error) {
 	config, missing, err := bootstrapdata.Read(ctx, r.APIReader, cluster, pool.Namespace, pool.Spec.Template.Spec.Bootstrap)
 	if config == nil {
-		setReady(object, metav1.ConditionFalse, missing.Reason, missing.Message)
+		report.SetReady(object, metav1.ConditionFalse, missing.Reason, missing.Message)
 
 		return ctrl.Result{}, err
 	}
@@ -84,7 +85,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 		for len(all) < wanted {
 			made, err := r.make(of, object)
 			if err != nil {
-				setReady(object, metav1.ConditionFalse, infrav1.InvalidSpecReason, err.Error())
+				report.SetReady(object, metav1.ConditionFalse, infrav1.InvalidSpecReason, err.Error())
 
 				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
@@ -136,10 +137,10 @@ func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, al
 	object.Status.Initialization.Provisioned = new(true)
 
 	if len(stopped) > 0 {
-		setReady(object, metav1.ConditionFalse, infrav1.MachinesNotRunningReason, "machines that do not run: "+strings.Join(stopped, ", "))
+		report.SetReady(object, metav1.ConditionFalse, infrav1.MachinesNotRunningReason, "machines that do not run: "+strings.Join(stopped, ", "))
 
 		return
 	}
 
-	setReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
+	report.SetReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
 }

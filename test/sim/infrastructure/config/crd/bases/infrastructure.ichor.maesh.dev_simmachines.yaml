@@ -114,12 +114,6 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
-                  installExitCode:
-                    description: installExitCode is the installer's exit code.
-                    format: int32
-                    maximum: 255
-                    minimum: 0
-                    type: integer
                   leaveFails:
                     description: leaveFails is the message with which leaving the
                       etcd cluster fails.
@@ -140,12 +134,6 @@ spec:
                     description: nodeNotReady makes the kubelet report its Node as
                       not ready, as without a network plugin.
                     type: boolean
-                  pullFails:
-                    description: pullFails is the message with which pulling an image
-                      fails.
-                    maxLength: 512
-                    minLength: 1
-                    type: string
                   serviceWaits:
                     description: serviceWaits names an extension whose service waits
                       forever for missing hardware, for example qemu-guest-agent.
