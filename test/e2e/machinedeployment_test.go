@@ -15,10 +15,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 )
 
-func TestMachineDeploymentScalesAndIsDeletedCompletely(t *testing.T) {
-	w := newWorld(t)
+func scalesAndDeletes(t *testing.T, home *clusterctl.World) {
+	w := newWorld(t, home)
 
 	w.create(infra.cluster(w)...)
 	w.initialized()

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -27,11 +28,12 @@ func simCluster(*world) []builder.Builder {
 // simProvider is the namespace of the simulated infrastructure provider.
 const simProvider = "ichor-infrastructure-sim-system"
 
-// After the sim provider crashes, its machines reboot with their etcd data, as after a power failure.
-func TestMachinesRebootAfterTheirProviderCrashes(t *testing.T) {
+// rebootsMachines crashes the sim provider. Its machines reboot with their etcd data, as after a power failure. Without -long, talossim's
+// TestMachinesKeepTheirStateAcrossASimulatorRestart covers that.
+func rebootsMachines(t *testing.T, home *clusterctl.World) {
 	tier.OnlyLong(t)
 
-	w := newWorld(t)
+	w := newWorld(t, home)
 	w.create(simCluster(w)...)
 	w.initialized()
 	w.scale(1)

@@ -5,7 +5,6 @@ package e2e
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -16,6 +15,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2/textlogger"
@@ -63,65 +63,47 @@ const waitTimeout = 8 * time.Minute
 
 var machines = flag.Int("machines", 10, "number of Machines that a MachineDeployment scales up to, at least 10")
 
-// home is the management cluster of this package.
-var home *clusterctl.World
+// startWorld starts an empty management cluster, with two versions of Ichor in its repository.
+func startWorld(t *testing.T) *clusterctl.World {
+	t.Helper()
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-
-	code, err := run(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = 1
-	}
-
-	os.Exit(code)
-}
-
-func run(m *testing.M) (code int, err error) {
-	ctx := context.Background()
+	g := NewWithT(t)
 	ctrllog.SetLogger(textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(os.Stderr))))
 
-	var known bool
-
 	name := cmp.Or(os.Getenv(infraVariable), "capd")
-	if infra, known = infrastructures[name]; !known {
-		return 1, fmt.Errorf("%s=%s: the infrastructure provider must be one of %s", infraVariable, name, slices.Sorted(maps.Keys(infrastructures)))
-	}
+	g.Expect(slices.Collect(maps.Keys(infrastructures))).To(ContainElement(name), infraVariable)
+	g.Expect(*machines).To(BeNumerically(">=", 10), "-machines")
 
-	if *machines < 10 {
-		return 1, fmt.Errorf("-machines %d: at least 10", *machines)
-	}
+	infra = infrastructures[name]
+	infra.options.Earlier, infra.options.FastRetry = true, !tier.Long()
 
-	// Create the directory in which the sim infrastructure provider stores the state of its machines.
+	// The sim infrastructure provider stores the state of its machines there.
 	dir, err := scratch.Dir("e2e")
-	if err != nil {
-		return 1, err
+	g.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() { g.Expect(scratch.Remove(dir)).To(Succeed()) })
+	t.Setenv("SIM_DATA_DIR", dir)
+
+	w, err := clusterctl.Start(t.Context(), infra.options)
+	g.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() {
+		if t.Failed() {
+			g.Expect(w.ShowLogs(os.Stderr)).To(Succeed())
+		}
+
+		g.Expect(w.Stop()).To(Succeed())
+	})
+
+	return w
+}
+
+// infrastructureManagers maps the infrastructure providers to install to the names of their Deployments.
+func infrastructureManagers() map[string]string {
+	managers := map[string]string{sim: "ichor-infrastructure-sim-controller-manager", "ichor": "ichor-infrastructure-controller-manager"}
+	if infra.options.CAPD {
+		managers[infra.provider] = "capd-controller-manager"
 	}
 
-	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
-
-	if err := os.Setenv("SIM_DATA_DIR", dir); err != nil {
-		return 1, err
-	}
-
-	infra.options.FastRetry = !tier.Long()
-	if home, err = clusterctl.Start(ctx, infra.options); err != nil {
-		return 1, err
-	}
-
-	defer func() { err = errors.Join(err, home.Stop()) }()
-
-	installed := []string{infra.provider}
-	if infra.provider != sim && tier.Long() {
-		installed = append(installed, sim)
-	}
-
-	if err := home.Init(ctx, installed...); err != nil {
-		return 1, err
-	}
-
-	return m.Run(), nil
+	return managers
 }
 
 // world is a test environment: one namespace of the management cluster.
@@ -133,7 +115,7 @@ type world struct {
 	namespace string
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T, home *clusterctl.World) *world {
 	t.Helper()
 
 	w := &world{WithT: NewWithT(t), World: home, t: t}
@@ -149,8 +131,8 @@ func newWorld(t *testing.T) *world {
 	w.namespace = namespace.Name
 
 	t.Cleanup(func() {
-		if t.Failed() {
-			w.Expect(w.ShowLogs(os.Stderr)).To(Succeed())
+		if !t.Failed() {
+			w.clear(namespace)
 		}
 	})
 
@@ -180,4 +162,14 @@ func (w *world) scale(replicas int) {
 	deployment.Namespace, deployment.Name = w.namespace, "workers"
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
 	w.Expect(w.Client().Patch(w.t.Context(), deployment, patch)).To(Succeed())
+}
+
+// clear deletes the Cluster and then its namespace, because clusterctl deletes no provider whose objects still exist.
+func (w *world) clear(namespace *corev1.Namespace) {
+	ctx := context.WithoutCancel(w.t.Context())
+
+	for _, object := range []client.Object{&clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "c"}}, namespace} {
+		w.Expect(client.IgnoreNotFound(w.admin.Delete(ctx, object))).To(Succeed())
+		w.Eventually(func() error { return w.admin.Get(ctx, client.ObjectKeyFromObject(object), object) }).Should(Satisfy(apierrors.IsNotFound))
+	}
 }

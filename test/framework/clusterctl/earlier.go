@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
@@ -18,15 +17,15 @@ import (
 
 // Settings that exist only in the simulated earlier release, so that upgrade tests can check their removal.
 const (
-	// earlierRole is the name of a Role that only the earlier release has.
-	earlierRole = "earlier-role"
+	// EarlierRole is the name of a Role that only the earlier release has.
+	EarlierRole = "earlier-role"
 
-	// earlierArgument is a manager flag that only the earlier release has.
-	earlierArgument = "--sync-period=11m"
+	// EarlierArgument is a manager flag that only the earlier release has.
+	EarlierArgument = "--sync-period=11m"
 )
 
-// laterFields lists the spec fields missing from the earlier version, by provider and CRD.
-var laterFields = map[string]map[string]string{
+// LaterFields lists the spec fields missing from the earlier version, by provider and CRD.
+var LaterFields = map[string]map[string]string{
 	"bootstrap-ichor":     {"talosconfigpatches.bootstrap.ichor.maesh.dev": "priority"},
 	"control-plane-ichor": {"taloscontrolplanes.controlplane.ichor.maesh.dev": "remediation"},
 }
@@ -55,7 +54,7 @@ func makeEarlier(repository, label, file string) error {
 			err = addArgument(object)
 			changed++
 		case "CustomResourceDefinition":
-			if field, ok := laterFields[label][object.GetName()]; ok {
+			if field, ok := LaterFields[label][object.GetName()]; ok {
 				err = dropField(object, field)
 				changed++
 			}
@@ -66,14 +65,14 @@ func makeEarlier(repository, label, file string) error {
 		}
 	}
 
-	if want := 1 + len(laterFields[label]); changed != want {
+	if want := 1 + len(LaterFields[label]); changed != want {
 		return fmt.Errorf("%s: %d objects could be made those of an earlier version, and not %d", path, changed, want)
 	}
 
 	objects = append(objects, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
 		"metadata": map[string]any{
-			"name": earlierRole, "namespace": namespace, "labels": map[string]any{"cluster.x-k8s.io/provider": label},
+			"name": EarlierRole, "namespace": namespace, "labels": map[string]any{"cluster.x-k8s.io/provider": label},
 		},
 	}})
 
@@ -123,7 +122,7 @@ func addArgument(deployment *unstructured.Unstructured) error {
 		return err
 	}
 
-	if err := unstructured.SetNestedStringSlice(container, append(arguments, earlierArgument), "args"); err != nil {
+	if err := unstructured.SetNestedStringSlice(container, append(arguments, EarlierArgument), "args"); err != nil {
 		return err
 	}
 
@@ -150,11 +149,4 @@ func dropField(definition *unstructured.Unstructured, field string) error {
 	unstructured.RemoveNestedField(version, path...)
 
 	return unstructured.SetNestedSlice(definition.Object, versions, "spec", "versions")
-}
-
-// hasField reports whether a CRD's spec has the field.
-func hasField(definition *apiextensionsv1.CustomResourceDefinition, field string) bool {
-	_, found := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"].Properties[field]
-
-	return found
 }

@@ -28,8 +28,8 @@ const (
 	Version        = harness.ProviderVersion
 )
 
-// registry is a placeholder image registry.
-const registry = "registry.example.com/ichor"
+// Registry is a placeholder image registry.
+const Registry = "registry.example.com/ichor"
 
 // Options selects what is installable in addition to the core provider and Ichor.
 type Options struct {
@@ -136,7 +136,7 @@ func (w *World) addIchor(ctx context.Context, options Options) ([]release.Entry,
 
 	// Write the versions from oldest to newest, because each write replaces the repository's list of providers.
 	for _, version := range slices.Sorted(maps.Keys(checkouts)) {
-		if err := release.WriteRepository(ctx, release.Options{Root: checkouts[version], Version: version, Registry: registry, Output: w.Repository()}); err != nil {
+		if err := release.WriteRepository(ctx, release.Options{Root: checkouts[version], Version: version, Registry: Registry, Output: w.Repository()}); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package clusterctl
+package e2e
 
 import (
 	"fmt"
@@ -10,32 +10,15 @@ import (
 	. "github.com/onsi/gomega"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestInfrastructureProviderInstallsAndInspectsAHost(t *testing.T) {
-	tier.OnlyLong(t)
-
+// inspectsAHost checks Ichor's own infrastructure provider and its cluster template.
+func inspectsAHost(t *testing.T, w *clusterctl.World) {
 	g, ctx := NewWithT(t), t.Context()
-
-	w, err := Start(ctx, Options{})
+	node, err := talossim.ForTest(t, talossim.Options{}).Start(ctx, talossim.NodeOptions{Name: "h", Blank: true}, nil)
 	g.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() {
-		if t.Failed() {
-			g.Expect(w.ShowLogs(t.Output())).To(Succeed())
-		}
-
-		g.Expect(w.Stop()).To(Succeed())
-	})
-
-	machines, err := talossim.New(talossim.Options{})
-	g.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() { g.Expect(machines.Close()).To(Succeed()) })
-
-	node, err := machines.Start(ctx, talossim.NodeOptions{Name: "h", Blank: true}, nil)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(w.Init(ctx, "ichor")).To(Succeed())
 
 	host := decode(t, fmt.Sprintf(`{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost,
 	  metadata: {name: h, namespace: default}, spec: {address: %s}}`, node.Address()))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package clusterctl
+package e2e
 
 import (
 	"cmp"
@@ -14,11 +14,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 )
 
 // generatesClusters generates cluster manifests from the templates with clusterctl, and checks that the API server and webhooks accept
 // them.
-func generatesClusters(t *testing.T, w *World, _ *subject) {
+func generatesClusters(t *testing.T, w *clusterctl.World) {
 	for flavor, kinds := range map[string]map[string]int{
 		"": {
 			"Cluster": 1, "SimCluster": 1, "TalosClusterConfig": 1, "TalosControlPlane": 1, "MachineDeployment": 1, "TalosConfigTemplate": 1, "SimMachineTemplate": 2,
@@ -33,7 +34,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 			g := NewWithT(t)
 
 			arguments := []string{
-				"cluster", "generated", "--infrastructure", "sim:" + Version, "--target-namespace", "default",
+				"cluster", "generated", "--infrastructure", "sim:" + clusterctl.Version, "--target-namespace", "default",
 				"--kubernetes-version", "v1.36.1", "--control-plane-machine-count", "3", "--worker-machine-count", "2",
 			}
 			if flavor != "" {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package clusterctl
+package e2e
 
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,24 +22,19 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
-	"k8s.io/klog/v2/textlogger"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/maesh-dev/ichor/internal/management"
-	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 )
-
-// waitTimeout is the timeout for every wait, generous enough for a busy host.
-const waitTimeout = 3 * time.Minute
 
 // subject is one of Ichor's providers that clusterctl installs.
 type subject struct {
-	// name is the name of the manager's objects, and label is the provider label. flag and kind identify the provider type to clusterctl.
-	name, label, flag, kind string
-
 	// name is the name prefix of the manager's objects, and label is the value of the provider label on them. flag is the clusterctl flag
 	// for this type of provider, and kind is the type as clusterctl prints it.
+	name, label, flag, kind string
+
+	// definitions is the number of its CRDs.
 	definitions int
 
 	// good is the manifest of an object that the provider's webhook accepts, and bad of one that it rejects. refusal holds parts of the
@@ -79,50 +75,40 @@ func (s *subject) provided() client.MatchingLabels {
 	return client.MatchingLabels{"cluster.x-k8s.io/provider": s.label}
 }
 
-// The real clusterctl installs both providers from release files. They run as their Deployments specify, and their webhooks respond.
-func TestClusterctlInstallsUpgradesAndDeletesTheProviders(t *testing.T) {
-	tier.OnlyLong(t)
+// The real clusterctl installs the providers from release files, and upgrades them. They run as their Deployments specify, manage clusters,
+// and leave nothing behind when they are deleted.
+func TestProvidersWorkFromTheirInstallationToTheirDeletion(t *testing.T) {
+	g, w := NewWithT(t), startWorld(t)
 
-	ctrllog.SetLogger(textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(t.Output()))))
-
-	g := NewWithT(t)
-
-	w, err := Start(t.Context(), Options{Earlier: true})
-	g.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() {
-		if t.Failed() {
-			g.Expect(w.ShowLogs(t.Output())).To(Succeed())
-		}
-
-		g.Expect(w.Stop()).To(Succeed())
-	})
-
-	for _, step := range []struct {
-		name string
-		do   func(*testing.T, *World, *subject)
-		of   []*subject
-	}{
-		{"generate provider", generates, subjects},
-		{"init", installs, subjects},
-		{"webhooks answer", answers, subjects},
-		{"a process that ends is started again", restarts, subjects},
-		{"generate cluster", generatesClusters, subjects[:1]}, // a template needs all providers at once
-		{"upgrade", upgrades, subjects},
-		{"delete", deletes, subjects},
-	} {
-		for _, subject := range step.of {
-			if !t.Run(step.name+": "+subject.label, func(t *testing.T) { step.do(t, w, subject) }) {
-				t.FailNow()
-			}
+	run := func(name string, step func(*testing.T)) {
+		if !t.Run(name, step) {
+			t.FailNow()
 		}
 	}
+	forEachProvider := func(name string, step func(*testing.T, *clusterctl.World, *subject)) {
+		for _, s := range subjects {
+			run(name+": "+s.label, func(t *testing.T) { step(t, w, s) })
+		}
+	}
+
+	forEachProvider("generate provider", generates)
+	g.Expect(w.InitVersion(t.Context(), clusterctl.EarlierVersion, slices.Sorted(maps.Keys(infrastructureManagers()))...)).To(Succeed())
+	forEachProvider("init", installs)
+	forEachProvider("webhooks respond", answers)
+	forEachProvider("a process that ends is started again", restarts)
+	run("generate cluster", func(t *testing.T) { generatesClusters(t, w) })
+	forEachProvider("upgrade", upgrades)
+	run("a TalosHost is inspected", func(t *testing.T) { inspectsAHost(t, w) })
+	run("a MachineDeployment scales and is deleted completely", func(t *testing.T) { scalesAndDeletes(t, w) })
+	run("machines reboot after their provider crashes", func(t *testing.T) { rebootsMachines(t, w) })
+	forEachProvider("delete", deletes)
 }
 
 // generates checks that clusterctl generate prints the provider's components without installing them.
-func generates(t *testing.T, w *World, s *subject) {
+func generates(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 
-	components, err := w.Run(t.Context(), "generate", "provider", s.flag, "ichor:"+Version)
+	components, err := w.Run(t.Context(), "generate", "provider", s.flag, "ichor:"+clusterctl.Version)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	objects, err := management.DecodeYAML([]byte(components))
@@ -136,19 +122,14 @@ func generates(t *testing.T, w *World, s *subject) {
 	g.Expect(kinds).To(And(HaveKeyWithValue("Namespace", 1), HaveKeyWithValue("Deployment", 1), HaveKeyWithValue("CustomResourceDefinition", s.definitions), HaveKeyWithValue("Certificate", 1)))
 	g.Expect(components).NotTo(ContainSubstring("${"), "every variable has a value")
 
-	described, err := w.Run(t.Context(), "generate", "provider", s.flag, "ichor:"+Version, "--describe")
+	described, err := w.Run(t.Context(), "generate", "provider", s.flag, "ichor:"+clusterctl.Version, "--describe")
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(described).To(And(
-		ContainSubstring(registry+"/"+s.image()+":"+Version), ContainSubstring("CAPI_DIAGNOSTICS_ADDRESS"), ContainSubstring(s.namespace())))
+		ContainSubstring(clusterctl.Registry+"/"+s.image()+":"+clusterctl.Version), ContainSubstring("CAPI_DIAGNOSTICS_ADDRESS"), ContainSubstring(s.namespace())))
 }
 
-func installs(t *testing.T, w *World, s *subject) {
+func installs(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
-
-	// One clusterctl init installs all providers, so run it only for the first one. It waits until their Deployments are available.
-	if s == subjects[0] {
-		g.Expect(w.InitVersion(t.Context(), EarlierVersion, "sim")).To(Succeed())
-	}
 
 	// On a busy host, an available manager may briefly miss a probe.
 	g.Eventually(func(g Gomega) {
@@ -162,17 +143,17 @@ func installs(t *testing.T, w *World, s *subject) {
 			g.Expect(deployment.Status.AvailableReplicas).To(BeEquivalentTo(1), deployment.Name)
 		}
 
-		g.Expect(names).To(ConsistOf("capi-controller-manager", subjects[0].deployment(), subjects[1].deployment(), "ichor-infrastructure-sim-controller-manager"))
+		g.Expect(names).To(ConsistOf(slices.AppendSeq([]string{"capi-controller-manager", subjects[0].deployment(), subjects[1].deployment()}, maps.Values(infrastructureManagers()))))
 	}, waitTimeout, time.Second/4).Should(Succeed())
 
 	pod := s.awaitPod(t.Context(), g, w)
 	g.Expect(pod.Status.ContainerStatuses[0]).To(HaveField("RestartCount", BeZero()), "the manager waits for its definitions")
-	s.isVersion(t, g, w, EarlierVersion)
+	s.isVersion(t, g, w, clusterctl.EarlierVersion)
 }
 
 // answers checks that the API server reaches the installed webhooks through their Service, trusting the CA that cert-manager injected, and
 // that they reject an invalid object.
-func answers(t *testing.T, w *World, s *subject) {
+func answers(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 
 	configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{}
@@ -189,7 +170,7 @@ func answers(t *testing.T, w *World, s *subject) {
 	g.Eventually(func() error { return w.Client().Create(t.Context(), decode(t, s.good)) }, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-func (s *subject) refuses(t *testing.T, g Gomega, w *World) {
+func (s *subject) refuses(t *testing.T, g Gomega, w *clusterctl.World) {
 	err := w.Client().Create(t.Context(), decode(t, s.bad))
 	g.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 
@@ -199,7 +180,7 @@ func (s *subject) refuses(t *testing.T, g Gomega, w *World) {
 }
 
 // restarts kills the manager, and checks that its webhooks stop responding and then recover.
-func restarts(t *testing.T, w *World, s *subject) {
+func restarts(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 	before := s.awaitPod(t.Context(), g, w)
 
@@ -213,30 +194,30 @@ func restarts(t *testing.T, w *World, s *subject) {
 	}, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-// upgrades uses clusterctl to upgrade the provider from EarlierVersion to this checkout. It checks that the manager gets its new binary and
+// upgrades uses clusterctl to upgrade the provider from clusterctl.EarlierVersion to this checkout. It checks that the manager gets its new binary and
 // arguments, the CRD gets its new field, obsolete objects are deleted, and the user's objects remain.
-func upgrades(t *testing.T, w *World, s *subject) {
+func upgrades(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
-	field := laterFields[s.label][s.later]
+	field := clusterctl.LaterFields[s.label][s.later]
 
 	g.Expect(hasField(s.definition(t, g, w), field)).To(BeFalse(), field)
-	g.Expect(s.awaitPod(t.Context(), g, w).Spec.Containers[0].Args).To(ContainElement(earlierArgument))
-	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: earlierRole}, &rbacv1.Role{})).To(Succeed())
+	g.Expect(s.awaitPod(t.Context(), g, w).Spec.Containers[0].Args).To(ContainElement(clusterctl.EarlierArgument))
+	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: clusterctl.EarlierRole}, &rbacv1.Role{})).To(Succeed())
 
 	plan, err := w.Run(t.Context(), "upgrade", "plan")
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(strings.Fields(line(plan, s.label))).To(Equal([]string{s.label, s.namespace(), s.kind, EarlierVersion, Version}), plan)
+	g.Expect(strings.Fields(line(plan, s.label))).To(Equal([]string{s.label, s.namespace(), s.kind, clusterctl.EarlierVersion, clusterctl.Version}), plan)
 
-	_, err = w.Run(t.Context(), "upgrade", "apply", s.flag, "ichor:"+Version, "--wait-providers", "--wait-provider-timeout", "600")
+	_, err = w.Run(t.Context(), "upgrade", "apply", s.flag, "ichor:"+clusterctl.Version, "--wait-providers", "--wait-provider-timeout", "600")
 	g.Expect(err).NotTo(HaveOccurred())
 
 	container := s.awaitPod(t.Context(), g, w).Spec.Containers[0]
-	g.Expect(container.Image).To(HaveSuffix(":" + Version))
-	g.Expect(container.Args).NotTo(ContainElement(earlierArgument))
-	s.isVersion(t, g, w, Version)
+	g.Expect(container.Image).To(HaveSuffix(":" + clusterctl.Version))
+	g.Expect(container.Args).NotTo(ContainElement(clusterctl.EarlierArgument))
+	s.isVersion(t, g, w, clusterctl.Version)
 
 	g.Expect(hasField(s.definition(t, g, w), field)).To(BeTrue(), field)
-	g.Expect(apierrors.IsNotFound(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: earlierRole}, &rbacv1.Role{}))).
+	g.Expect(apierrors.IsNotFound(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: clusterctl.EarlierRole}, &rbacv1.Role{}))).
 		To(BeTrue(), "the upgrade deletes obsolete objects")
 
 	good := decode(t, s.good)
@@ -244,7 +225,7 @@ func upgrades(t *testing.T, w *World, s *subject) {
 	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-func (s *subject) definition(t *testing.T, g Gomega, w *World) *apiextensionsv1.CustomResourceDefinition {
+func (s *subject) definition(t *testing.T, g Gomega, w *clusterctl.World) *apiextensionsv1.CustomResourceDefinition {
 	definition := &apiextensionsv1.CustomResourceDefinition{}
 	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Name: s.later}, definition)).To(Succeed())
 
@@ -252,13 +233,13 @@ func (s *subject) definition(t *testing.T, g Gomega, w *World) *apiextensionsv1.
 }
 
 // isVersion checks the version that the running manager reports.
-func (s *subject) isVersion(t *testing.T, g Gomega, w *World, version string) {
+func (s *subject) isVersion(t *testing.T, g Gomega, w *clusterctl.World, version string) {
 	log, err := w.PodLog(client.ObjectKeyFromObject(s.awaitPod(t.Context(), g, w)))
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(log).To(MatchRegexp(`"Starting manager".* version="` + regexp.QuoteMeta(version) + `"`))
 }
 
-func deletes(t *testing.T, w *World, s *subject) {
+func deletes(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 
 	deletion := []string{"delete", s.flag, "ichor", "--include-crd", "--include-namespace"}
@@ -289,7 +270,7 @@ func deletes(t *testing.T, w *World, s *subject) {
 }
 
 // leftovers returns all objects, of any kind, with the provider's label.
-func (s *subject) leftovers(ctx context.Context, g Gomega, w *World) []string {
+func (s *subject) leftovers(ctx context.Context, g Gomega, w *clusterctl.World) []string {
 	d, err := discovery.NewDiscoveryClientForConfig(w.ManagementCluster.Config())
 	g.Expect(err).NotTo(HaveOccurred())
 
@@ -322,7 +303,7 @@ func (s *subject) leftovers(ctx context.Context, g Gomega, w *World) []string {
 }
 
 // runningPod returns the manager's ready Pod.
-func (s *subject) runningPod(ctx context.Context, g Gomega, w *World) *corev1.Pod {
+func (s *subject) runningPod(ctx context.Context, g Gomega, w *clusterctl.World) *corev1.Pod {
 	list := &corev1.PodList{}
 	g.Expect(w.Client().List(ctx, list, client.InNamespace(s.namespace()))).To(Succeed())
 
@@ -334,7 +315,7 @@ func (s *subject) runningPod(ctx context.Context, g Gomega, w *World) *corev1.Po
 }
 
 // awaitPod waits for the running Pod, because one from before an upgrade may still exist.
-func (s *subject) awaitPod(ctx context.Context, g Gomega, w *World) *corev1.Pod {
+func (s *subject) awaitPod(ctx context.Context, g Gomega, w *clusterctl.World) *corev1.Pod {
 	var pod *corev1.Pod
 
 	g.Eventually(func(g Gomega) { pod = s.runningPod(ctx, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
@@ -360,4 +341,11 @@ func line(text, word string) string {
 	}
 
 	return ""
+}
+
+// hasField reports whether a CRD's spec has the field.
+func hasField(definition *apiextensionsv1.CustomResourceDefinition, field string) bool {
+	_, found := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"].Properties[field]
+
+	return found
 }
