@@ -4,9 +4,10 @@ package stress_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,41 +32,35 @@ type rival struct {
 	world  *scale.World
 	name   string
 	random *rand.Rand
+	kills  *atomic.Int32
 }
 
-func (r *rival) run(ctx context.Context, over <-chan struct{}) (kills int, err error) {
+// run ends with the context running. ctx bounds each start.
+func (r *rival) run(ctx, running context.Context) error {
 	webhooks, err := r.world.NewWebhookServer()
 	if err != nil {
-		return 0, err
+		return err
 	}
 
 	options := r.world.ManagerOptions(r.name, webhooks, "--leader-elect=false")
 	options.Unready = true
 
-	for {
+	for running.Err() == nil {
 		process, err := r.world.StartProvider(ctx, options)
 		if err != nil {
-			return kills, err
+			return err
 		}
 
-		life := time.NewTimer(time.Duration(r.random.Int64N(int64(longestLife))))
+		_ = scale.Pause(running, time.Duration(r.random.Int64N(int64(longestLife)))) // The last life is cut short.
 
-		select {
-		case <-life.C:
-		case <-over:
-			life.Stop()
-
-			return kills + 1, process.Kill()
-		case <-ctx.Done():
-			return kills, errors.Join(ctx.Err(), process.Kill())
+		if err := process.Kill(); err != nil {
+			return err
 		}
 
-		if err = process.Kill(); err != nil {
-			return kills, err
-		}
-
-		kills++
+		r.kills.Add(1)
 	}
+
+	return nil
 }
 
 // turnover creates clusters, and creates and deletes machines. Some machines reuse the name of a deleted one.
@@ -78,9 +73,9 @@ type turnover struct {
 }
 
 func (t *turnover) run(ctx context.Context) error {
-	for i := range machines {
-		if i%(machines/clusters) == 0 {
-			if err := t.cluster(ctx, fmt.Sprintf("c%d", i/(machines/clusters))); err != nil {
+	for i := range machines() {
+		if i%(machines()/clusters) == 0 {
+			if err := t.cluster(ctx, fmt.Sprintf("c%d", i/(machines()/clusters))); err != nil {
 				return err
 			}
 		}
@@ -103,27 +98,33 @@ func (t *turnover) run(ctx context.Context) error {
 	return nil
 }
 
+// cluster creates a cluster with one Machine that is never deleted, because secrets are only generated for a cluster with a TalosConfig.
 func (t *turnover) cluster(ctx context.Context, name string) error {
 	if _, err := t.world.NewCluster(ctx, namespace, name); err != nil {
 		return err
 	}
 
-	return t.world.Admin.Create(ctx, scale.ClusterConfig(namespace, name))
+	if err := t.world.Admin.Create(ctx, scale.ClusterConfig(namespace, name)); err != nil {
+		return err
+	}
+
+	return t.world.AddMachine(ctx, namespace, name, name+"-first", true)
 }
 
 // come creates a Machine and its TalosConfig in a random existing cluster.
 func (t *turnover) come(ctx context.Context, i int) error {
-	cluster := fmt.Sprintf("c%d", t.random.IntN(i/(machines/clusters)+1))
+	cluster := fmt.Sprintf("c%d", t.random.IntN(i/(machines()/clusters)+1))
 	name := fmt.Sprintf("%s-m%d", cluster, i)
 
 	if len(t.gone) > 0 && t.random.IntN(3) == 0 {
-		again := t.gone[t.random.IntN(len(t.gone))]
+		chosen := t.random.IntN(len(t.gone))
+		again := t.gone[chosen]
 
 		// Reuse a deleted Machine's name only once its TalosConfig is gone. Its data Secret may still exist.
 		err := t.world.Admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: again}, &bootstrapv1.TalosConfig{})
 		if apierrors.IsNotFound(err) {
 			name, cluster = again, again[:2]
-			t.gone = without(t.gone, again)
+			t.gone = slices.Delete(t.gone, chosen, chosen+1)
 		}
 	}
 
@@ -134,20 +135,9 @@ func (t *turnover) come(ctx context.Context, i int) error {
 
 // goAway deletes a Machine, whether or not it has bootstrap data yet.
 func (t *turnover) goAway(ctx context.Context) error {
-	name := t.alive[t.random.IntN(len(t.alive))]
-	t.alive, t.gone = without(t.alive, name), append(t.gone, name)
+	chosen := t.random.IntN(len(t.alive))
+	name := t.alive[chosen]
+	t.alive, t.gone = slices.Delete(t.alive, chosen, chosen+1), append(t.gone, name)
 
 	return t.world.Admin.Delete(ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}})
-}
-
-func without(names []string, name string) []string {
-	var left []string
-
-	for _, each := range names {
-		if each != name {
-			left = append(left, each)
-		}
-	}
-
-	return left
 }

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
 // handedOver records a data Secret's UID and config hash at the time its name was set on the Machine. The machine boots from that config.
@@ -38,23 +39,15 @@ func newFakeCore(c client.Client) *fakeCore {
 	return &fakeCore{client: c, seen: map[types.UID]handedOver{}}
 }
 
-func (c *fakeCore) run(ctx context.Context, over <-chan struct{}) error {
-	ticker := time.NewTicker(100 * time.Millisecond)
-	defer ticker.Stop()
-
-	for {
+// run ends with the context running. ctx bounds each pass, so that the last one completes.
+func (c *fakeCore) run(ctx, running context.Context) error {
+	for scale.Pause(running, 100*time.Millisecond) == nil {
 		if err := c.handOver(ctx); err != nil {
 			return err
 		}
-
-		select {
-		case <-over:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticker.C:
-		}
 	}
+
+	return nil
 }
 
 // handOver sets the data Secret name on every Machine whose TalosConfig reports one.

@@ -14,18 +14,23 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // history records every version of every Secret in the namespace, from a watch.
 type history struct {
-	mu     sync.Mutex
-	fault  error
-	byName map[string]map[types.UID]map[[sha256.Size]byte]bool
+	mu    sync.Mutex
+	fault error
+	seen  sets.Set[version]
+}
 
-	// owned holds the UIDs of the Secrets that each TalosConfig has ever had, by its UID.
-	owned map[types.UID]map[types.UID]bool
+// version is a Secret with one content. config is the UID of the TalosConfig that owns it, if any.
+type version struct {
+	name        string
+	uid, config types.UID
+	content     [sha256.Size]byte
 }
 
 // recordSecrets records every version of the namespace's Secrets until ctx is done. Call it before any Secret exists.
@@ -35,7 +40,7 @@ func recordSecrets(ctx context.Context, c client.WithWatch) (*history, error) {
 		return nil, err
 	}
 
-	h := &history{byName: map[string]map[types.UID]map[[sha256.Size]byte]bool{}, owned: map[types.UID]map[types.UID]bool{}}
+	h := &history{seen: sets.New[version]()}
 
 	go func() {
 		defer events.Stop()
@@ -60,26 +65,15 @@ func (h *history) note(event watch.Event) {
 		return
 	}
 
+	seen := version{name: secret.Name, uid: secret.UID, content: content(secret)}
+	if owner := metav1.GetControllerOf(secret); owner != nil && owner.Kind == "TalosConfig" {
+		seen.config = owner.UID
+	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	if h.byName[secret.Name] == nil {
-		h.byName[secret.Name] = map[types.UID]map[[sha256.Size]byte]bool{}
-	}
-
-	if h.byName[secret.Name][secret.UID] == nil {
-		h.byName[secret.Name][secret.UID] = map[[sha256.Size]byte]bool{}
-	}
-
-	h.byName[secret.Name][secret.UID][content(secret)] = true
-
-	if owner := metav1.GetControllerOf(secret); owner != nil && owner.Kind == "TalosConfig" {
-		if h.owned[owner.UID] == nil {
-			h.owned[owner.UID] = map[types.UID]bool{}
-		}
-
-		h.owned[owner.UID][secret.UID] = true
-	}
+	h.seen.Insert(seen)
 }
 
 func (h *history) fail(err error) {
@@ -100,20 +94,12 @@ func content(secret *corev1.Secret) [sha256.Size]byte {
 	return [sha256.Size]byte(hash.Sum(nil))
 }
 
-// versions returns the number of distinct Secret contents that were recorded.
+// versions returns the number of distinct Secret versions that were recorded.
 func (h *history) versions() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	n := 0
-
-	for _, secrets := range h.byName {
-		for _, contents := range secrets {
-			n += len(contents)
-		}
-	}
-
-	return n
+	return h.seen.Len()
 }
 
 // check returns an error if a Secret's data ever changed, a Secret selected by once was created twice, or an existing TalosConfig ever had
@@ -124,21 +110,16 @@ func (h *history) check(once func(name string) bool, there map[types.UID]bool) e
 
 	faults := []error{h.fault}
 
-	for name, secrets := range h.byName {
-		if once(name) && len(secrets) > 1 {
-			faults = append(faults, fmt.Errorf("secret %s was created %d times", name, len(secrets)))
-		}
-
-		for uid, contents := range secrets {
-			if len(contents) > 1 {
-				faults = append(faults, fmt.Errorf("secret %s (UID %s) has had %d contents", name, uid, len(contents)))
+	for a := range h.seen {
+		for b := range h.seen {
+			switch {
+			case a.uid == b.uid && a.content != b.content:
+				faults = append(faults, fmt.Errorf("secret %s (UID %s) has had several contents", a.name, a.uid))
+			case a.uid < b.uid && a.name == b.name && once(a.name):
+				faults = append(faults, fmt.Errorf("secret %s was created more than once", a.name))
+			case a.uid < b.uid && a.config == b.config && there[a.config]:
+				faults = append(faults, fmt.Errorf("the TalosConfig with UID %s was given more than one data Secret", a.config))
 			}
-		}
-	}
-
-	for config, secrets := range h.owned {
-		if there[config] && len(secrets) > 1 {
-			faults = append(faults, fmt.Errorf("the TalosConfig with UID %s was given %d data Secrets", config, len(secrets)))
 		}
 	}
 

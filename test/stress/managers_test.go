@@ -3,26 +3,33 @@
 package stress_test
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 var (
-	turmoil = flag.Duration("turmoil", time.Minute, "how long the managers are killed and machines come and go")
+	turmoil = flag.Duration("turmoil", 0, "how long the managers are killed and machines come and go (default 12s, or 1m with -long)")
 	seeds   = flag.Int("seeds", 1, "how many rounds, each with a seed of its own")
 	seed    = flag.Uint64("seed", 1, "seed of the first round")
 )
@@ -33,18 +40,18 @@ const (
 	// clusters is the number of Clusters. They are created one after the other, so that secrets are generated throughout the test.
 	clusters = 5
 
-	// machines is the number of Machines created per round. About half are deleted again.
-	machines = 200
-
 	// waitTimeout bounds the wait for the end state.
 	waitTimeout = 3 * time.Minute
 )
+
+// machines returns the number of Machines created per round. About half are deleted again.
+func machines() int { return tier.Pick(60, 200) }
 
 // Two managers without leader election are killed at random while machines of several clusters are created and deleted. In the end every
 // Machine has one data Secret, which matches its cluster's secrets and has not changed since Cluster API handed it over. No existing
 // TalosConfig ever had two, each cluster's secrets were created once, and deleted Machines leave nothing behind.
 func TestSecretsStayConsistentWhenManagersAreKilledAtRandom(t *testing.T) {
-	tier.OnlyLong(t)
+	*turmoil = cmp.Or(*turmoil, tier.Pick(2*longestLife, time.Minute))
 
 	for i := range *seeds {
 		round := *seed + uint64(i)
@@ -68,7 +75,7 @@ func fight(t *testing.T, seed uint64) {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	core := newFakeCore(world.Admin)
-	kills := disturb(t, world, core, seed)
+	kills := disturb(t, world, core, history, seed)
 	made := history.versions()
 
 	survivor, err := world.StartManager(t.Context(), "survivor")
@@ -84,63 +91,51 @@ func fight(t *testing.T, seed uint64) {
 	}
 
 	t.Logf("%d kills, %d Machines came, %d are left, %d versions of Secrets seen, %d of them before the kills ended",
-		kills, machines, left, history.versions(), made)
+		kills, machines(), left, history.versions(), made)
 
 	// Guard against an idle round: each manager must have been killed within its maximum lifetime, and they must have done some of the
 	// work.
 	g.Expect(kills).To(BeNumerically(">=", int(*turmoil/longestLife)))
 	g.Expect(made).To(BeNumerically(">", 0))
-	g.Expect(left).To(And(BeNumerically(">", machines/4), BeNumerically("<", machines)))
+	g.Expect(left).To(And(BeNumerically(">", machines()/4), BeNumerically("<", machines())))
 }
 
-// disturb runs one round of creating Machines and killing managers, and returns the number of kills.
-func disturb(t *testing.T, world *scale.World, core *fakeCore, seed uint64) int {
+// disturb runs one round of creating Machines and killing managers, and returns the number of kills. On a busy host, it continues until a
+// manager has lived long enough to create a Secret.
+func disturb(t *testing.T, world *scale.World, core *fakeCore, secrets *history, seed uint64) int {
 	t.Helper()
-
-	g := NewWithT(t)
 
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout+*turmoil)
 	defer cancel()
 
+	var kills atomic.Int32
+
+	group, ctx := errgroup.WithContext(ctx)
+	running, stop := context.WithCancel(ctx)
 	random := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) } //nolint:gosec // not for secrets
 
-	var (
-		ended       = time.After(*turmoil)
-		over        = make(chan struct{})
-		faults      = make(chan error)
-		activities  = 4
-		rivalKills  [2]int
-		run         = func(do func() error) { go func() { faults <- do() }() }
-		happenings  = &turnover{world: world, random: random(0), every: *turmoil / machines}
-		handingOver = func() error { return core.run(ctx, over) }
-	)
+	for i := range uint64(2) {
+		r := &rival{world: world, name: fmt.Sprint("rival-", i), random: random(i + 1), kills: &kills}
+		group.Go(func() error { return r.run(ctx, running) })
+	}
 
-	for i := range rivalKills {
-		r := &rival{world: world, name: fmt.Sprintf("rival-%d", i), random: random(uint64(i + 1))}
-		run(func() error {
-			var err error
-			rivalKills[i], err = r.run(ctx, over)
+	group.Go(func() error { return core.run(ctx, running) })
+	group.Go(func() error {
+		defer stop()
 
+		if err := (&turnover{world: world, random: random(0), every: *turmoil / time.Duration(machines())}).run(ctx); err != nil {
 			return err
-		})
-	}
-
-	run(func() error { return happenings.run(ctx) })
-	run(handingOver)
-
-	var fault error
-
-	for activities > 0 {
-		select {
-		case <-ended:
-			close(over)
-		case err := <-faults:
-			activities--
-			fault = errors.Join(fault, err)
 		}
-	}
 
-	g.Expect(fault).NotTo(HaveOccurred())
+		return wait.PollUntilContextCancel(ctx, time.Second, true, func(context.Context) (bool, error) { return secrets.versions() > 0, nil })
+	})
 
-	return rivalKills[0] + rivalKills[1]
+	NewWithT(t).Expect(group.Wait()).To(Succeed())
+
+	return int(kills.Load())
+}
+
+func TestMain(m *testing.M) {
+	ctrl.SetLogger(harness.NewLogger(io.Discard))
+	os.Exit(m.Run())
 }
