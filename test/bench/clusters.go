@@ -12,7 +12,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -20,11 +19,9 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 const (
@@ -49,11 +46,10 @@ const look = "EtcdStatus"
 
 // clusters is a test environment of many simulated clusters, each with an in-memory Kubernetes API.
 type clusters struct {
-	*stage.Stage
+	*operations
 
 	diagnostics *installation.Diagnostics
 	settling    time.Duration
-	namespace   string
 	made        int
 }
 
@@ -65,31 +61,18 @@ type load struct {
 }
 
 // measureClusters measures the control-plane manager, running as a separate process, with many clusters.
-func measureClusters(ctx context.Context, s sizes) (results []result, err error) {
+func measureClusters(ctx context.Context, s sizes) ([]result, error) {
 	ctx, cancel := context.WithTimeout(ctx, clustersTimeout)
 	defer cancel()
 
-	program, err := harness.BuildProvider(ctx, "controlplane")
-	if err != nil {
-		return nil, err
-	}
+	return withManager(ctx, stage.Options{Audit: true}, func(o *operations) ([]result, error) {
+		diagnostics, err := installation.NewDiagnostics(ctx, o.Client)
+		if err != nil {
+			return nil, err
+		}
 
-	world := &clusters{settling: s.settling, namespace: "clusters"}
-	if world.Stage, err = stage.Start(ctx, stage.Options{Audit: true, ControlPlaneProgram: program}); err != nil {
-		return nil, err
-	}
-
-	defer func() { err = errors.Join(err, world.Stop()) }()
-
-	if world.diagnostics, err = installation.NewDiagnostics(ctx, world.Client); err != nil {
-		return nil, err
-	}
-
-	if err = world.Client.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: world.namespace}}); err != nil {
-		return nil, err
-	}
-
-	return world.measure(ctx, s)
+		return (&clusters{operations: o, diagnostics: diagnostics, settling: s.settling}).measure(ctx, s)
+	})
 }
 
 func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
@@ -144,7 +127,7 @@ const maxGoroutines = 150
 // grow creates clusters until there are n, and waits until all their control planes are up to date.
 func (w *clusters) grow(ctx context.Context, n int) error {
 	for ; w.made < n; w.made++ {
-		if err := w.create(ctx, clusterName(w.made)); err != nil {
+		if err := w.add(ctx, clusterName(w.made)); err != nil {
 			return err
 		}
 	}
@@ -160,17 +143,8 @@ func (w *clusters) grow(ctx context.Context, n int) error {
 
 func clusterName(i int) string { return fmt.Sprintf("c%d", i) }
 
-func (w *clusters) create(ctx context.Context, name string) error {
-	for _, object := range builder.Cluster(name).On(builder.Sim{Fidelity: infrav1.FidelityInMemory}).
-		ControlPlane(builder.ControlPlane(name, name, clusterNodes)).Objects() {
-		object.SetNamespace(w.namespace)
-
-		if err := w.Client.Create(ctx, object); err != nil {
-			return err
-		}
-	}
-
-	return nil
+func (w *clusters) add(ctx context.Context, name string) error {
+	return w.create(ctx, builder.Cluster(name).InMemory().ControlPlane(builder.ControlPlane(name, name, clusterNodes)).Objects()...)
 }
 
 // await waits until a control plane satisfies the predicate. The error includes its last plan.
@@ -178,7 +152,7 @@ func (w *clusters) await(ctx context.Context, name string, is func(*controlplane
 	tcp := &controlplanev1.TalosControlPlane{}
 
 	err := wait.PollUntilContextCancel(ctx, clusterPoll, true, func(ctx context.Context) (bool, error) {
-		if err := w.Client.Get(ctx, client.ObjectKey{Namespace: w.namespace, Name: name}, tcp); err != nil {
+		if err := w.Client.Get(ctx, client.ObjectKey{Namespace: w.key.Namespace, Name: name}, tcp); err != nil {
 			return false, err
 		}
 
@@ -281,7 +255,7 @@ func (w *clusters) looks() map[string]int {
 	all := map[string]int{}
 
 	for i := range w.made {
-		for _, machine := range w.Machines(client.ObjectKey{Namespace: w.namespace, Name: clusterName(i)}) {
+		for _, machine := range w.Machines(client.ObjectKey{Namespace: w.key.Namespace, Name: clusterName(i)}) {
 			all[clusterName(i)+"/"+machine.Node.Name()] = machine.Node.CallCount(look)
 		}
 	}
@@ -312,13 +286,13 @@ func (w *clusters) writes(since time.Time) ([]string, error) {
 // manager took to notice each step of the startup.
 func (w *clusters) newcomer(ctx context.Context) (time.Duration, *detectionDelay, error) {
 	name := clusterName(w.made)
-	if err := w.create(ctx, name); err != nil {
+	if err := w.add(ctx, name); err != nil {
 		return 0, nil, err
 	}
 
 	w.made++
 
-	key := client.ObjectKey{Namespace: w.namespace, Name: name}
+	key := client.ObjectKey{Namespace: w.key.Namespace, Name: name}
 	seen := &detectionDelay{world: w, key: key, nodes: map[string]*newNode{}}
 
 	followed := make(chan error, 1)

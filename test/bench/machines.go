@@ -9,10 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -22,16 +18,16 @@ const (
 	// Each machine needs two writes: its data Secret and its TalosConfig's status.
 	maxWritesPerMachine = 2
 
-	// The limit for writes per cluster: the cluster-wide Secrets, and the status of the TalosClusterConfig and patches.
+	// maxClusterWrites limits the writes that concern the whole cluster: its Secrets, and the status of the TalosClusterConfig and patches.
 	maxClusterWrites = 50
 
-	// maxClusterWrites limits the writes that concern the whole cluster: its Secrets, and the status of the TalosClusterConfig and patches.
+	// maxClusterEvents limits the Events that the manager emits per cluster.
 	maxClusterEvents = 5
 
-	// maxClusterEvents limits the Events that the manager emits per cluster.
+	// maxLoopTime limits the manager's time to render all machines, as a multiple of the time that the baseline, bareLoop, takes.
 	maxLoopTime = 1.75
 
-	// maxLoopTime limits the manager's time to render all machines, as a multiple of the time that the baseline, bareLoop, takes.
+	// quiet is how long the manager must write nothing for a round to end.
 	quiet = 3 * time.Second
 
 	// steadyPasses is how often each TalosConfig is reconciled while nothing changes.
@@ -169,7 +165,7 @@ func (b *machinesBench) manager(ctx context.Context, namespace string) (measured
 		return measured, fmt.Errorf("%s: %w", namespace, err)
 	}
 
-	return measured, errors.Join(process.Stop(), b.checkReady(ctx, namespace))
+	return measured, errors.Join(process.Stop(), checkAllReady(ctx, b.world.Admin, namespace, b.machines))
 }
 
 // fleet creates a Cluster with many Machines and TalosConfigs that no manager has reconciled yet.
@@ -214,26 +210,6 @@ func (r *round) watch(ctx context.Context, requests *harness.RequestReader, mach
 	}
 
 	r.start, r.took = first.Sub(launched), last.Sub(first)
-
-	return nil
-}
-
-// checkReady returns an error unless all expected TalosConfigs are ready.
-func (b *machinesBench) checkReady(ctx context.Context, namespace string) error {
-	configs := &bootstrapv1.TalosConfigList{}
-	if err := b.world.Admin.List(ctx, configs, client.InNamespace(namespace)); err != nil {
-		return err
-	}
-
-	if len(configs.Items) != b.machines {
-		return fmt.Errorf("%d TalosConfigs in namespace %s, want %d", len(configs.Items), namespace, b.machines)
-	}
-
-	for i := range configs.Items {
-		if config := &configs.Items[i]; !conditions.IsTrue(config, bootstrapv1.TalosConfigReadyCondition) {
-			return fmt.Errorf("TalosConfig %s/%s is not ready: %v", namespace, config.Name, config.Status.Conditions)
-		}
-	}
 
 	return nil
 }

@@ -42,39 +42,46 @@ type operations struct {
 	workers []*talossim.Node
 }
 
-func withOperations(ctx context.Context, workers int, measure func(*operations) ([]result, error)) (results []result, err error) {
-	program, err := harness.BuildProvider(ctx, "controlplane")
-	if err != nil {
+// withManager starts a management cluster for one measurement.
+func withManager(ctx context.Context, options stage.Options, measure func(*operations) ([]result, error)) (results []result, err error) {
+	if options.ControlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
 		return nil, err
 	}
 
 	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}
-
-	// The Nodes of these simulated workers have no kubelet to send heartbeats.
-	options := stage.Options{Audit: true, ControlPlaneProgram: program, Machines: machines.Options{NodeMonitorGrace: time.Hour}}
 	if o.Stage, err = stage.Start(ctx, options); err != nil {
 		return nil, err
 	}
 
 	defer func() { err = errors.Join(err, o.Stop()) }()
 
-	objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}
-	for i := range workers {
-		objects = append(objects, builder.Machine(o.key.Name, fmt.Sprint("w", i)).Label("role", "worker"))
-	}
-
-	if err := o.create(ctx, builder.Objects(objects...)...); err != nil {
-		return nil, err
-	}
-
-	if err := o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == workers+1 }); err != nil {
-		return nil, err
-	}
-
-	o.workers = slices.DeleteFunc(o.Farm.World(o.key).Nodes(), (*talossim.Node).ControlPlane)
-	progress("%d workers have joined", workers)
-
 	return measure(o)
+}
+
+// withOperations is withManager with a cluster whose workers have joined.
+func withOperations(ctx context.Context, workers int, measure func(*operations) ([]result, error)) ([]result, error) {
+	// The Nodes of these simulated workers have no kubelet to send heartbeats.
+	options := stage.Options{Audit: true, Machines: machines.Options{NodeMonitorGrace: time.Hour}}
+
+	return withManager(ctx, options, func(o *operations) ([]result, error) {
+		objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}
+		for i := range workers {
+			objects = append(objects, builder.Machine(o.key.Name, fmt.Sprint("w", i)).Label("role", "worker"))
+		}
+
+		if err := o.create(ctx, builder.Objects(objects...)...); err != nil {
+			return nil, err
+		}
+
+		if err := o.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == workers+1 }); err != nil {
+			return nil, err
+		}
+
+		o.workers = slices.DeleteFunc(o.Farm.World(o.key).Nodes(), (*talossim.Node).ControlPlane)
+		progress("%d workers have joined", workers)
+
+		return measure(o)
+	})
 }
 
 func (o *operations) create(ctx context.Context, objects ...client.Object) error {

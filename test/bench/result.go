@@ -84,17 +84,15 @@ func printResults(out io.Writer, results []result) (int, error) {
 const (
 	times  = "x"
 	units  = ""
-	micros = "µs"
 	millis = "ms"
 	second = "s"
 	mega   = "MB"
-	octets = "B"
 )
 
-// amount formats a value, omitting decimals for whole counts, bytes and subsecond units.
+// amount formats a value, omitting decimals for whole counts and milliseconds.
 func amount(value float64, unit string) string {
 	switch {
-	case unit == octets, unit == micros, unit == millis, unit == units && value == float64(int64(value)):
+	case unit == millis, unit == units && value == float64(int64(value)):
 		return fmt.Sprintf("%.0f%s", value, unit)
 	default:
 		return fmt.Sprintf("%.2f%s", value, unit)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -22,7 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
@@ -31,7 +29,7 @@ const maxCheckRatio = 1.3
 
 // storageBench is a cluster of three nodes with a real API server, and the control-plane manager as a process with its default flags.
 type storageBench struct {
-	operations
+	*operations
 
 	storage *bootstrapv1.TalosStorage
 	volumes *volumeCluster
@@ -39,31 +37,23 @@ type storageBench struct {
 
 // measureStorageReads measures the cost of reading Longhorn's objects. The controllers must read them from the API server before they
 // permit a disruption, but only from their cache while they wait.
-func measureStorageReads(ctx context.Context, s sizes) (results []result, err error) {
-	program, err := harness.BuildProvider(ctx, "controlplane")
-	if err != nil {
-		return nil, err
-	}
+func measureStorageReads(ctx context.Context, s sizes) ([]result, error) {
+	return withManager(ctx, stage.Options{}, func(o *operations) ([]result, error) {
+		b := &storageBench{operations: o}
 
-	b := &storageBench{operations: operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}}
-	if b.Stage, err = stage.Start(ctx, stage.Options{ControlPlaneProgram: program}); err != nil {
-		return nil, err
-	}
+		if err := b.createCluster(ctx, s.volumes); err != nil {
+			return nil, err
+		}
 
-	defer func() { err = errors.Join(err, b.Stop()) }()
+		check, err := b.measureCheck(ctx, s)
+		if err != nil {
+			return nil, err
+		}
 
-	if err := b.createCluster(ctx, s.volumes); err != nil {
-		return nil, err
-	}
+		controllers, err := b.measureControllers(ctx, s)
 
-	check, err := b.measureCheck(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-
-	controllers, err := b.measureControllers(ctx, s)
-
-	return append(check, controllers...), err
+		return append(check, controllers...), err
+	})
 }
 
 func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
@@ -146,7 +136,7 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 	}
 
 	permitting, err := b.countLists(ctx, func() error {
-		if err := b.merge(ctx, b.storage, `{"spec":{"delete":{"strategy":"WaitHealthy"}}}`); err != nil {
+		if err := b.Client.Patch(ctx, b.storage, mergePatch(`{"spec":{"delete":{"strategy":"WaitHealthy"}}}`)); err != nil {
 			return err
 		}
 
@@ -167,7 +157,7 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 func (b *storageBench) block(ctx context.Context) error {
 	if err := errors.Join(
 		b.volumes.patch(ctx, "replicas/"+volumeName(0)+"-r-2", `{"spec":{"failedAt":"2026-01-02T00:00:00Z"}}`),
-		b.merge(ctx, b.machine("w1"), fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, controlplanev1.RebootAnnotation)),
+		b.Client.Patch(ctx, b.machine("w1"), mergePatch(fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, controlplanev1.RebootAnnotation))),
 	); err != nil {
 		return err
 	}
@@ -193,10 +183,6 @@ func (b *storageBench) countLists(ctx context.Context, during func() error) (flo
 
 func (b *storageBench) machine(name string) *clusterv1.Machine {
 	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: b.key.Namespace, Name: name}}
-}
-
-func (b *storageBench) merge(ctx context.Context, object client.Object, patch string) error {
-	return b.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(patch)))
 }
 
 func (b *storageBench) awaitEvacuation(ctx context.Context, reason string) error {

@@ -26,9 +26,6 @@ type tally struct {
 	// others counts the writes that concern the whole cluster, and events counts Event writes.
 	others, events int
 
-	// refused counts the writes that the API server rejected, which are not included in others.
-	refused int
-
 	// live lists the get and list requests that bypassed the manager's caches.
 	live []string
 }
@@ -53,7 +50,6 @@ func (t *tally) add(request harness.Request) bool {
 
 		return false
 	case request.Code >= http.StatusBadRequest:
-		t.refused++
 
 		return false
 	}

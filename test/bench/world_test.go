@@ -23,7 +23,8 @@ var small = sizes{
 }
 
 // The benchmarks of the bootstrap manager run one after the other in one management cluster. "hostile" must run last, because it leaves
-// webhook configurations behind that no manager serves.
+// webhook configurations behind that no manager serves. Without -long, TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite and
+// TestHostilePatchesAreValidatedInBoundedMemory check the same writes and patches.
 func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -96,8 +97,6 @@ func checkHostile(t *testing.T, world *scale.World) {
 // A few clusters come up, and the manager stays within its limit of goroutines per cluster. Durations and idle writes depend on the host's
 // load, so only make bench checks them.
 func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	g := NewWithT(t)
@@ -124,7 +123,7 @@ func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 }
 
 // The "nodes" benchmark starts a few simulated nodes, both without Kubernetes and with real etcd and API servers. Only make bench checks
-// the startup times.
+// the startup times. Without -long, the tests of talossim start the same nodes.
 func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -5,16 +5,13 @@ package scale
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
-	"k8s.io/client-go/rest"
+	"k8s.io/client-go/discovery"
 
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -132,12 +129,12 @@ func (w *World) SettledServerMemory(ctx context.Context, settling time.Duration)
 
 // CollectServerGarbage forces a garbage collection in the API server.
 func (w *World) CollectServerGarbage(ctx context.Context) error {
-	httpClient, err := rest.HTTPClientFor(w.Config())
+	server, err := discovery.NewDiscoveryClientForConfig(w.Config())
 	if err != nil {
 		return err
 	}
 
-	_, err = get(ctx, httpClient, w.Config().Host+CollectPath)
+	_, err = server.RESTClient().Get().RequestURI(CollectPath).DoRaw(ctx)
 
 	return err
 }
@@ -205,26 +202,6 @@ func (w *World) Reconciles(ctx context.Context, manager *harness.Provider) (map[
 	}
 
 	return ended, nil
-}
-
-func get(ctx context.Context, httpClient *http.Client, url string) (content []byte, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-
-	response, err := httpClient.Do(request)
-	if err != nil {
-		return nil, err
-	}
-
-	defer func() { err = errors.Join(err, response.Body.Close()) }()
-
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", url, response.Status)
-	}
-
-	return io.ReadAll(response.Body)
 }
 
 // Pause sleeps for d. If ctx ends first, it returns the context's error.
