@@ -15,13 +15,15 @@ import (
 	"github.com/cosi-project/runtime/pkg/state"
 	cosiclient "github.com/cosi-project/runtime/pkg/state/protobuf/client"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
-	"github.com/siderolabs/talos/pkg/machinery/client/dialer"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"k8s.io/utils/clock"
 )
+
+// Dialer opens a network connection to a host and port.
+type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // connection is a reference-counted gRPC connection for one address and role.
 type connection struct {
@@ -41,14 +43,13 @@ type connection struct {
 
 // dial creates a connection that is established on the first call. Connecting, including the TLS handshake, may take a third
 // of timeout.
-func dial(address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
+func dial(open Dialer, address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
 	seen := &trace{}
 
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(&tracedCredentials{TransportCredentials: credentials.NewTLS(config), trace: seen}),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-			// Respect the proxy environment variables, like the rest of the manager.
-			conn, err := dialer.DynamicProxyDialer(ctx, address)
+			conn, err := open(ctx, address)
 			seen.recordDial(err)
 
 			return conn, err

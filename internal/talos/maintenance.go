@@ -14,6 +14,7 @@ import (
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/siderolabs/crypto/x509"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/client/dialer"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -34,7 +35,7 @@ type maintenanceConnection struct {
 func dialMaintenance(address, fingerprint string, timeout time.Duration) (_ *maintenanceConnection, err error) {
 	c := &maintenanceConnection{fingerprint: fingerprint}
 
-	c.connection, err = dial(address, &tls.Config{
+	c.connection, err = dial(dialer.DynamicProxyDialer, address, &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		InsecureSkipVerify: true, //nolint:gosec // No CA has signed the certificate.
 		VerifyConnection:   c.pin,

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/talos/pkg/machinery/client/dialer"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
@@ -26,11 +27,15 @@ type Options struct {
 
 	// Timeout for one node, connecting included. Unset: DefaultTimeout.
 	Timeout time.Duration
+
+	// Dial defaults to TCP, through the proxy that the environment variables specify.
+	Dial Dialer
 }
 
 // Pool holds the connections to the nodes of all clusters and is safe for concurrent use. Add it to the manager, so that
 // they are closed at shutdown.
 type Pool struct {
+	dial    Dialer
 	clock   clock.PassiveClock
 	timeout time.Duration
 
@@ -44,7 +49,14 @@ type Pool struct {
 
 // NewPool returns an empty Pool.
 func NewPool(options Options) *Pool {
-	p := &Pool{clock: options.Clock, timeout: options.Timeout, accepted: lru.New(maxAcceptedCASecrets), clusters: map[types.NamespacedName]*Cluster{}}
+	p := &Pool{
+		dial: options.Dial, clock: options.Clock, timeout: options.Timeout,
+		accepted: lru.New(maxAcceptedCASecrets), clusters: map[types.NamespacedName]*Cluster{},
+	}
+
+	if p.dial == nil {
+		p.dial = dialer.DynamicProxyDialer
+	}
 
 	if p.clock == nil {
 		p.clock = clock.RealClock{}
@@ -87,7 +99,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 	}
 
 	made := &Cluster{
-		clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
+		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
 		connections: map[string]*connection{}, last: map[string]candidate{}, silences: map[string]silence{},
 	}
 	p.clusters[key] = made
@@ -133,6 +145,7 @@ func (p *Pool) Close() {
 
 // Cluster is the client of a cluster's nodes. Its methods may be called from several goroutines.
 type Cluster struct {
+	dial        Dialer
 	clock       clock.PassiveClock
 	timeout     time.Duration
 	fingerprint [sha256.Size]byte
@@ -177,7 +190,7 @@ func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 		return nil, &nodeError{ErrFailed, err.Error()}
 	}
 
-	made, err := dial(address, c.authority.config(own), own.until, c.timeout)
+	made, err := dial(c.dial, address, c.authority.config(own), own.until, c.timeout)
 	if err != nil {
 		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}

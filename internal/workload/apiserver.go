@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 type APIServer struct {
 	client kubernetes.Interface
 	tls    *tls.Config
+	dial   Dialer
 	name   string
 }
 
@@ -38,7 +40,11 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 	}
 
 	config.QPS = -1
-	server := &APIServer{name: "the control-plane endpoint"}
+
+	server := &APIServer{name: "the control-plane endpoint", dial: config.Dial}
+	if server.dial == nil {
+		server.dial = new(net.Dialer).DialContext
+	}
 
 	if hostPort != "" {
 		server.name, config.Host = "the API server at "+hostPort, "https://"+hostPort
@@ -50,7 +56,8 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 	}
 
 	if hostPort != "" {
-		config.TLSClientConfig, config.Transport = rest.TLSClientConfig{}, &http.Transport{TLSClientConfig: server.tls, DisableKeepAlives: true}
+		config.TLSClientConfig = rest.TLSClientConfig{}
+		config.Transport = &http.Transport{TLSClientConfig: server.tls, DisableKeepAlives: true, DialContext: server.dial}
 	}
 
 	if server.client, err = kubernetes.NewForConfig(config); err != nil {
@@ -77,19 +84,27 @@ func (a *APIServer) failed(request string, err error) error {
 // Certificate returns the certificate that an address presents for a host name. If it is not valid for that name or not from the
 // cluster's CA, valid is false.
 func (a *APIServer) Certificate(ctx context.Context, hostPort, name string) (certificate *x509.Certificate, valid bool, err error) {
-	dialer := tls.Dialer{Config: a.tls.Clone()}
-	dialer.Config.ServerName = name
+	noResponse := fmt.Errorf("no response from %s", hostPort)
 
-	conn, err := dialer.DialContext(ctx, "tcp", hostPort)
+	raw, err := a.dial(ctx, "tcp", hostPort)
+	if err != nil {
+		return nil, false, noResponse
+	}
+
+	config := a.tls.Clone()
+	config.ServerName = name
+
+	conn := tls.Client(raw, config)
+	defer conn.Close() //nolint:errcheck // Nothing was sent.
+
+	err = conn.HandshakeContext(ctx)
 	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return invalid.UnverifiedCertificates[0], false, nil
 	} else if err != nil {
-		return nil, false, fmt.Errorf("no response from %s", hostPort)
+		return nil, false, noResponse
 	}
 
-	defer conn.Close() //nolint:errcheck // Nothing was sent.
-
-	return conn.(*tls.Conn).ConnectionState().PeerCertificates[0], true, nil
+	return conn.ConnectionState().PeerCertificates[0], true, nil
 }
 
 // AuthorizesKubelet reports whether the API server lets a Node's kubelet renew its lease.

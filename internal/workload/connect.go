@@ -5,6 +5,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"net"
 
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -45,6 +46,17 @@ func restConfig(ctx context.Context, reader client.Reader, cluster client.Object
 	}
 
 	config.Timeout = timeout
+	config.Dial, _ = ctx.Value(dialerKey{}).(Dialer)
 
 	return config, nil
+}
+
+// Dialer opens a network connection, like net.Dialer.DialContext.
+type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+type dialerKey struct{}
+
+// WithDialer returns a context in which the clients that this package builds from a cluster's kubeconfig connect through dial.
+func WithDialer(ctx context.Context, dial Dialer) context.Context {
+	return context.WithValue(ctx, dialerKey{}, dial)
 }

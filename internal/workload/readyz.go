@@ -119,7 +119,7 @@ func unpooledTransport(config *rest.Config, proxy func(*http.Request) (*url.URL,
 		return nil, errors.New("the cluster's kubeconfig has invalid certificates")
 	}
 
-	return rest.HTTPWrappersForConfig(config, &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true, Proxy: proxy})
+	return rest.HTTPWrappersForConfig(config, &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true, Proxy: proxy, DialContext: config.Dial})
 }
 
 // Answers returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache
