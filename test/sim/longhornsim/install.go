@@ -74,6 +74,10 @@ func (s *Sim) install(ctx context.Context) (err error) {
 		}
 	}
 
+	if s.options.NoWebhook {
+		return nil
+	}
+
 	s.hook, err = s.startWebhook(ctx)
 
 	return err

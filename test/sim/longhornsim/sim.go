@@ -62,6 +62,9 @@ type Options struct {
 	// Settings override Longhorn's defaults from the start, as Helm values do.
 	Settings map[string]string
 
+	// NoWebhook leaves out the webhook, whose socket would stop the clock of a testing/synctest bubble.
+	NoWebhook bool
+
 	// ExistingCRDs uses the Longhorn CRDs that are already installed in the cluster. A write by the simulator then fails if it has a field
 	// that those CRDs lack.
 	ExistingCRDs bool

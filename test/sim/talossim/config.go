@@ -188,10 +188,24 @@ func validateWithOlderMachinery(ctx context.Context, talos version.Talos, mode r
 	return verdict.Warnings, nil
 }
 
+type storedConfig struct {
+	raw    []byte
+	parsed config.Provider
+}
+
 // parseStored parses the config on disk, which was validated before it was stored.
-func parseStored(raw []byte) (config.Provider, error) {
+func (b *boot) parseStored(raw []byte) (config.Provider, error) {
 	if raw == nil {
 		return nil, errNoConfig
 	}
-	return configloader.NewFromBytes(raw)
+	if last := b.stored.Load(); last != nil && bytes.Equal(last.raw, raw) {
+		return last.parsed, nil
+	}
+
+	parsed, err := configloader.NewFromBytes(raw)
+	if err == nil {
+		b.stored.Store(&storedConfig{raw, parsed})
+	}
+
+	return parsed, err
 }

@@ -12,6 +12,7 @@ import (
 // gate is a node's simulated network interface. It outlives boots, so that a fault can refuse connections or silently drop their traffic in
 // any state of the node.
 type gate struct {
+	network Network
 	address string
 
 	mu        sync.Mutex
@@ -30,10 +31,10 @@ type gate struct {
 	changed chan struct{}
 }
 
-func newGate(address string) *gate {
+func newGate(network Network, address string) *gate {
 	open := make(chan struct{})
 	close(open)
-	return &gate{address: address, conns: map[*gatedConn]struct{}{}, open: open, changed: make(chan struct{})}
+	return &gate{network: network, address: address, conns: map[*gatedConn]struct{}{}, open: open, changed: make(chan struct{})}
 }
 
 // set applies the injected network faults to the interface.
@@ -68,7 +69,7 @@ func (g *gate) apply() {
 	listen := g.serving && !g.down && !g.filtered
 	switch {
 	case listen && g.listener == nil:
-		listener, err := net.Listen("tcp", g.address)
+		listener, err := g.network.Listen(g.address)
 		if err != nil {
 			// Another process took the address despite the reservation. Record the error; the next call to apply tries to listen again.
 			g.refused = fmt.Errorf("the Talos API cannot listen: %w", err)

@@ -4,6 +4,7 @@ package talossim
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/google/uuid"
 )
@@ -24,6 +25,12 @@ func (w *World) claimHost() (host, error) {
 	if w.options.Hosts > 0 && len(w.nodes) >= w.options.Hosts {
 		return host{}, ErrNoHost
 	}
+	if w.options.Network != nil {
+		w.numbered++
+
+		return host{fmt.Sprint("127.1.0.", w.numbered), uuid.NewString()}, nil
+	}
+
 	address, err := w.addresses.Address(w.ports()...)
 	return host{address, uuid.NewString()}, err
 }

@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -25,7 +26,7 @@ import (
 )
 
 const (
-	// kubeletTick is how often the fake kubelet syncs its pods and retries failures.
+	// kubeletTick is the default of Options.KubeletTick.
 	kubeletTick = 500 * time.Millisecond
 	// kubeletStatus is how often the fake kubelet updates its Node's status, and kubeletLease how often it renews its lease. A real kubelet
 	// renews only every 10 seconds, but the managers' timeouts are shortened in tests too.
@@ -53,7 +54,7 @@ type kubelet struct {
 
 // runKubelet runs for the whole boot, and restarts the kubelet when its config changes.
 func (b *boot) runKubelet() {
-	ticker := time.NewTicker(kubeletTick)
+	ticker := time.NewTicker(cmp.Or(b.node.world.options.KubeletTick, kubeletTick))
 	defer ticker.Stop()
 	var k *kubelet
 	registered := false
@@ -101,18 +102,18 @@ func (b *boot) newKubelet() (*kubelet, error) {
 		server = "https://" + c.serverAddress(b.node.address)
 	}
 	name := c.nodename(b.node)
-	core, coordination, err := kubernetesClients(authority, server, "system:node:"+name, "system:nodes")
+	core, coordination, err := b.node.world.kubernetesClients(authority, server, "system:node:"+name, "system:nodes")
 	if err != nil {
 		return nil, err
 	}
 	k := &kubelet{boot: b, config: c, name: name, nodes: core.Nodes(), pods: core.Pods, leases: coordination.Leases(corev1.NamespaceNodeLease)}
-	cloud, _, err := kubernetesClients(authority, server, "cloud-controller-manager", "system:masters")
+	cloud, _, err := b.node.world.kubernetesClients(authority, server, "cloud-controller-manager", "system:masters")
 	if err != nil {
 		return nil, err
 	}
 	k.admin, k.cloud = k.nodes, cloud.Nodes()
 	if c.controlPlane() {
-		admin, _, err := kubernetesClients(authority, server, "talos", "system:masters")
+		admin, _, err := b.node.world.kubernetesClients(authority, server, "talos", "system:masters")
 		if err != nil {
 			return nil, err
 		}
@@ -121,20 +122,26 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	return k, nil
 }
 
-func kubernetesClients(ca *x509.CertificateAuthority, server, user, group string) (*coreclient.CoreV1Client, *coordinationclient.CoordinationV1Client, error) {
+func (w *World) kubernetesClients(ca *x509.CertificateAuthority, server, user, group string,
+) (*coreclient.CoreV1Client, *coordinationclient.CoordinationV1Client, error) {
 	pair, err := signClient(ca, user, group)
 	if err != nil {
 		return nil, nil, err
 	}
 	config := &rest.Config{
-		Host: server, QPS: -1, Timeout: 10 * time.Second,
+		Host: server, QPS: -1, Timeout: 10 * time.Second, Dial: w.clientDialer(),
 		TLSClientConfig: rest.TLSClientConfig{CAData: ca.CrtPEM, CertData: pair.CrtPEM, KeyData: pair.KeyPEM},
 	}
-	core, err := coreclient.NewForConfig(config)
+	shared, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, nil, err
 	}
-	coordination, err := coordinationclient.NewForConfig(config)
+
+	core, err := coreclient.NewForConfigAndClient(config, shared)
+	if err != nil {
+		return nil, nil, err
+	}
+	coordination, err := coordinationclient.NewForConfigAndClient(config, shared)
 	return core, coordination, err
 }
 

@@ -110,7 +110,7 @@ func (b *boot) runManifests() {
 		}
 		if config := b.config(); config != applied {
 			var err error
-			if admin, err = config.adminClient(b.node.address); err != nil {
+			if admin, err = config.adminClient(b.node); err != nil {
 				b.node.fail(err)
 				return
 			}
@@ -124,14 +124,15 @@ func (b *boot) runManifests() {
 	}
 }
 
-func (c *nodeConfig) adminClient(address string) (client.Client, error) {
+func (c *nodeConfig) adminClient(n *Node) (client.Client, error) {
 	ca := c.K8sAPIServerCAConfig().IssuingCA()
 	pair, err := clientPair(ca, "talos", "system:masters")
 	if err != nil {
 		return nil, err
 	}
 	return client.New(&rest.Config{
-		Host: "https://" + c.serverAddress(address), QPS: -1, Timeout: 10 * time.Second, WarningHandler: rest.NoWarnings{},
+		Host: "https://" + c.serverAddress(n.address), QPS: -1, Timeout: 10 * time.Second, WarningHandler: rest.NoWarnings{},
+		Dial:            n.world.clientDialer(),
 		TLSClientConfig: rest.TLSClientConfig{CAData: ca.Crt, CertData: pair.CrtPEM, KeyData: pair.KeyPEM},
 	}, client.Options{})
 }

@@ -92,7 +92,7 @@ func (p *controlPlane) startMemoryServer(ctx context.Context) error {
 	if err := p.etcdServes(ctx); err != nil {
 		return fmt.Errorf("kube-apiserver: %w", err)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", p.config.serverAddress(p.node.address))
+	listener, err := p.node.world.network().Listen(p.config.serverAddress(p.node.address))
 	if err != nil {
 		return fmt.Errorf("kube-apiserver: %w", err)
 	}
@@ -118,6 +118,9 @@ func (p *controlPlane) etcdServes(ctx context.Context) error {
 // memoryHandler serves the API while etcd is available.
 func (p *controlPlane) memoryHandler() http.Handler {
 	handler := p.node.world.memory.handler(p.node.etcdKey)
+	if wrap := p.node.world.options.WrapAPI; wrap != nil {
+		handler = wrap(p.node, handler)
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := p.etcdServes(r.Context()); err != nil {
 			http.Error(w, "etcdserver: "+err.Error(), http.StatusInternalServerError)

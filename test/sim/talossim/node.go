@@ -118,7 +118,7 @@ func newNode(w *World, h host, options NodeOptions) (*Node, error) {
 	}
 	return &Node{
 		world: w, options: options, address: h.address, uuid: h.uuid, images: map[imageKey]*storedImage{},
-		gate: newGate(net.JoinHostPort(h.address, strconv.Itoa(constants.ApidPort))),
+		gate: newGate(w.network(), net.JoinHostPort(h.address, strconv.Itoa(constants.ApidPort))),
 		disk: disk{slots: [2]osImage{image}, fallback: -1, installed: !options.Blank, meta: map[uint32][]byte{}},
 	}, nil
 }

@@ -173,8 +173,7 @@ func (w *World) dial(ctx context.Context, address string) (net.Conn, error) {
 	if !slices.ContainsFunc(w.Nodes(), func(n *Node) bool { return n.address == host }) {
 		return nil, errors.New("dial: no route to host")
 	}
-	var dialer net.Dialer
-	return dialer.DialContext(ctx, "tcp", address)
+	return w.network().DialContext(ctx, "tcp", address)
 }
 
 func passedOn(ctx context.Context, roles role.Set) context.Context {

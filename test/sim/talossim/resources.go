@@ -95,7 +95,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	clock.TypedSpec().Synced, clock.TypedSpec().SyncDisabled = b.timeSynced(), c.timeSyncDisabled()
 
 	all := []resource.Resource{machineType, clock, config.NewMachineConfig(c.Provider)}
-	if stored, err := parseStored(n.Config()); err == nil && n.persisted.Load() {
+	if stored, err := b.parseStored(n.Config()); err == nil && n.persisted.Load() {
 		all = append(all, config.NewMachineConfigWithID(stored, config.PersistentID))
 	}
 	if member := n.member(); member != nil && member.running() {

@@ -39,7 +39,7 @@ func (b *boot) newServer() *grpc.Server {
 	}
 	storage.RegisterStorageServiceServer(server, &storageService{boot: b})
 	timeapi.RegisterTimeServiceServer(server, &timeService{boot: b})
-	cosiapi.RegisterStateServer(server, cosiserver.NewState(state.Filter(b.state, b.accessRule)))
+	cosiapi.RegisterStateServer(server, cosiserver.NewState(state.Filter(&encodedState{CoreState: b.state, destroyed: &b.destroyed}, b.accessRule)))
 	return server
 }
 

@@ -165,6 +165,7 @@ func (b *boot) publish() {
 		if wanted[key] == nil {
 			// Ignore the error: Destroy can fail only because of a finalizer, which is never set, or because the boot has ended.
 			_ = b.state.Destroy(b.ctx, old.Metadata())
+			b.destroyed.Add(1)
 			delete(b.published, key)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,6 +58,16 @@ type Options struct {
 	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. The data of a real etcd member survives too, but
 	// the state of the in-process etcd model does not.
 	Keep bool
+
+	// Network replaces sockets, which would stop the clock of a testing/synctest bubble. The nodes then have the addresses 127.1.0.1,
+	// 127.1.0.2 and so on. It works neither with Full nor with NewEndpoint.
+	Network Network
+
+	// WrapAPI changes how the in-memory API server of a node responds. It may be nil.
+	WrapAPI func(node *Node, api http.Handler) http.Handler
+
+	// KubeletTick is how often the fake kubelets sync their pods and retry failures. Default: half a second.
+	KubeletTick time.Duration
 }
 
 // World is a simulation: a network of simulated Talos nodes. It is safe for concurrent use.
@@ -78,6 +89,9 @@ type World struct {
 	nodes []*Node
 	// released are the hosts that are free for reuse.
 	released []host
+
+	// numbered counts the addresses in Options.Network.
+	numbered int
 	// clusters holds the etcd clusters, by etcd CA.
 	clusters map[string]*etcdCluster
 	// authorities holds the Talos CAs whose key a running control-plane node has, by certificate. A worker gets its certificate from such a
