@@ -4,7 +4,6 @@ package nodeoperations_test
 
 import (
 	"bytes"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -107,33 +106,6 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		c.applied("valid-flag", 3)
 		c.Expect(c.changes()).To(ConsistOf(each(c.controlPlanes, "TRY", "NO_REBOOT")))
 	})
-}
-
-// The only etcd member does not start after the reboot, so Ichor must undo the patch through the Talos API alone.
-func TestHarmfulPatchThatBreaksEtcdAfterARebootIsUndoneOnASingleNode(t *testing.T) {
-	c := parallel(t, shape{talos: talos114})
-	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
-
-	patch, before := harmfulPatch{name: "etcd-subnet", cause: "etcd"}, c.configs()
-
-	c.provoke(patch)
-	c.takenBack(patch, before)
-	c.Expect(c.Node(c.controlPlanes[0]).Boots()).To(Equal(3))
-}
-
-func TestHarmfulPatchDeletedWhileBeingAppliedIsUndoneOnASingleNode(t *testing.T) {
-	c := parallel(t, shape{talos: talos114})
-	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
-
-	node, before := c.Node(c.controlPlanes[0]), c.configs()
-
-	c.provoke(harmfulPatch{name: "etcd-subnet"})
-	c.eventually(func(g Gomega) { g.Expect(node.Boots()).To(Equal(2)) })
-	c.Delete(&bootstrapv1.TalosConfigPatch{}, "etcd-subnet")
-
-	c.eventually(func(g Gomega) { g.Expect(node.Boots() == 3 && node.ServesAPI()).To(BeTrue()) })
-	c.upToDate()
-	c.Expect(maps.EqualFunc(c.configs(), before, bytes.Equal)).To(BeTrue())
 }
 
 func (c *cluster) endpointHost() string {

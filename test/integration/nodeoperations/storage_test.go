@@ -333,28 +333,6 @@ func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
 	})
 }
 
-func TestEvictionWithoutProgressOfLonghornReplicasIsReportedAsStuck(t *testing.T) {
-	c := parallel(t, shape{workers: 1, full: true})
-	sim := c.installLonghorn()
-	c.addVolume(sim, "single", "", "w1")
-
-	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-	storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
-	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
-	c.Create(builder.These{storage})
-	c.AwaitCondition(storage, "longhorn", "Ready", metav1.ConditionTrue)
-
-	c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = true })).To(Succeed())
-	c.upgradeWorkers()
-	c.atStep("w1", nodeops.StepEvict)
-	c.reports(controlplanev1.OperationStuckReason, "default/single", "Longhorn makes no progress")
-	c.Expect(c.cordoned("w1")).To(BeFalse())
-
-	c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = false })).To(Succeed())
-	c.upgraded(talos114, "w1")
-	c.intact(sim)
-}
-
 func TestSingleNodeUpgradeRequiresAllowDowntime(t *testing.T) {
 	c := parallel(t, shape{full: true})
 	node, sim := c.controlPlanes[0], c.installLonghorn()

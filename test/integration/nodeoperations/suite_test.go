@@ -317,11 +317,6 @@ func (c *cluster) edit(machine string, change func(*metav1.ObjectMeta)) {
 	c.Patch(object, machine, func() { change(&object.ObjectMeta) })
 }
 
-func (c *cluster) retry(machine string, faults talossim.Faults) {
-	c.Node(machine).SetFaults(faults)
-	c.edit(machine, func(meta *metav1.ObjectMeta) { delete(meta.Annotations, controlplanev1.OperationFailedAnnotation) })
-}
-
 func (c *cluster) patch(name string, documents ...string) *builder.PatchBuilder {
 	parsed := make([]machineconfigv1alpha1.Document, len(documents))
 

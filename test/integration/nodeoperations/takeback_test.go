@@ -72,13 +72,3 @@ func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testin
 		c.reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2")
 	})
 }
-
-func TestUnreachableControlPlaneEndpointIsReported(t *testing.T) {
-	c := parallel(t, shape{workers: 1})
-
-	c.Node(c.controlPlanes[0]).PowerOff()
-	c.reports(controlplanev1.EndpointDownReason, "the control-plane endpoint is down")
-
-	c.Expect(c.Node(c.controlPlanes[0]).PowerOn(c.Ctx)).To(Succeed())
-	c.upToDate()
-}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"slices"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+)
+
+// runCanaries acts as the Job controller, the scheduler and the containers. A pod with a volume never ends on the Talos version noAttach,
+// and no name resolves on a node whose kubelet has its own clusterDNS. It returns the Nodes on which the scheduler has placed pods.
+func runCanaries(c *bubble.Cluster, noAttach string) *[]string {
+	bubble.Must(c.Kubernetes.Create(c.Ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-scheduler"}}))
+
+	var placed []string
+
+	// The next tick repeats a request that has failed.
+	run := func(job *batchv1.Job) {
+		pod := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec}
+		pod.Namespace, pod.Name = job.Namespace, job.Name+"-1"
+		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(job, batchv1.SchemeGroupVersion.WithKind("Job"))}
+
+		if affinity := pod.Spec.Affinity; affinity != nil {
+			pod.Spec.NodeName = affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchFields[0].Values[0]
+			placed = slices.Compact(append(placed, pod.Spec.NodeName))
+		}
+
+		node := c.Node(pod.Spec.NodeName)
+		serves := pod.Spec.Containers[0].Command[0] == "httpd"
+		hangs := len(pod.Spec.Volumes) > 0 && node.Version() == noAttach
+
+		if c.Kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod) != nil {
+			_ = c.Kubernetes.Create(c.Ctx, pod)
+		} else if pod.Status.Phase == corev1.PodRunning && !serves && !hangs {
+			result := &corev1.ContainerStateTerminated{Message: "service=ok dns=ok peer=ok"}
+			if bubble.Runs("clusterDNS")(node) {
+				result.Message = "service=ok dns=failed peer=ok"
+			}
+
+			pod.Status.Phase = corev1.PodSucceeded
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Terminated: result}}}
+			_ = c.Kubernetes.Status().Update(c.Ctx, pod)
+		}
+	}
+
+	c.EachTick(func() {
+		jobs := &batchv1.JobList{}
+		bubble.Must(c.Kubernetes.List(c.Ctx, jobs))
+
+		for i := range jobs.Items {
+			run(&jobs.Items[i])
+		}
+	})
+
+	return &placed
+}
+
+func noCanaryIsLeft(c *bubble.Cluster) {
+	c.T.Helper()
+	c.RunFor(5 * bubble.Tick)
+
+	for _, list := range []client.ObjectList{&batchv1.JobList{}, &corev1.PodList{}} {
+		bubble.Must(c.Kubernetes.List(c.Ctx, list, client.HasLabels{controlplanev1.CanaryPodLabel}))
+		c.Expect(list).To(HaveField("Items", BeEmpty()))
+	}
+}
+
+var workloadStories = map[string]bubble.Story{
+	"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		placed := runCanaries(c, bubble.TalosNext)
+		bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhorn.CSIDriver}))
+
+		for _, name := range []string{"w1", "w2"} {
+			drivers := storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhorn.CSIDriver, NodeID: name}}}
+			bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: drivers}))
+		}
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.MaxUnavailableWorkers, spec.CanaryPod.TimeoutSeconds = new(intstr.FromString("100%")), 20
+		})
+		c.SetTalos("w", bubble.TalosNext)
+		c.Stops("Machine w1", "cannot attach and write a volume of StorageClass longhorn")
+		noCanaryIsLeft(c)
+		c.StaysPut()
+		c.Expect(*placed).To(ConsistOf("w1"))
+
+		*placed = nil
+
+		c.SetTalos("w", bubble.TalosLast)
+		c.Converge()
+		noCanaryIsLeft(c)
+		c.Expect(*placed).To(HaveLen(1))
+	}),
+	"canary-cannot-resolve-names": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		c.Patch("first", "", `{kind: SysctlConfig, sysctlConfig: {params: {fs.aio-max-nr: "65537"}}}`)
+		c.Converge()
+		c.Expect(c.Plan().Warnings).To(ContainElement(ContainSubstring("the canary pod could not run: the cluster has not elected a kube-scheduler")))
+
+		placed := runCanaries(c, "")
+		c.Patch("second", "", bubble.Sysctl)
+		c.Converge()
+		c.Expect(*placed).To(HaveExactElements("cp1", "w1"), "a harmless change is tested once in each pool")
+
+		c.TakesBack(func() { c.Patch("dns", "w", "{kind: KubeletConfig, kubeletConfig: {clusterDNS: [10.96.0.53]}}") }, "a new pod cannot resolve")
+		c.DeletePatch("dns")
+		noCanaryIsLeft(c)
+	}),
+	"next-node-waits-for-drained-workloads": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		set := &appsv1.StatefulSet{ObjectMeta: bubble.InDefault("db")}
+		available := func(replicas int32) {
+			set.Status.AvailableReplicas = replicas
+			bubble.Must(c.Kubernetes.Status().Update(c.Ctx, set))
+		}
+
+		bubble.Must(c.Kubernetes.Create(c.Ctx, set))
+		available(1)
+
+		pod := c.AddPod("db-0", "w1")
+		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("StatefulSet"))}
+		bubble.Must(c.Kubernetes.Update(c.Ctx, pod))
+		c.RunFor(2 * bubble.Tick)
+
+		c.SetTalos("w", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepInstall)
+		available(0)
+		c.Reports(bubble.Running, "waiting up to 5m0s", "StatefulSet default/db")
+		c.Expect(c.Order()).To(ConsistOf("w1"))
+		available(1)
+		c.Upgraded("w")
+	}),
+}
+
+func TestWorkloadsAreVerified(t *testing.T) { bubble.Tell(t, workloadStories) }

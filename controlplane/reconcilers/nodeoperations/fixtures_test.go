@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	clocktesting "k8s.io/utils/clock/testing"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+var (
+	testScheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme)
+	testTime   = nodeopstest.Now
+
+	lightWork   = nodeops.Work{Kind: nodeops.KindConfig, Impact: nodeops.ImpactLight}
+	restartWork = nodeops.Work{Kind: nodeops.KindConfig}
+)
+
+func must(err error) { nodeopstest.Must(0, err) }
+
+// newOperation returns the operation of an idle worker named w1, in an empty management cluster.
+func newOperation() *operation {
+	api := fake.NewClientBuilder().WithScheme(testScheme).WithRESTMapper(meta.NewDefaultRESTMapper(nil)).Build()
+	r := &Reconciler{
+		Client: api, APIReader: api, Recorder: events.NewFakeRecorder(10), Clock: clocktesting.NewFakePassiveClock(testTime), memory: newMemory(),
+		HealthInterval: time.Minute, PollInterval: 8 * time.Second, OperationTiming: nodeops.DefaultTiming(),
+	}
+	s := &scope{Reconciler: r, connection: &connection{}, key: client.ObjectKey{Name: "c"}, cluster: &clusterv1.Cluster{}, tcp: &controlplanev1.TalosControlPlane{}}
+	s.shared, s.cluster.Name, s.tcp.Name = r.memory.of(s.key), "c", "c"
+	s.tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+
+	o := &operation{scope: s, machine: newMachine("w1"), config: &bootstrapv1.TalosConfig{}, lease: &disruption.Lease{Entries: map[string]disruption.Entry{}}}
+	o.Now, o.Timing = testTime, r.OperationTiming
+
+	return o
+}
+
+func newMachine(name string) *clusterv1.Machine {
+	m := &clusterv1.Machine{}
+	m.Name, m.Labels, m.Annotations = name, map[string]string{clusterv1.ClusterNameLabel: "c"}, map[string]string{}
+	m.Spec.ClusterName, m.Spec.ProviderID, m.Status.NodeRef.Name = "c", name, name
+	m.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: machineconfig.KindTalosConfig}
+
+	return m
+}
+
+// variants holds changes to a base case by their names, with the result that each must have.
+type variants[Result any] map[string]struct {
+	change func(*operation)
+	want   Result
+}
+
+// check evaluates each variant on a new operation. base may be nil.
+func (v variants[Result]) check(t *testing.T, base func(*operation), evaluate func(*operation) Result) {
+	t.Helper()
+
+	for name, variant := range v {
+		o := newOperation()
+
+		for _, change := range []func(*operation){base, variant.change} {
+			if change != nil {
+				change(o)
+			}
+		}
+
+		if got := evaluate(o); !reflect.DeepEqual(got, variant.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, variant.want)
+		}
+	}
+}
+
+// all combines changes.
+func all(changes ...func(*operation)) func(*operation) {
+	return func(o *operation) {
+		for _, change := range changes {
+			change(o)
+		}
+	}
+}
+
+func at(step nodeops.Step, work nodeops.Work) func(*operation) {
+	return func(o *operation) {
+		o.State.Record = nodeops.Record{ID: "current", Step: step, Work: work, Since: testTime}
+	}
+}
+
+func granted(id string) func(*operation) { return func(o *operation) { o.Granted = id } }
+
+func annotated(key string) func(*operation) {
+	return func(o *operation) { o.machine.Annotations[key] = "old" }
+}
+
+func hasCondition(conditionType string, status metav1.ConditionStatus, reason string) func(*operation) {
+	return func(o *operation) {
+		conditions.Set(o.machine, metav1.Condition{Type: conditionType, Status: status, Reason: reason})
+	}
+}
+
+func onControlPlane(o *operation) {
+	o.machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
+	o.Disruption.ControlPlane = true
+}
+
+func deleted(o *operation) {
+	o.machine.DeletionTimestamp, o.Deleting = &metav1.Time{Time: testTime}, true
+}
+
+func withoutNode(o *operation) { o.machine.Status.NodeRef.Name = "" }
+
+func inSync(o *operation) { o.Assessment.InSync = true }
+
+func unreachable(o *operation) { o.Unreachable = "the node is unreachable" }

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// harm is a change that leaves every process on its node healthy, and that only a probe finds.
+type harm struct {
+	documents []string
+	faults    talossim.Faults
+
+	// denies is the path of the requests that the API servers reject while a node has the change.
+	denies string
+
+	// cause is part of the message that reports the failure.
+	cause string
+}
+
+// undoes requires that a harmful patch is never confirmed, and reaches only one node.
+func undoes(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
+	c.T.Helper()
+
+	changed := func(n *talossim.Node) bool { return !bytes.Equal(n.ActiveConfig(), n.Config()) }
+	operations := len(c.Order())
+
+	c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
+		if h.denies != "" && strings.Contains(r.URL.Path, h.denies) && slices.ContainsFunc(c.Nodes(""), changed) {
+			return http.StatusServiceUnavailable
+		} else if strings.Contains(r.URL.Path, "/proxy") {
+			return http.StatusOK
+		}
+
+		return 0
+	})
+
+	for _, node := range c.Nodes("") {
+		bubble.SetFaults(node, h.faults)
+	}
+
+	c.TakesBack(func() { c.Create(patch) }, h.cause)
+	c.DeletePatch(patch.Name)
+	c.Converge()
+	c.Expect(c.Order()).To(HaveLen(operations + 1))
+}
+
+// addWebPod creates a pod with an HTTP health check, which the probe of pod traffic requests.
+func addWebPod(c *bubble.Cluster, node string) {
+	container := corev1.Container{Name: "web", Image: "registry.k8s.io/web:v1", ReadinessProbe: &corev1.Probe{}}
+	container.ReadinessProbe.HTTPGet = &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTP, Port: intstr.FromInt32(80)}
+
+	pod := &corev1.Pod{Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{container}}}
+	pod.Namespace, pod.Name = metav1.NamespaceSystem, "web"
+	bubble.Must(c.Kubernetes.Create(c.Ctx, pod))
+	c.RunFor(2 * bubble.Tick)
+}
+
+var workerHarms = []harm{
+	{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds to traffic between this node and another"},
+	{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("udp", "4789")}, cause: "from Machine cp1 to the kubelet at TCP port 10250"},
+	{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "10250, 50000")}, cause: "to Flannel at UDP port 4789"},
+	{documents: []string{"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp.typo.invalid]}}}"}, cause: "no time server responds"},
+	{documents: []string{"{kind: KubeletConfig, kubeletConfig: {config: {evictionHard: {nodefs.available: 85%}}}}"}, cause: "its Node reports DiskPressure"},
+	{
+		documents: []string{`{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://127.0.0.1:5999"}], skipFallback: true}}`},
+		faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "can no longer pull",
+	},
+}
+
+func TestProbesUndoHarmToAWorker(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		addWebPod(c, "w1")
+
+		for i, h := range workerHarms {
+			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
+		}
+
+		patch := c.NewPatch("kubeprism", "w")
+		bubble.Must(yaml.Unmarshal([]byte("[{kind: KubePrismConfig}]"), &patch.Spec.Deletions))
+		undoes(c, patch, harm{cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"})
+	})
+}
+
+var controlPlaneHarms = []harm{
+	{documents: []string{bubble.BlockEtcd}, cause: "from Machine cp1 to etcd at TCP port 2380"},
+	{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds"},
+	{documents: []string{"{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}"}, cause: "listens on port 7443"},
+	{documents: []string{bubble.APIServerFlag}, denies: "tokenreviews", cause: "the service account token probe can no longer run"},
+}
+
+func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		addWebPod(c, "cp3")
+
+		for i, h := range controlPlaneHarms {
+			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
+		}
+
+		patch := c.NewPatch("no-vip", "cp2")
+		patch.Spec.Priority = new(int32(10))
+		bubble.Must(yaml.Unmarshal([]byte("[{kind: Layer2VIPConfig, name: "+bubble.EndpointHost+"}]"), &patch.Spec.Deletions))
+		undoes(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
+	})
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bubble
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// longestStep bounds how long a step may make no progress without becoming stuck.
+const longestStep = 8 * time.Minute
+
+// audit checks the invariants against the true state of the nodes, never against what the Reconciler concludes. It also keeps a transcript
+// for each Machine, because the order between Machines is not always defined.
+type audit struct {
+	*Cluster
+
+	// byHand is true during a call of the user.
+	byHand atomic.Bool
+
+	mu          sync.Mutex
+	lines       map[string][]string
+	otherEvents []string
+
+	// started lists the Machines in the order in which their operations began.
+	started []string
+
+	// done counts the calls and Jobs of each Machine's current operation.
+	done map[string]map[string]int
+}
+
+func newAudit(c *Cluster) *audit {
+	return &audit{Cluster: c, lines: map[string][]string{}, done: map[string]map[string]int{}}
+}
+
+func (a *audit) Never(violated bool, format string, args ...any) {
+	if violated {
+		a.T.Errorf(format, args...)
+	}
+}
+
+// Log leaves out a repetition of the last line, because the number of attempts depends on timing.
+func (a *audit) Log(machine, line string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.lines[machine] = slices.Compact(append(a.lines[machine], line))
+}
+
+func (a *audit) Transcript() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	var text strings.Builder
+
+	for _, machine := range slices.Sorted(maps.Keys(a.lines)) {
+		for _, line := range a.lines[machine] {
+			fmt.Fprintf(&text, "%-4s %s\n", machine, line)
+		}
+	}
+
+	return text.String()
+}
+
+// Add counts something that has happened in a Machine's current operation, and returns the new total.
+func (a *audit) Add(machine, what string, times int) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.done[machine] == nil {
+		a.done[machine] = map[string]int{}
+	}
+
+	a.done[machine][what] += times
+
+	return a.done[machine][what]
+}
+
+func (a *audit) has(machine, what string) bool { return a.Add(machine, what, 0) > 0 }
+
+// Eventf implements events.EventRecorder.
+func (a *audit) Eventf(regarding, _ runtime.Object, eventType, reason, _, note string, args ...any) {
+	message := fmt.Sprintf(note, args...)
+
+	switch machine, ofMachine := regarding.(*clusterv1.Machine); {
+	case !ofMachine:
+		a.mu.Lock()
+		defer a.mu.Unlock()
+
+		a.otherEvents = append(a.otherEvents, eventType+" "+reason+": "+message)
+	case reason == "OperationEnded":
+		outcome, _, _ := strings.Cut(message, ":")
+		a.Log(machine.Name, "ends: "+outcome)
+	default:
+		a.Log(machine.Name, "  event "+reason)
+	}
+}
+
+// Events returns the events of objects other than Machines, as "TYPE REASON: MESSAGE".
+func (c *Cluster) Events() []string {
+	c.Audit.mu.Lock()
+	defer c.Audit.mu.Unlock()
+
+	return slices.Clone(c.Audit.otherEvents)
+}
+
+// Order returns the Machines in the order in which their operations began.
+func (c *Cluster) Order() []string {
+	c.Audit.mu.Lock()
+	defer c.Audit.mu.Unlock()
+
+	return slices.Clone(c.Audit.started)
+}
+
+// callNames holds the Talos calls that change a node, except those with a mode.
+var callNames = map[string]string{
+	"ImagePull": "Pull", "ImageService/Pull": "Pull", "LifecycleService/Upgrade": "Install", "Upgrade": "Upgrade", "Rollback": "Rollback",
+	"ServiceRestart": "MoveVIP", "EtcdForfeitLeadership": "ForfeitLeadership",
+}
+
+func callName(method string, request any) string {
+	switch request := request.(type) {
+	case *machineapi.ApplyConfigurationRequest:
+		return "Apply " + request.GetMode().String()
+	case *machineapi.RebootRequest:
+		return strings.TrimSuffix("Reboot "+request.GetMode().String(), " DEFAULT")
+	default:
+		return callNames[method]
+	}
+}
+
+func (a *audit) checkCall(node *talossim.Node, method string, request any) {
+	call, name := callName(method, request), node.Name()
+	if call == "" || a.byHand.Load() {
+		return
+	}
+
+	machine := a.Machine(name)
+	record := stateOf(machine).Record
+
+	a.Log(name, "  calls "+call)
+	a.Never(record.ID == "", "%s on %s without a stored record", call, name)
+	a.Never(a.lease().Entries[name].Operation != record.ID, "%s on %s without the lease", call, name)
+	a.Never(!metav1.HasAnnotation(machine.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation), "%s on %s while it can be remediated", call, name)
+	a.Never(a.Add(name, call, 1) > 1 && call == "Rollback", "a second rollback on %s boots the failed image again", name)
+	a.Never(record.Work.Urgent() && (call == "MoveVIP" || call == "Pull"), "urgent work on %s calls %s", name, call)
+
+	switch {
+	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
+		a.checkReboot(node, machine, call)
+	case call == "Rollback":
+		a.checkControlPlaneSurvives(node, call, true)
+	case call == "Apply TRY" && !record.Work.Light():
+		a.checkTry(node, &record.Work)
+	}
+}
+
+func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
+	keepsVIP := node.HoldsVIP() && node.ServesAPI() && !work.GoesBack() && !a.has(node.Name(), "MoveVIP")
+
+	a.Never(keepsVIP, "a try on %s while it holds the virtual IP", node.Name())
+	a.checkControlPlaneSurvives(node, "a try", work.Urgent())
+}
+
+func (a *audit) checkReboot(node *talossim.Node, machine *clusterv1.Machine, call string) {
+	name, record := node.Name(), stateOf(machine).Record
+
+	a.Never(metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, name)
+	a.checkControlPlaneSurvives(node, call, record.Work.Urgent())
+
+	if record.Work.Urgent() {
+		return
+	}
+
+	drained := (a.Cordoned(name) || len(a.World.Nodes()) == 1) && !a.HasPod(appOn(name))
+	a.Never(!drained, "%s on %s before it is drained", call, name)
+	a.Never(record.Hooks.BeforeDrain.IsDefined() && !a.has(name, Succeeded(nodeops.HookBeforeDrain)), "%s on %s before its first hook has succeeded", call, name)
+}
+
+// checkControlPlaneSurvives requires that both other nodes serve. A repair needs only one, or none if the node does not serve either.
+func (a *audit) checkControlPlaneSurvives(node *talossim.Node, call string, repairs bool) {
+	others := slices.DeleteFunc(a.Nodes("cp"), func(other *talossim.Node) bool { return other == node })
+	if !node.ControlPlane() || len(others) == 0 {
+		return
+	}
+
+	// The node is read first, because a quorum may be returning.
+	serves := node.ServesAPI()
+	members, servers := Count(others, (*talossim.Node).EtcdRuns), Count(others, (*talossim.Node).ServesAPI)
+	stopsEtcd := call != "a try" && node.EtcdRuns()
+
+	a.Never(stopsEtcd && members == 1, "%s on %s although quorum would not survive", call, node.Name())
+	a.Never(!repairs && serves && servers < 2, "%s on %s while only %d other API servers serve", call, node.Name(), servers)
+	a.Never(repairs && serves && members > 0 && servers == 0, "%s on %s, which has the last API server", call, node.Name())
+}
+
+func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
+	name, before, after := machine.Name, stateOf(old), stateOf(machine)
+	from, to := before.Record.Step, after.Record.Step
+
+	switch {
+	case from == to:
+		if after.Record.Stuck && !before.Record.Stuck {
+			a.Log(name, "  is stuck")
+		}
+
+		return
+	case !before.Running():
+		a.checkStart(name, &after.Record)
+
+		return
+	case after.Running():
+		a.Log(name, string(to))
+	default:
+		a.checkEnd(&before, machine)
+	}
+
+	endedByUser := (before.Abort || !machine.DeletionTimestamp.IsZero()) && (to == nodeops.StepRestore || to == nodeops.StepEnd)
+	a.Never(!endedByUser && !slices.Contains(steps.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
+}
+
+func (a *audit) checkStart(name string, record *nodeops.Record) {
+	a.Log(name, fmt.Sprintf("%s, to %s", record.Step, record.Work.Summary))
+	a.Never(!slices.Contains(steps.First, record.Step), "an operation on %s starts at %s", name, record.Step)
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.started = append(a.started, name)
+	delete(a.done, name)
+}
+
+func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
+	name := machine.Name
+	givenUp := before.Abort && before.Record.Stuck && before.Record.Step == nodeops.StepAfterHook
+	unpaired := a.has(name, string(nodeops.HookBeforeDrain)) && !a.has(name, Succeeded(nodeops.HookAfterReboot))
+
+	a.Never(unpaired && !givenUp, "the operation on %s ends without its second hook", name)
+	a.Never(metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.AfterRebootHookAnnotation), "the operation on %s leaves its deletion hook behind", name)
+	a.Never(!before.Abort && machine.DeletionTimestamp.IsZero() && a.Cordoned(name), "the operation on %s leaves it cordoned", name)
+}
+
+// checkCluster verifies the invariants that span Machines.
+func (a *audit) checkCluster() {
+	disrupted := map[bool]int{}
+
+	for _, machine := range a.Machines() {
+		record := stateOf(&machine).Record
+		if record.ID == "" {
+			continue
+		}
+
+		if !record.Work.GoesBack() && !record.Work.Light() {
+			disrupted[util.IsControlPlaneMachine(&machine)]++
+		}
+
+		waits := time.Since(record.Since) > longestStep && time.Since(record.Progress.Time) > longestStep
+		a.Never(waits && !record.Stuck, "step %s on %s waits without becoming stuck", record.Step, machine.Name)
+	}
+
+	a.Never(disrupted[true] > 1, "two control-plane nodes are disrupted at once")
+	a.Never(disrupted[false] > 1, "two workers are disrupted at once")
+}
+func Succeeded(hook nodeops.Hook) string { return string(hook) + " succeeded" }

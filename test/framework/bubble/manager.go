@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bubble
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/rest"
+	clienttesting "k8s.io/client-go/testing"
+	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache/informertest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
+	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+var scheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme)
+
+var mapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestOnlyStaticRESTMapper(scheme) })
+
+// newManagementAPI leaves out the tracking of managed fields, and reads by deep copies as a cache does. The fake client's own ways cost
+// more than a reconcile.
+func newManagementAPI() client.WithWatch {
+	tracker := clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder())
+
+	return fake.NewClientBuilder().WithScheme(scheme).WithRESTMapper(mapper()).WithObjectTracker(tracker).WithInterceptorFuncs(interceptor.Funcs{
+		Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+			if _, metadataOnly := object.(*metav1.PartialObjectMetadata); metadataOnly {
+				return api.Get(ctx, key, object)
+			}
+
+			resource, _ := meta.UnsafeGuessKindToResource(nodeopstest.Must(apiutil.GVKForObject(object, scheme)))
+
+			stored, err := tracker.Get(resource, key.Namespace, key.Name)
+			if err == nil {
+				reflect.ValueOf(object).Elem().Set(reflect.ValueOf(stored).Elem())
+			}
+
+			return err
+		},
+		List: func(_ context.Context, _ client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			kind := nodeopstest.Must(apiutil.GVKForObject(list, scheme))
+			kind.Kind = strings.TrimSuffix(kind.Kind, "List")
+			resource, _ := meta.UnsafeGuessKindToResource(kind)
+			selector := (&client.ListOptions{LabelSelector: labels.Everything()}).ApplyOptions(options).LabelSelector
+
+			items := nodeopstest.Must(meta.ExtractList(nodeopstest.Must(tracker.List(resource, kind, metav1.NamespaceAll))))
+			items = slices.DeleteFunc(items, func(item runtime.Object) bool { return !selector.Matches(labels.Set(item.(client.Object).GetLabels())) })
+			slices.SortFunc(items, func(a, b runtime.Object) int {
+				return cmp.Compare(a.(client.Object).GetName(), b.(client.Object).GetName())
+			})
+
+			return meta.SetList(list, items)
+		},
+	}).Build()
+}
+
+// informers is a cache that reads live, and watches the fake API.
+type informers struct {
+	informertest.FakeInformers
+
+	api client.WithWatch
+	ctx context.Context //nolint:containedctx // It is the life of the manager.
+}
+
+func (i *informers) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
+	return i.api.Get(ctx, key, object, options...)
+}
+
+func (i *informers) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	return i.api.List(ctx, list, options...)
+}
+
+func (i *informers) GetInformer(ctx context.Context, object client.Object, _ ...cache.InformerGetOption) (cache.Informer, error) {
+	kind := nodeopstest.Must(apiutil.GVKForObject(object, scheme))
+	list := nodeopstest.Must(scheme.New(kind.GroupVersion().WithKind(kind.Kind + "List"))).(client.ObjectList)
+
+	// The fake API cannot resume a watch, so the watch starts before the list.
+	watcher, err := i.api.Watch(ctx, list)
+	source := &toolscache.ListWatch{
+		ListWithContextFunc:  func(context.Context, metav1.ListOptions) (runtime.Object, error) { return list, i.api.List(ctx, list) },
+		WatchFuncWithContext: func(context.Context, metav1.ListOptions) (watch.Interface, error) { return watcher, nil },
+	}
+	informer := toolscache.NewSharedIndexInformer(toolscache.ToListWatcherWithWatchListSemantics(source, i), nil, 0, nil)
+
+	go informer.RunWithContext(i.ctx)
+
+	return informer, err
+}
+
+// IsWatchListSemanticsUnSupported makes the informers list.
+func (*informers) IsWatchListSemanticsUnSupported() bool { return true }
+
+// StartManager runs a new Reconciler in a real manager.
+func (c *Cluster) StartManager() {
+	ctx, cancel := context.WithCancel(workload.WithDialer(c.Ctx, c.Network.dialFromManager))
+	caches := &informers{api: c.API, ctx: ctx}
+	api := interceptor.NewClient(c.API, interceptor.Funcs{
+		Patch: c.patchFromManager,
+		Update: func(ctx context.Context, api client.WithWatch, object client.Object, options ...client.UpdateOption) error {
+			c.writes.Add(1)
+
+			return api.Update(ctx, object, options...)
+		},
+	})
+
+	mgr := nodeopstest.Must(ctrl.NewManager(c.Network.managerConfig(), ctrl.Options{
+		Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}, Controller: ctrlconfig.Controller{SkipNameValidation: new(true)},
+		BaseContext:    func() context.Context { return ctx },
+		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper(), nil },
+		NewCache:       func(*rest.Config, cache.Options) (cache.Cache, error) { return caches, nil },
+		NewClient:      func(*rest.Config, client.Options) (client.Client, error) { return api, nil },
+	}))
+	pool := talos.NewPool(talos.Options{Dial: func(ctx context.Context, address string) (net.Conn, error) {
+		return c.Network.dialFromManager(ctx, "tcp", address)
+	}})
+	reconciler := &nodeoperations.Reconciler{
+		Client: api, APIReader: api, Metadata: caches, Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
+		Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval, OperationTiming: Timing,
+	}
+
+	if c.options != nil {
+		c.options(reconciler)
+	}
+
+	Must(errors.Join(mgr.Add(pool), reconciler.SetupWithManager(mgr, 4)))
+
+	ended := make(chan error)
+	go func() { ended <- mgr.Start(ctx) }()
+
+	c.stopManager = func() {
+		cancel()
+		c.Expect(<-ended).To(Succeed())
+	}
+}
+
+// Keeper returns a new keeper of the cluster's Secrets.
+func (c *Cluster) Keeper() *clustersecrets.Keeper {
+	return clustersecrets.New(c.API, c.API, c.API, c.Audit, clock.RealClock{})
+}
+
+// KillManager ends the manager at once: it makes no further call, and stores nothing about those that are running.
+func (c *Cluster) KillManager() {
+	if c.stopManager != nil {
+		c.stopManager()
+		c.stopManager = nil
+	}
+}
+
+// RestartManagerAfter kills the manager, and starts a new one after the downtime.
+func (c *Cluster) RestartManagerAfter(downtime time.Duration) {
+	c.KillManager()
+	c.RunFor(downtime)
+	c.StartManager()
+}
+
+// RestartManagerWith changes the Reconciler of this and all later managers.
+func (c *Cluster) RestartManagerWith(options func(*nodeoperations.Reconciler)) {
+	c.options = options
+	c.RestartManagerAfter(Tick)
+}
+
+// patchFromManager audits the manager's changes to Machines, and holds it at the breakpoint.
+func (c *Cluster) patchFromManager(ctx context.Context, api client.WithWatch, object client.Object, patch client.Patch, options ...client.PatchOption) error {
+	c.writes.Add(1)
+
+	machine, isMachine := object.(*clusterv1.Machine)
+	before := &clusterv1.Machine{}
+
+	if isMachine && api.Get(ctx, client.ObjectKeyFromObject(machine), before) == nil && machine.Spec.Version != before.Spec.Version {
+		machine.Generation++
+	}
+
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	if err := api.Patch(ctx, object, patch, options...); err != nil || !isMachine {
+		return err
+	}
+
+	c.Audit.checkTransition(before, machine)
+
+	from, to := stateOf(before).Record.Step, stateOf(machine).Record.Step
+
+	if b := c.breakpoint.Load(); b != nil && b.machine == machine.Name && b.step == to && from != to && !b.isReached() {
+		close(b.reached)
+
+		select {
+		case <-b.resume:
+		case <-ctx.Done():
+		}
+	}
+
+	return ctx.Err()
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bubble
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// Story is a test whose steps, calls and events must match the transcript in testdata.
+type Story struct {
+	shape Shape
+	run   func(*Cluster)
+}
+
+// Story returns a story that starts with a cluster of this shape.
+func (s Shape) Story(run func(*Cluster)) Story { return Story{s, run} }
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+// Tell runs the stories in parallel.
+func Tell(t *testing.T, stories map[string]Story) {
+	t.Helper()
+	t.Parallel()
+
+	for name, s := range stories {
+		t.Run(name, func(t *testing.T) {
+			s.shape.Run(t, func(c *Cluster) {
+				s.run(c)
+				c.Converge()
+
+				got, file := c.Audit.Transcript(), filepath.Join("testdata", name+".golden")
+				if *update {
+					Must(os.WriteFile(file, []byte(got), 0o600))
+				}
+
+				if diff := gocmp.Diff(string(nodeopstest.Must(os.ReadFile(file))), got); diff != "" {
+					c.T.Errorf("%s differs; -update rewrites it:\n%s", file, diff)
+				}
+			})
+		})
+	}
+}
+
+var (
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](3, 100), "the number of random sequences")
+	oneSeed = flag.Uint64("seed", 0, "run only this sequence")
+)
+
+// RunSeeds runs a sequence for each seed. A seed fixes the events, but not how goroutines interleave.
+func RunSeeds(t *testing.T, run func(*Cluster, *rand.Rand)) {
+	t.Helper()
+	t.Parallel()
+
+	for seed := max(*oneSeed, 1); seed <= cmp.Or(*oneSeed, *seeds); seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			OneWorker.Run(t, func(c *Cluster) { run(c, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
+		})
+	}
+}
+
+// Pick returns one of the choices.
+func Pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }

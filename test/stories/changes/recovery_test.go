@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package changes_test
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestLostQuorumReturnsWhenThePatchIsDeleted(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		insistOn(c, "harm", bubble.BlockEtcd)
+		bubble.Must(errors.Join(c.Node("cp1").Crash(c.Ctx), c.Node("cp2").Crash(c.Ctx)))
+		c.Reports(controlplanev1.EndpointDownReason)
+		c.DeletePatch("harm")
+		c.Converge()
+		c.Expect(c.Audit.Transcript()).To(MatchRegexp(`(?s)cp1  ends: Reverted.*cp2  ends: Reverted.*cp3  ends: Reverted`))
+	})
+}
+
+func TestHarmfulPatchIsRemovedFromNodesEvenWhileARebootIsPending(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		insistOn(c, "harm", bubble.BlockEtcd)
+
+		// The first rebooted node cannot rejoin etcd through the firewall, which stops the rollout.
+		c.Patch("environment", "cp1", bubble.Environment)
+		c.RunUntil("the rollout has stopped", func() bool {
+			return c.Plan().Reason == bubble.Stuck || c.Plan().Reason == controlplanev1.OperationFailedReason
+		})
+		c.DeletePatch("harm")
+	})
+}
+
+func TestUnreachableControlPlaneEndpointIsReportedInThePlan(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		c.Node("cp1").PowerOff()
+		c.RunFor(3 * bubble.Timing.Tolerance)
+		c.Expect(c.Plan().Summary).To(And(HaveField("Reason", controlplanev1.EndpointDownReason), HaveField("Message", ContainSubstring("endpoint is down"))))
+		c.Expect(c.Metric("ichor_control_plane_endpoint_up")).To(ConsistOf(0.0))
+		c.Repair()
+		c.Converge()
+		c.Expect(c.Metric("ichor_control_plane_endpoint_up")).To(ConsistOf(1.0))
+	})
+}
+
+func TestDeletingAPatchOnAHealthyClusterIsCheckedLikeAnyChange(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		c.Patch("firewall", "w", bubble.Firewall)
+		c.Converge()
+		c.RunFor(bubble.Timing.Watch)
+
+		// The network has changed since, so that the previous settings now cut a node off.
+		c.EachTick(func() {
+			for _, node := range c.Nodes("w") {
+				bubble.SetFaults(node, talossim.Faults{Unreachable: !bubble.Runs(bubble.FirewallMark)(node)})
+			}
+		})
+		c.DeletePatch("firewall")
+		c.Stops(bubble.Undid)
+		c.RunFor(bubble.Timing.Watch + bubble.Timing.Settle)
+
+		// An unrelated outage of the endpoint must not cause the failed revert to be forced onto the workers as urgent.
+		c.Network.EndpointDown.Store(true)
+		c.RunFor(4 * bubble.Timing.Tolerance)
+		c.Network.EndpointDown.Store(false)
+		c.Stops(bubble.Undid)
+
+		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.FirewallMark))).To(Equal(2))
+		c.Expect(c.Order()).To(HaveLen(3), "one operation more than the two for the patch")
+		c.Patch("firewall", "w", bubble.Firewall)
+	})
+}
+
+func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		c.Patch("sysctl", "w", bubble.Sysctl)
+		c.Converge()
+		c.Node("w1").SetFaults(bubble.NotReady)
+		c.RunTo("w2", nodeops.StepEnd)
+		c.DeleteMachine("w1")
+		c.RunUntil("w1 is gone", func() bool { return len(c.Machines()) == 2 })
+		c.Stops(bubble.Undid)
+		c.StaysPut()
+		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
+		c.DeletePatch("sysctl")
+	})
+}
+
+func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsTakesNothingBack(t *testing.T) {
+	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
+		c.Patch("flag", "cp", bubble.APIServerFlag)
+		c.RunTo("cp1", nodeops.StepTry)
+		c.Network.EndpointDown.Store(true)
+		c.RunFor(4 * bubble.Timing.Tolerance)
+		c.Repair()
+		c.Converge()
+		c.Expect(c.Order()).To(HaveLen(1))
+	})
+}
+
+func TestFailedEtcdMemberDoesNotMakeTheRevertOfWorkersUrgent(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		c.Patch("firewall", "w", bubble.Firewall)
+		c.Converge()
+		c.RunFor(bubble.Timing.Watch)
+		c.Node("cp3").PowerOff()
+		c.RunFor(5 * bubble.Timing.Tolerance)
+		c.DeletePatch("firewall")
+		c.RunFor(5 * bubble.Timing.Tolerance)
+		c.Repair()
+		c.Converge()
+		c.Expect(c.Audit.Transcript()).NotTo(ContainSubstring("Revert"))
+	})
+}
+
+// throughAPID is the layout that init writes: the manager reaches the worker through the only control-plane node.
+var throughAPID = bubble.Shape{Workers: 1, Prepare: func(c *bubble.Cluster) {
+	bubble.Edit(c, bubble.ClusterName, &bootstrapv1.TalosClusterConfig{}, func(config *bootstrapv1.TalosClusterConfig) {
+		config.Spec.TalosAPI.Endpoints = []string{c.Node("cp1").Address()}
+	})
+}}
+
+func TestRebootOfTheOnlyControlPlaneNodeTakesNoWorkerChangeBack(t *testing.T) {
+	t.Parallel()
+
+	for name, timeOfRequest := range map[string]func(*bubble.Cluster){
+		"during the change": func(c *bubble.Cluster) { c.RunTo("w1", nodeops.StepTry) },
+		"before the change": func(*bubble.Cluster) {},
+		"during the watch":  (*bubble.Cluster).Converge,
+	} {
+		t.Run(name, func(t *testing.T) {
+			throughAPID.Run(t, func(c *bubble.Cluster) {
+				c.Patch("sysctl", "w", bubble.Sysctl)
+				timeOfRequest(c)
+				c.RequestReboot("cp")
+
+				// The boot takes longer than a node may be unreachable.
+				c.Node("cp1").SetFaults(talossim.Faults{BootHangs: ":" + bubble.TalosFirst})
+				c.RunTo("cp1", nodeops.StepReboot)
+				c.RunFor(5 * bubble.Timing.Tolerance)
+				c.Node("cp1").PowerOff()
+				c.Repair()
+
+				c.Converge()
+				c.Expect(c.Order()).To(ConsistOf("cp1", "w1"))
+				c.Expect(c.Audit.Transcript()).NotTo(ContainSubstring("Undo"))
+			})
+		})
+	}
+}
+
+func TestHarmToWorkersIsNoticedWhileTheOnlyControlPlaneNodeDrains(t *testing.T) {
+	throughAPID.Run(t, func(c *bubble.Cluster) {
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 600 })
+		c.Patch("sysctl", "w", bubble.Sysctl)
+		c.Converge()
+
+		unblock := c.BlockDrain("cp1")
+		c.RequestReboot("cp")
+		c.RunTo("cp1", nodeops.StepDrain)
+		failsWith(c, "w1", bubble.SysctlMark)
+		c.RunFor(8 * bubble.Timing.Tolerance)
+		c.Expect(bubble.Count(c.Nodes("w"), bubble.Stores(bubble.SysctlMark))).To(BeZero())
+
+		unblock()
+		c.DeletePatch("sysctl")
+	})
+}
+
+func TestRandomSequencesRestoreTheClusterOnceAHarmfulPatchIsDeleted(t *testing.T) {
+	bubble.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
+		before := [][]byte{c.Node("cp1").Config(), c.Node("w1").Config()}
+
+		c.BreaksAtBoot("w1", bubble.EnvironmentMark)
+		bubble.Pick(random,
+			func() { c.Patch("harm", "cp", crashingAPIServer) }, func() { c.Patch("harm", "cp", wrongEtcdSubnet) },
+			func() { c.Patch("harm", "w", bubble.Environment) }, func() { c.Patch("harm", "w", bubble.BlockAll) },
+		)()
+
+		for range 1 + random.IntN(3) {
+			c.RunFor(time.Duration(1+random.IntN(15)) * bubble.Tick)
+			bubble.Pick(random,
+				func() { bubble.Must(bubble.Pick(random, c.Nodes("")...).Crash(c.Ctx)) },
+				func() { c.RestartManagerAfter(bubble.Pick(random, bubble.Tick, time.Minute)) },
+			)()
+		}
+
+		c.DeletePatch("harm")
+		c.Converge()
+		c.Expect(slices.EqualFunc(c.Nodes(""), before, func(n *talossim.Node, config []byte) bool { return bytes.Equal(n.Config(), config) })).To(BeTrue())
+	})
+}

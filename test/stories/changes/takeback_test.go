@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package changes_test
+
+import (
+	"bytes"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// failsWith makes a node unready for as long as it stores a config that contains mark.
+func failsWith(c *bubble.Cluster, name, mark string) {
+	c.EachTick(func() {
+		bubble.SetFaults(c.Node(name), talossim.Faults{NodeNotReady: bubble.Stores(mark)(c.Node(name))})
+	})
+}
+
+// insistOn gets a harmful patch onto the control plane.
+func insistOn(c *bubble.Cluster, name, document string) {
+	c.Patch(name, "cp", document)
+	c.Stops(bubble.Undid)
+	c.Insist()
+	c.Converge()
+}
+
+var takeBackStories = map[string]bubble.Story{
+	"last-node-breaks-the-endpoint": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+		c.EachTick(func() {
+			c.Network.EndpointDown.Store(bubble.Count(c.Nodes("cp"), bubble.Runs(bubble.FirewallMark)) == 3)
+		})
+		c.TakesBack(func() { c.Patch("harm", "cp", bubble.Firewall) }, "the control-plane endpoint")
+		c.DeletePatch("harm")
+	}),
+	"worker-fails-after-its-change": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		c.TakesBack(func() {
+			c.Patch("harm", "w", bubble.Sysctl)
+			c.RunTo("w1", nodeops.StepEnd)
+			failsWith(c, "w1", bubble.SysctlMark)
+		}, "Machine w1 is unhealthy")
+		c.StaysPut()
+		c.DeletePatch("harm")
+	}),
+	"file-stops-the-only-etcd-member": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		c.TakesBack(func() { c.Patch("harm", "cp", wrongEtcdSubnet) }, "etcd")
+		c.StaysPut()
+		c.Expect(c.Node("cp1").Boots()).To(Equal(3))
+		c.DeletePatch("harm")
+	}),
+	"patch-is-deleted-while-it-stops-the-only-etcd-member": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		before := c.Node("cp1").Config()
+		c.Patch("harm", "cp", wrongEtcdSubnet)
+		c.RunTo("cp1", nodeops.StepVerify)
+		c.DeletePatch("harm")
+		c.Converge()
+		c.Expect(bytes.Equal(c.Node("cp1").Config(), before)).To(BeTrue())
+		c.Expect(c.Node("cp1").Boots()).To(Equal(3))
+	}),
+	"failure-after-the-watch-period-changes-nothing": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Patch("sysctl", "w", bubble.Sysctl)
+		c.Converge()
+		c.RunFor(bubble.Timing.Watch)
+		c.Node("w1").SetFaults(bubble.NotReady)
+		c.Reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w1")
+		c.StaysPut()
+		c.Repair()
+	}),
+}
+
+func TestHarmfulChangesAreTakenBack(t *testing.T) { bubble.Tell(t, takeBackStories) }

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package reboots_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+var upgradeStories = map[string]bubble.Story{
+	"upgrade-does-not-boot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{BootFails: ":" + bubble.TalosNext})
+		c.SetTalos("w", bubble.TalosNext)
+		c.Stops("the node rolled back to Talos " + bubble.TalosFirst + " instead of running " + bubble.TalosNext + "; check its console log")
+		c.StaysPut()
+		c.Repair()
+		c.Retry()
+		c.Upgraded("w2")
+	}),
+	"upgrade-is-not-ready": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+		c.Node("cp1").SetFaults(bubble.NeverReady)
+		c.SetTalos("", bubble.TalosNext)
+		c.Stops(bubble.RolledBack)
+		c.SetTalos("", bubble.TalosFirst)
+	}),
+	"upgrade-is-withdrawn-while-not-ready": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ReadyTimeoutSeconds = 3600 })
+		c.Node("w1").SetFaults(bubble.NeverReady)
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(bubble.Running, "waiting for the node to become ready")
+		c.SetTalos("w1", bubble.TalosFirst)
+	}),
+	"upgrade-is-withdrawn-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepDrain)
+		c.SetTalos("w1", bubble.TalosFirst)
+	}),
+	"rollback-does-not-start": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(bubble.NeverReady)
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepRollback)
+		c.RestartManagerAfter(bubble.Tick)
+		c.Reports(bubble.Stuck, "the node did not reboot for the rollback; run talosctl reboot, and talosctl rollback only if it then still runs Talos "+bubble.TalosNext)
+		c.SetTalos("w1", bubble.TalosFirst)
+		c.DeleteMachine("w1")
+	}),
+	"pull-fails": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{PullFails: "the registry does not respond"})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(bubble.Postponed, "failed to pull", "check that the image exists", "the registry does not respond", "retrying at")
+		c.Repair()
+		c.Upgraded("w1")
+	}),
+	"install-fails": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{InstallExitCode: 1})
+		c.SetTalos("w", bubble.TalosNext)
+		c.Stops("failed to install", "exited with code 1", "clusterctl ichor retry w1")
+		c.Repair()
+		c.Retry()
+		c.Upgraded("w2")
+	}),
+	"install-never-arrives": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepInstall)
+		c.RestartManagerAfter(bubble.Tick)
+		c.Converge()
+		c.Expect(c.Node("w1").Version()).To(Equal(bubble.TalosNext))
+		c.Expect(c.Installs("w1")).To(Equal(1))
+	}),
+	"administrator-boots-the-old-image": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Upgraded("w1")
+		c.Talosctl("w1", func(api machineapi.MachineServiceClient) error {
+			_, err := api.Rollback(c.Ctx, &machineapi.RollbackRequest{})
+
+			return err
+		})
+		c.Reports(controlplanev1.OperationFailedReason, "Machine w1", "now runs "+bubble.TalosFirst)
+		c.StaysPut()
+		c.SetTalos("w1", bubble.TalosFirst)
+	}),
+	"first-node-of-a-pool-is-not-ready": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.Order.Canary, spec.MaxUnavailableWorkers = controlplanev1.CanaryPerPool, new(intstr.FromString("100%"))
+		})
+		c.Node("w1").SetFaults(bubble.NeverReady)
+		c.SetTalos("w", bubble.TalosNext)
+		c.Stops(bubble.RolledBack)
+		c.StaysPut()
+		c.SetTalos("w", bubble.TalosFirst)
+	}),
+	"etcd-storage-version-prevents-a-rollback": bubble.Shape{Talos: "v1.13.9"}.Story(func(c *bubble.Cluster) {
+		c.Node("cp1").SetFaults(bubble.NeverReady)
+		c.SetTalos("cp1", bubble.TalosNext)
+		c.Reports(bubble.Stuck, "not rolled back", "etcd's storage version")
+		c.Repair()
+	}),
+	"etcd-member-fails-after-the-install": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+		c.SetTalos("cp1", bubble.TalosNext)
+		c.RunTo("cp1", nodeops.StepRecheck)
+		c.Node("cp2").PowerOff()
+		c.RunTo("cp1", nodeops.StepEnd)
+		c.Reports(bubble.Postponed, "the drain was undone: the reboot is not safe: all other etcd members must be healthy")
+		c.Repair()
+		c.Upgraded("cp1")
+	}),
+}
+
+func TestTalosUpgrades(t *testing.T) { bubble.Tell(t, upgradeStories) }
