@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,7 +64,7 @@ const registrySecret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: ghcr
 var badInputs = map[string]struct {
 	add      string
 	old, new string // a replacement in the plain cluster
-	command  []string
+	command  string
 	code     int
 }{
 	"YAML: a tab for an indentation":              {add: "apiVersion: v1\nkind: Secret\nmetadata:\n\tname: a\n", code: cli.ExitUsage},
@@ -118,7 +119,7 @@ var badInputs = map[string]struct {
 	"cluster config: a format too new":      {add: clusterConfig("talos: {version: v1.13.2}")},
 	"cluster config: a short schematic":     {add: clusterConfig("talos: {version: v1.14.1, schematicID: 613e1592}")},
 	"cluster config: nothing targeted":      {add: object("TalosClusterConfig", "talos: {version: v1.14.1}")},
-	"registry: a missing Secret":            {add: clusterConfig("registries: [{host: ghcr.io, username: a, authSecretRef: {name: ghcr}}]"), command: []string{"render"}},
+	"registry: a missing Secret":            {add: clusterConfig("registries: [{host: ghcr.io, username: a, authSecretRef: {name: ghcr}}]"), command: "render"},
 	"registry: a missing key":               {add: clusterConfig("registries: [{host: ghcr.io, username: a, authSecretRef: {name: ghcr}}]") + registrySecret + "{pass: hunter2}\n"},
 	"registry: two keys":                    {add: clusterConfig("registries: [{host: ghcr.io, username: a, authSecretRef: {name: ghcr}}]") + registrySecret + "{password: hunter2, auth: aHVudGVyMg==}\n"},
 	"registry: an empty key":                {add: clusterConfig("registries: [{host: ghcr.io, username: a, authSecretRef: {name: ghcr}}]") + registrySecret + "{password: ''}\n"},
@@ -146,7 +147,7 @@ var badInputs = map[string]struct {
 	"machine: nothing says which Talos":        {old: "{configContract: v1.14}", new: "{}"},
 	"machine: no Kubernetes version":           {old: "  version: v1.36.1\n", new: ""},
 	"machine: a Kubernetes that Talos refuses": {old: "v1.36.1", new: "v1.20.0"},
-	"machine: no endpoint yet":                 {old: "spec:\n  controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}", new: "spec: {paused: false}", command: []string{"render"}},
+	"machine: no endpoint yet":                 {old: "spec:\n  controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}", new: "spec: {paused: false}", command: "render"},
 	"machine: another cluster's namespace":     {old: "metadata: {name: edge}", new: "metadata: {name: edge, namespace: fleet}"},
 }
 
@@ -172,18 +173,8 @@ func TestBadInputGetsAHelpfulError(t *testing.T) {
 			input += "---\n" + tc.add
 		}
 
-		command := tc.command
-		if command == nil {
-			command = []string{"validate"}
-		}
-
-		want := tc.code
-		if want == 0 {
-			want = cli.ExitFindings
-		}
-
-		got := run(input, append(command, "-f", "-")...)
-		g.Expect(got.code).To(Equal(want), "%s: %s", name, got)
+		got := run(input, cmp.Or(tc.command, "validate"), "-f", "-")
+		g.Expect(got.code).To(Equal(cmp.Or(tc.code, cli.ExitFindings)), "%s: %s", name, got)
 		g.Expect(got.out+got.errOut).NotTo(ContainSubstring("hunter2"), name)
 
 		fmt.Fprintf(&b, "%s\n", name)
@@ -242,13 +233,8 @@ func TestPatchCommandExplainsBadInput(t *testing.T) {
 			args, stdin = []string{"patch", "-f", "-", "-p", "testdata/patch/node.yaml"}, tc.base
 		}
 
-		want := tc.code
-		if want == 0 {
-			want = cli.ExitFindings
-		}
-
 		got := run(stdin, args...)
-		g.Expect(got.code).To(Equal(want), "%s: %s", name, got)
+		g.Expect(got.code).To(Equal(cmp.Or(tc.code, cli.ExitFindings)), "%s: %s", name, got)
 		g.Expect(got.out).To(BeEmpty(), "a failed patch must write nothing")
 		g.Expect(got.errOut).NotTo(ContainSubstring("hunter2"), name)
 

@@ -67,8 +67,7 @@ func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 				args = append(args, "--secrets-file", secretsFile)
 			}
 
-			got := run("", args...)
-			g.Expect(got.code).To(Equal(tc.code), got.String())
+			got := run("", args...).exits(g, tc.code)
 			g.Expect(got.String()).To(MatchRegexp(tc.want))
 
 			if tc.unwanted != "" {
@@ -83,20 +82,12 @@ func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 	}
 }
 
-func readCase(t *testing.T, name string) string {
-	t.Helper()
-
-	data, err := os.ReadFile(caseFiles + name + ".yaml")
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-	return string(data)
-}
-
 func TestConvertRejectsAnOversizedInlineManifestWithAlternatives(t *testing.T) {
 	t.Parallel()
 
-	got := run(readCase(t, "large-inline-manifest")+strings.Repeat("        # a line of a long manifest\n", 50000), "convert", "--name", "x", "--contract", "v1.12", "-f", "-")
-	NewWithT(t).Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*"large" is too large.*1 MiB.*extraManifests.*ClusterResourceSet`))
+	g := NewWithT(t)
+	got := run(textOf(g, caseFiles+"large-inline-manifest.yaml")+strings.Repeat("        # a line of a long manifest\n", 50000), "convert", "--name", "x", "--contract", "v1.12", "-f", "-")
+	g.Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*"large" is too large.*1 MiB.*extraManifests.*ClusterResourceSet`))
 }
 
 func TestValidateSkipsKustomizeAndSOPSFilesInAGitOpsFolder(t *testing.T) {
@@ -104,8 +95,8 @@ func TestValidateSkipsKustomizeAndSOPSFilesInAGitOpsFolder(t *testing.T) {
 	g, dir := NewWithT(t), t.TempDir()
 
 	for name, content := range map[string]string{
-		"cluster.yaml":       readCase(t, "kubelet-fat-image"),
-		"kustomization.yaml": readCase(t, "kustomization-without-kind"),
+		"cluster.yaml":       textOf(g, caseFiles+"kubelet-fat-image.yaml"),
+		"kustomization.yaml": textOf(g, caseFiles+"kustomization-without-kind.yaml"),
 		"overlay.yaml":       "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n",
 		".sops.yaml":         "creation_rules: []\n",
 		"secret.sops.yaml":   "apiVersion: ENC[a/b/c]\nkind: ENC[x]\nsops: {version: 3.9.0}\n",

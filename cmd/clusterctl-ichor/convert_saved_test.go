@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 
+	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
@@ -70,11 +70,9 @@ func TestConvertExplainsProblemsInEditedConfigs(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
 
-			data, err := os.ReadFile(convertFiles + "/" + tc.file + ".yaml")
-			g.Expect(err).NotTo(HaveOccurred())
+			data := textOf(g, convertFiles+"/"+tc.file+".yaml")
 
-			got := run(strings.ReplaceAll(string(data), tc.from, tc.to), append([]string{"convert", "-f", "-", "--name", "a"}, strings.Fields(tc.flags)...)...)
-			g.Expect(got.code).To(Equal(tc.code), got.String())
+			got := run(strings.ReplaceAll(data, tc.from, tc.to), append([]string{"convert", "-f", "-", "--name", "a"}, strings.Fields(tc.flags)...)...).exits(g, tc.code)
 			g.Expect(got.String()).To(MatchRegexp(tc.want))
 			g.Expect(got.errOut).NotTo(MatchRegexp(`\btrial\b| layer: `), "messages must not name the objects of the test render")
 		})
@@ -113,8 +111,7 @@ func TestConvertAcceptsConfigsOfOldReleases(t *testing.T) {
 				text, err := provider.EncodeString(encoder.WithComments(encoder.CommentsDisabled))
 				g.Expect(err).NotTo(HaveOccurred())
 
-				got := run(text, "convert", "-f", "-", "--name", "a", "--secrets-file", filepath.Join(t.TempDir(), "secrets.yaml"))
-				g.Expect(got.code).To(BeZero(), got.String())
+				got := run(text, "convert", "-f", "-", "--name", "a", "--secrets-file", filepath.Join(t.TempDir(), "secrets.yaml")).exits(g, cli.ExitFine)
 				g.Expect(got.errOut).To(ContainSubstring("configContract of the TalosClusterConfig to v1.12,"))
 			}
 		})
@@ -138,8 +135,7 @@ func TestStockInstallerImageSurvivesConvertAndRender(t *testing.T) {
 			image := "factory.example.com/nocloud-installer-secureboot/" + strings.Repeat("ab", 32) + ":" + contract.WithBackports().String()
 			original := generatedConfig(g, bundle, contract, machine.TypeControlPlane, image)
 
-			converted := run(original, "convert", "-f", "-", "--name", "controlplane", "--secrets-file", filepath.Join(dir, "secrets.yaml"))
-			g.Expect(converted.code).To(BeZero(), converted.String())
+			converted := run(original, "convert", "-f", "-", "--name", "controlplane", "--secrets-file", filepath.Join(dir, "secrets.yaml")).exits(g, cli.ExitFine)
 			g.Expect(converted.out).NotTo(ContainSubstring("factory.example.com"))
 			g.Expect(converted.errOut).NotTo(ContainSubstring("warning"))
 
@@ -149,8 +145,7 @@ func TestStockInstallerImageSurvivesConvertAndRender(t *testing.T) {
 			cluster := fmt.Sprintf(wholeCluster, contract.String()+", "+notes[1], "cluster.x-k8s.io/control-plane: ''", "controlplane")
 			cluster = strings.Replace(cluster, "patchRefs:", "install: "+notes[2]+", patchRefs:", 1)
 
-			rendered := run(converted.out+cluster, "render", "-f", "-", "-f", dir, "--show-secrets")
-			g.Expect(rendered.code).To(BeZero(), rendered.errOut)
+			rendered := run(converted.out+cluster, "render", "-f", "-", "-f", dir, "--show-secrets").exits(g, cli.ExitFine)
 			g.Expect(canonicalDocuments(g, rendered.out)).To(BeComparableTo(canonicalDocuments(g, original)))
 		})
 	}

@@ -51,6 +51,20 @@ func run(stdin string, args ...string) outcome {
 	return outcome{code, out.String(), errOut.String()}
 }
 
+// exits asserts the exit code, and returns the outcome for further assertions.
+func (o outcome) exits(g Gomega, want int) outcome {
+	g.Expect(o.code).To(Equal(want), "%s", o)
+
+	return o
+}
+
+func textOf(g Gomega, file string) string {
+	data, err := os.ReadFile(file)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return string(data)
+}
+
 // String formats the outcome for a golden file.
 func (o outcome) String() string {
 	var b strings.Builder
@@ -179,21 +193,17 @@ func TestCommandsReadStandardInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
-	data, err := os.ReadFile("testdata/patch/volumes.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
+	data := textOf(g, "testdata/patch/volumes.yaml")
 
-	fromFile := run("", "patch", "-f", "testdata/patch/base.yaml", "-p", "testdata/patch/volumes.yaml")
-	g.Expect(fromFile.code).To(BeZero())
-	g.Expect(run(string(data), "patch", "-f", "testdata/patch/base.yaml", "-p", "-")).To(Equal(fromFile))
+	fromFile := run("", "patch", "-f", "testdata/patch/base.yaml", "-p", "testdata/patch/volumes.yaml").exits(g, cli.ExitFine)
+	g.Expect(run(data, "patch", "-f", "testdata/patch/base.yaml", "-p", "-")).To(Equal(fromFile))
 
-	twice := run(string(data), "patch", "-f", "-", "-p", "-")
-	g.Expect(twice.code).To(Equal(cli.ExitUsage))
+	twice := run(data, "patch", "-f", "-", "-p", "-").exits(g, cli.ExitUsage)
 	g.Expect(twice.errOut).To(ContainSubstring("more than once"))
 
-	talos, err := os.ReadFile(clusterFiles + "/talos.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
+	talos := textOf(g, clusterFiles+"/talos.yaml")
 
-	rendered := run(string(talos), "render", "-f", "-", "-f", clusterFiles+"/cluster.yaml", "-f", clusterFiles+"/patches.yaml", "-f", clusterFiles+"/secrets.yaml")
+	rendered := run(talos, "render", "-f", "-", "-f", clusterFiles+"/cluster.yaml", "-f", clusterFiles+"/patches.yaml", "-f", clusterFiles+"/secrets.yaml")
 	g.Expect(rendered).To(Equal(run("", "render", "-f", clusterFiles)))
 }
 
@@ -201,8 +211,7 @@ func TestVersionPrintsComponentVersions(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
-	text := run("", "version")
-	g.Expect(text.code).To(BeZero())
+	text := run("", "version").exits(g, cli.ExitFine)
 	g.Expect(text.out).To(MatchRegexp(`^clusterctl-ichor v0\.0\.0-test\nTalos machinery v1\.\d+\.\d+\nconfig contracts v1\.12 to v1\.\d+\nCluster API contract v1beta2\ngo1`))
 
 	var result cli.VersionResult
@@ -221,8 +230,7 @@ func TestCompletionSupportsEveryShell(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
 
-			got := run("", "completion", shell)
-			g.Expect(got.code).To(BeZero())
+			got := run("", "completion", shell).exits(g, cli.ExitFine)
 			g.Expect(got.out).To(ContainSubstring("clusterctl-ichor"))
 		})
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,8 @@ import (
 	"go.yaml.in/yaml/v4"
 	corev1 "k8s.io/api/core/v1"
 	sigsyaml "sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli"
 )
 
 func decodeJSON(text string, into any) error {
@@ -32,12 +33,11 @@ func secretValues(t *testing.T) []string {
 	t.Helper()
 	g := NewWithT(t)
 
-	data, err := os.ReadFile(clusterFiles + "/secrets.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
+	data := textOf(g, clusterFiles+"/secrets.yaml")
 
 	var values []string
 
-	for document := range strings.SplitSeq(string(data), "\n---\n") {
+	for document := range strings.SplitSeq(data, "\n---\n") {
 		var secret corev1.Secret
 		g.Expect(sigsyaml.Unmarshal([]byte(document), &secret)).To(Succeed())
 
@@ -138,8 +138,7 @@ func TestSecretsAreShownOnRequest(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
-	rendered := run("", "render", "-f", clusterFiles, "--show-secrets")
-	g.Expect(rendered.code).To(BeZero())
+	rendered := run("", "render", "-f", clusterFiles, "--show-secrets").exits(g, cli.ExitFine)
 	g.Expect(rendered.out).To(And(
 		ContainSubstring("correct-horse-battery-staple"), ContainSubstring("ghp-token-of-nobody-0123456789"), ContainSubstring("BEGIN PRIVATE KEY"),
 	))
@@ -271,8 +270,7 @@ func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	files := plainCluster + "---\n" + patch("documents: [{kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: wg, key: private}}}]")
 
 	for _, args := range [][]string{{"render"}, {"render", "-o", "json"}, {"explain", "--machine", "w-1"}, {"explain", "--machine", "w-1", "-o", "yaml"}, {"validate"}} {
-		got := run(files+secret, append(args, "-f", "-", "-v")...)
-		g.Expect(got.code).To(BeZero(), got.errOut)
+		got := run(files+secret, append(args, "-f", "-", "-v")...).exits(g, cli.ExitFine)
 		g.Expect(got.out + got.errOut).NotTo(ContainSubstring(key))
 	}
 
@@ -282,8 +280,7 @@ func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	g.Expect(rendered.code).NotTo(BeZero())
 	g.Expect(rendered.errOut).To(And(ContainSubstring("spec.documents[0]"), ContainSubstring("WireguardConfig"), ContainSubstring(`secret "wg" does not exist`)))
 
-	validated := run(files, "validate", "-f", "-")
-	g.Expect(validated.code).To(BeZero(), validated.out)
+	validated := run(files, "validate", "-f", "-").exits(g, cli.ExitFine)
 	g.Expect(validated.out).To(ContainSubstring(`spec.documents[0]: refers to Secret "wg", which is not in the input: its values are not checked`))
 
 	other := run(files+strings.Replace(secret, "private", "public", 1), "validate", "-f", "-")

@@ -43,8 +43,7 @@ func TestSettingsTooNewForTheMachineAreRejected(t *testing.T) {
 				// Talos 1.12 needs an older Kubernetes than the fixture's.
 				cluster := strings.NewReplacer("configContract: v1.14", "configContract: "+tc.contract, "version: v1.36.1", "version: v1.35.1").Replace(plainCluster)
 
-				got := run(cluster+"---\n"+tc.add, command, "-f", "-")
-				g.Expect(got.code).To(Equal(cli.ExitFindings), "%s", got)
+				got := run(cluster+"---\n"+tc.add, command, "-f", "-").exits(g, cli.ExitFindings)
 				g.Expect(got.out + got.errOut).To(ContainSubstring(tc.want))
 
 				newer := strings.Replace(cluster, "configContract: "+tc.contract, "configContract: v1.14", 1)

@@ -18,6 +18,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
@@ -122,16 +123,14 @@ func TestCompleteMachineConfigSurvivesConvertAndRender(t *testing.T) {
 				args := []string{"convert", "-f", "-", "--name", role.String()}
 				g.Expect(run(original, args...).String()).To(MatchRegexp(`(?s)^exit status 1.*--secrets-file`))
 
-				converted := run(original, append(args, "--secrets-file", filepath.Join(dir, role.String()+".yaml"))...)
-				g.Expect(converted.code).To(BeZero(), converted.String())
+				converted := run(original, append(args, "--secrets-file", filepath.Join(dir, role.String()+".yaml"))...).exits(g, cli.ExitFine)
 				g.Expect(converted.errOut).To(MatchRegexp(`(?s)10.32.0.0/16.*configContract.* %s,.*v1.34.2`, contract))
 				g.Expect(converted.out).NotTo(ContainSubstring("v1.34.2"), "images must follow the Machine")
 				g.Expect(converted.String()).NotTo(Or(ContainSubstring(bundle.TrustdInfo.Token), ContainSubstring("not-a-real-password")))
 
 				label := map[machine.Type]string{machine.TypeControlPlane: clusterv1.MachineControlPlaneLabel + ": ''"}[role]
 
-				rendered := run(converted.out+fmt.Sprintf(wholeCluster, contract, label, role), "render", "-f", "-", "-f", dir, "--show-secrets")
-				g.Expect(rendered.code).To(BeZero(), rendered.errOut)
+				rendered := run(converted.out+fmt.Sprintf(wholeCluster, contract, label, role), "render", "-f", "-", "-f", dir, "--show-secrets").exits(g, cli.ExitFine)
 				g.Expect(canonicalDocuments(g, rendered.out)).To(BeComparableTo(canonicalDocuments(g, original)))
 			}
 		})

@@ -206,8 +206,7 @@ func TestAdoptedFolderOfAStockClusterHasNoWarning(t *testing.T) {
 		a.add("worker1")
 		a.succeeds("--address", "cp1.yaml=192.0.2.11", "--address", "worker1.yaml=192.0.2.21")
 
-		code, out, errOut := runCLI("validate", "--strict", "-f", a.folder, "-f", a.secrets)
-		a.Expect(code).To(BeZero(), out+errOut)
+		exits(a, ExitFine, "validate", "--strict", "-f", a.folder, "-f", a.secrets)
 	}
 }
 
@@ -219,8 +218,7 @@ func TestAdoptedFolderWithSecretManifestsAndFilesIsValidWithoutTheSecretsFile(t 
 		`machine: {files: [{op: create, path: /etc/cri/conf.d/20-customization.part, content: "password = \"hunter2\"\n"}]}`)
 	a.succeeds()
 
-	code, out, errOut := runCLI("validate", "-f", a.folder)
-	a.Expect(code).To(BeZero(), out+errOut)
+	out, errOut := exits(a, ExitFine, "validate", "-f", a.folder)
 	a.Expect(out + errOut).NotTo(ContainSubstring("the document is not checked"))
 }
 
@@ -268,7 +266,6 @@ func TestOneEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
 	a.Expect(os.CopyFS(upgraded, os.DirFS(a.folder))).To(Succeed())
 	a.Expect(os.WriteFile(filepath.Join(upgraded, "cluster.yaml"), []byte(strings.Replace(a.file("cluster.yaml"), "v1.34.3", "v1.35.4", 1)), 0o600)).To(Succeed())
 
-	code, out, errOut := runCLI("diff", "--from", a.folder, "--from", a.secrets, "-f", upgraded, "-f", a.secrets, "--fail-on-impossible")
-	a.Expect(code).To(BeZero(), out+errOut)
+	out, _ := exits(a, ExitFine, "diff", "--from", a.folder, "--from", a.secrets, "-f", upgraded, "-f", a.secrets, "--fail-on-impossible")
 	a.Expect(out).To(MatchRegexp(`(?s)lab-cp1.*kube-apiserver:v1.35.4.*lab-worker1.*kubelet:v1.35.4.*2 of 2 change`))
 }

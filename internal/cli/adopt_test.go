@@ -63,10 +63,8 @@ func (a *adoption) succeeds(flags ...string) string {
 	code, output := a.adopt(flags...)
 	a.Expect(code).To(BeZero(), output)
 
-	for _, files := range [][]string{{"-f", a.folder}, {"-f", a.folder, "-f", a.secrets}} {
-		code, out, errOut := runCLI(append([]string{"validate"}, files...)...)
-		a.Expect(code).To(BeZero(), out+errOut)
-	}
+	exits(a, ExitFine, "validate", "-f", a.folder)
+	exits(a, ExitFine, "validate", "-f", a.folder, "-f", a.secrets)
 
 	return output
 }
@@ -165,9 +163,8 @@ func TestAdoptKeepsStaticHostnamesOutOfTheSharedClusterFile(t *testing.T) {
 	a := newAdoption(t, 13)
 
 	for _, name := range []string{"cp", "worker"} {
-		config, err := a.Config(name == "cp")
-		a.Expect(err).NotTo(HaveOccurred())
-		a.Expect(os.WriteFile(filepath.Join(a.configs, name+".yaml"), []byte(strings.Replace(string(config), "auto: stable", "hostname: "+name, 1)), 0o600)).To(Succeed())
+		a.add(name)
+		a.edit(name, "auto: stable", "hostname: "+name)
 	}
 
 	a.Expect(a.succeeds()).NotTo(ContainSubstring("gets no config"))
@@ -219,8 +216,7 @@ func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testi
 	a.Expect(a.file("host-lab-cp.yaml")).To(And(HavePrefix("# INCOMPLETE"), ContainSubstring("cluster.x-k8s.io/paused")))
 	a.Expect(a.file("host-lab-worker-2.yaml")).To(ContainSubstring("address: 192.0.2.22"))
 
-	code, out, errOut := runCLI("render", "--machine", "lab-cp", "-f", a.folder, "-f", a.secrets)
-	a.Expect(code).To(BeZero(), errOut)
+	out, _ := exits(a, ExitFine, "render", "--machine", "lab-cp", "-f", a.folder, "-f", a.secrets)
 	a.Expect(out).To(ContainSubstring("type: controlplane"))
 }
 

@@ -17,13 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// editedCase returns the path of a copy of a file below caseFiles, with pairs of old and new strings replaced.
-func editedCase(t *testing.T, name string, replacements ...string) string {
-	t.Helper()
-
-	return edited(t, "../cases/"+name, replacements...)
-}
-
 func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	t.Parallel()
 
@@ -53,10 +46,9 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 		t.Run(tc.command+" "+tc.file, func(t *testing.T) {
 			t.Parallel()
 
-			code, out, errOut := runCLI(append(strings.Fields(tc.command), "-f", caseFiles+tc.file)...)
 			g := NewWithT(t)
+			out, errOut := exits(g, tc.code, append(strings.Fields(tc.command), "-f", caseFiles+tc.file)...)
 			g.Expect(errOut + out).To(MatchRegexp(tc.want))
-			g.Expect(code).To(Equal(tc.code))
 		})
 	}
 }
@@ -94,7 +86,7 @@ func TestValidateChecksConfigsAgainstTheHostsAddressAndSystemUUID(t *testing.T) 
 		"pod subnet":              {"address: 10.244.3.4", nodeID, `error.*inside pod subnet 10.244.0.0/16`},
 		"other family":            {"address: 2001:db8::11", nodeID, `warning.*IP family`},
 	} {
-		_, out, _ := runCLI("validate", "-f", editedCase(t, "default-dhcp-off/before.yaml", address, tc.host), "-f", hostPatch(t, "", tc.spec))
+		_, out, _ := runCLI("validate", "-f", edited(t, hostCluster, address, tc.host), "-f", hostPatch(t, "", tc.spec))
 		NewWithT(t).Expect(out).To(MatchRegexp(tc.want), name)
 	}
 }
@@ -105,16 +97,15 @@ func TestValidateRejectsTheStaticAddressOfAnotherHost(t *testing.T) {
 	other := tempFile(t, "{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: other}, spec: {address: 192.0.2.12}}")
 	copied := hostPatch(t, "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, addresses: [{address: 192.0.2.12/24}]}}]")
 
-	code, out, _ := runCLI("validate", "-f", caseFiles+"default-dhcp-off/before.yaml", "-f", other, "-f", copied)
 	g := NewWithT(t)
+	out, _ := exits(g, ExitFindings, "validate", "-f", caseFiles+"default-dhcp-off/before.yaml", "-f", other, "-f", copied)
 	g.Expect(out).To(MatchRegexp("error.*192.0.2.12, which belongs to TalosHost other"))
-	g.Expect(code).To(Equal(1))
 }
 
 func TestDiffReportsAChangedSecretsBundleAsImpossibleOrUnknown(t *testing.T) {
 	t.Parallel()
 
-	cluster := editedCase(t, "default-dhcp-off/before.yaml", "spec:\n  clusterName: lab\n  talos:", "spec:\n  secretsRef: {name: own}\n  clusterName: lab\n  talos:")
+	cluster := edited(t, hostCluster, "spec:\n  clusterName: lab\n  talos:", "spec:\n  secretsRef: {name: own}\n  clusterName: lab\n  talos:")
 	secret := func(content string) string {
 		return tempFile(t, "{apiVersion: v1, kind: Secret, metadata: {name: own}, "+content+"}")
 	}
@@ -170,13 +161,12 @@ func TestDiffReportsChangesToSecretsPoolsAndHosts(t *testing.T) {
 
 			after := caseFiles + filepath.Dir(tc.before) + "/after.yaml"
 			if tc.edits != nil {
-				after = editedCase(t, tc.before, tc.edits...)
+				after = edited(t, caseFiles+tc.before, tc.edits...)
 			}
 
-			code, out, errOut := runCLI(append([]string{"diff", "--from", caseFiles + tc.before, "-f", after}, strings.Fields(tc.flags)...)...)
 			g := NewWithT(t)
+			out, _ := exits(g, tc.code, append([]string{"diff", "--from", caseFiles + tc.before, "-f", after}, strings.Fields(tc.flags)...)...)
 			g.Expect(out).To(MatchRegexp(tc.want))
-			g.Expect(code).To(Equal(tc.code), errOut)
 		})
 	}
 }
@@ -228,11 +218,10 @@ func TestMarkdownDiffKeepsErrorsWhenThereAreManyNotes(t *testing.T) {
 		g.Expect(os.WriteFile(app+"/kustomization.yaml", []byte("resources: []\n"), 0o600)).To(Succeed())
 	}
 
-	invalid := editedCase(t, "default-dhcp-off/before.yaml", "layer: Machine", "layer: Node")
+	invalid := edited(t, hostCluster, "layer: Machine", "layer: Node")
 
-	code, out, _ := runCLI("diff", "-R", "--from", hostCluster, "-f", head, "-f", invalid, "-o", "markdown")
+	out, _ := exits(g, ExitFindings, "diff", "-R", "--from", hostCluster, "-f", head, "-f", invalid, "-o", "markdown")
 	g.Expect(out).To(MatchRegexp("(?s)Messages\n\n- ` error: .*spec.layer.*- and \\d+ more"))
-	g.Expect(code).To(Equal(1))
 }
 
 func TestMachineFlagSelectsAMachineByTheNameOfItsTalosHost(t *testing.T) {
@@ -247,9 +236,8 @@ spec: {clusterName: lab, version: v1.35.2, bootstrap: {configRef: {apiGroup: boo
 `)
 
 	for _, command := range []string{"render --machine lab-cp-1", "explain --machine TalosHost/lab-cp-1"} {
-		code, out, errOut := runCLI(append(strings.Fields(command), "-f", hostCluster, "-f", machine, "-o", "json")...)
 		g := NewWithT(t)
-		g.Expect(code).To(BeZero(), errOut)
+		out, _ := exits(g, ExitFine, append(strings.Fields(command), "-f", hostCluster, "-f", machine, "-o", "json")...)
 		g.Expect(out).To(ContainSubstring("lab-x7k2p"))
 	}
 }

@@ -5,8 +5,8 @@ package cli
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -41,10 +41,7 @@ func isCodeItem(line string) bool {
 		return false
 	}
 
-	closedEarly := false
-	for _, run := range runs[1 : len(runs)-1] {
-		closedEarly = closedEarly || run == runs[0]
-	}
+	closedEarly := slices.Contains(runs[1:len(runs)-1], runs[0])
 
 	return !closedEarly && strings.HasPrefix(line, "- "+runs[0]+" ") && strings.HasSuffix(line, " "+runs[0])
 }
@@ -141,24 +138,15 @@ func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 }
 
 func TestMarkdownDiffReportsChangesAndErrorsInFiles(t *testing.T) {
-	const demo = "../../examples/demo"
+	g, head := NewWithT(t), editedDemo(t, "correct-horse", "wrong-horse")
 
-	g, head := NewWithT(t), t.TempDir()
-	g.Expect(os.CopyFS(head, os.DirFS(demo))).To(Succeed())
-
-	config, err := os.ReadFile(demo + "/talosclusterconfig.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(os.WriteFile(head+"/talosclusterconfig.yaml", []byte(strings.ReplaceAll(string(config), "correct-horse", "wrong-horse")), 0o600)).To(Succeed())
-
-	code, out, _ := runCLI("diff", "--from", demo, "-f", head, "-o", "markdown")
-	g.Expect(code).To(BeZero())
+	out, _ := exits(g, ExitFine, "diff", "--from", demo, "-f", head, "-o", "markdown")
 	g.Expect(out).To(And(ContainSubstring("/password (Restart)"), Not(ContainSubstring("-horse"))))
 	expectOnlyCode(t, out)
 
-	invalid := edited(t, "skipped-minor/after.yaml", "platform: metal", "'@user <b>': metal")
+	invalid := edited(t, diffCases+"skipped-minor/after.yaml", "platform: metal", "'@user <b>': metal")
 
-	code, out, _ = runCLI("diff", "--from", diffCases+"skipped-minor/before.yaml", "-f", invalid, "-o", "markdown")
-	g.Expect(code).To(Equal(ExitFindings))
+	out, _ = exits(g, ExitFindings, "diff", "--from", diffCases+"skipped-minor/before.yaml", "-f", invalid, "-o", "markdown")
 	g.Expect(out).To(MatchRegexp(`(?s)The comparison is incomplete.*error: .*@user <b>`))
 	expectOnlyCode(t, out)
 }

@@ -4,38 +4,15 @@ package cli
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 )
 
 const diffCases = "testdata/diff/"
 
 var schematicA, schematicB = strings.Repeat("a1", 32), strings.Repeat("b2", 32)
-
-func runCLI(args ...string) (code int, stdout, stderr string) {
-	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
-	code = Main(append([]string{"clusterctl-ichor"}, args...), "test", streams)
-
-	return code, out.String(), errOut.String()
-}
-
-// edited returns the path of a copy of a test case, with pairs of old and new strings replaced.
-func edited(t *testing.T, name string, replacements ...string) string {
-	t.Helper()
-
-	g, path := NewWithT(t), filepath.Join(t.TempDir(), "cluster.yaml")
-
-	content, err := os.ReadFile(diffCases + name)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(os.WriteFile(path, []byte(strings.NewReplacer(replacements...).Replace(string(content))), 0o600)).To(Succeed())
-
-	return path
-}
 
 func TestCommandsNoteSubdirectoriesSkippedWithoutTheRecursiveFlag(t *testing.T) {
 	const (
@@ -49,8 +26,7 @@ func TestCommandsNoteSubdirectoriesSkippedWithoutTheRecursiveFlag(t *testing.T) 
 		"validate -f " + after, "render -f " + after, "images -f " + after, "explain --machine lab-cp -f " + after,
 		"diff --from " + before + " -f " + after, "diff --from " + after + " -f " + before,
 	} {
-		code, out, errOut := runCLI(strings.Fields(command + " -o json")...)
-		g.Expect(code).To(BeZero(), errOut)
+		out, errOut := exits(g, ExitFine, strings.Fields(command+" -o json")...)
 		g.Expect(errOut).To(ContainSubstring(note), command)
 		g.Expect(json.Valid([]byte(out))).To(BeTrue(), command)
 	}
@@ -130,7 +106,7 @@ func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 
-			code, out, errOut := runCLI("diff", "--fail-on-impossible", "--from", edited(t, test.file, test.before...), "-f", edited(t, test.file, test.after...))
+			code, out, errOut := runCLI("diff", "--fail-on-impossible", "--from", edited(t, diffCases+test.file, test.before...), "-f", edited(t, diffCases+test.file, test.after...))
 			g.Expect(out).To(MatchRegexp("(?s)"+test.want), errOut)
 			g.Expect(code).To(Equal(map[bool]int{true: ExitFindings}[test.rejected]), errOut)
 		})
@@ -143,11 +119,9 @@ func TestDiffFailsOnAnImpossibleChangeOnlyWithFailOnImpossible(t *testing.T) {
 	for _, name := range []string{"skipped-minor", "pinned-installer", "only-key-replaced"} {
 		args := []string{"diff", "--from", diffCases + name + "/before.yaml", "-f", diffCases + name + "/after.yaml", "-o", "json"}
 
-		code, want, _ := runCLI(args...)
-		g.Expect(code).To(BeZero())
+		want, _ := exits(g, ExitFine, args...)
 
-		code, out, errOut := runCLI(append(args, "--fail-on-impossible")...)
-		g.Expect(code).To(Equal(ExitFindings))
+		out, errOut := exits(g, ExitFindings, append(args, "--fail-on-impossible")...)
 		g.Expect(out).To(Equal(want))
 		g.Expect(errOut).To(ContainSubstring("the change is impossible for MachineDeployment default/lab-workers"))
 	}
@@ -174,24 +148,23 @@ status: {nodeInfo: {osImage: Talos (v1.12.6)}}
 			`after.yaml:\d+: .*TalosConfigPatch default/pinned-installer: .*` + schematicA + `:v1.13.4, which is not tagged v1.13.9.*\n0 errors, 1 warning;`,
 		},
 		"overridden schematic": {
-			edited(t, "pinned-installer/before.yaml", "version: v1.13.4", "version: v1.13.4\n    schematicID: "+schematicB),
+			edited(t, diffCases+"pinned-installer/before.yaml", "version: v1.13.4", "version: v1.13.4\n    schematicID: "+schematicB),
 			schematicA + `:v1.13.4, which overrides schematic ` + schematicB,
 		},
 		"workers ahead": {
-			edited(t, "skipped-minor/after.yaml", "      version: v1.35.2", "      version: v1.36.1"),
+			edited(t, diffCases+"skipped-minor/after.yaml", "      version: v1.35.2", "      version: v1.36.1"),
 			`lab-workers: spec.template.spec.version: kubelet v1.36.1 must not be newer than API server v1.35.2`,
 		},
 		"running Machine": {
-			edited(t, "skipped-minor/after.yaml", cluster, runningMachine+cluster),
+			edited(t, diffCases+"skipped-minor/after.yaml", cluster, runningMachine+cluster),
 			`spec.talos: cannot upgrade Talos: v1.12.6 to v1.14.1 skips a minor version.*v1.13 \(on w1\)`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 
-			code, out, errOut := runCLI("validate", "-f", test.file)
+			out, errOut := exits(g, ExitFine, "validate", "-f", test.file)
 			g.Expect(out).To(MatchRegexp(test.want), errOut)
-			g.Expect(code).To(BeZero())
 		})
 	}
 }

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli_test
+package cli
 
 import (
-	"bytes"
 	"os"
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestDiffPredictsTheEffectOfEachConfigChange(t *testing.T) {
@@ -23,20 +21,29 @@ func TestDiffPredictsTheEffectOfEachConfigChange(t *testing.T) {
 		"flannel-off":       `(?s)(Note: the existing (Flannel|kube-proxy) DaemonSet stays.*){2}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			var out bytes.Buffer
-
-			g, dir := NewWithT(t), "testdata/diff/"+name
-			code := cli.Main([]string{"clusterctl-ichor", "diff", "--from", dir + "/before.yaml", "-f", dir + "/after.yaml"}, "test",
-				genericiooptions.IOStreams{Out: &out, ErrOut: &out})
-			g.Expect(out.String()).To(MatchRegexp(want))
-			g.Expect(code).To(BeZero())
+			g, dir := NewWithT(t), diffCases+name
+			out, errOut := exits(g, ExitFine, "diff", "--from", dir+"/before.yaml", "-f", dir+"/after.yaml")
+			g.Expect(errOut + out).To(MatchRegexp(want))
 		})
 	}
 }
 
-func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
-	const base = "../../examples/demo"
+const demo = "../../examples/demo"
 
+// editedDemo returns a copy of the demo's folder with a string replaced in its TalosClusterConfig.
+func editedDemo(t *testing.T, from, to string) string {
+	t.Helper()
+
+	const file = "/talosclusterconfig.yaml"
+
+	head := t.TempDir()
+	check.NoError(t, os.CopyFS(head, os.DirFS(demo)))
+	check.NoError(t, os.Rename(edited(t, demo+file, from, to), head+file))
+
+	return head
+}
+
+func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 	tests := map[string]struct{ from, to, extra, want string }{
 		"nothing":   {want: `0 of \d change, 0 with a reboot`},
 		"password":  {from: "correct-horse", to: "wrong-horse", want: `Modified RegistryAuthConfig/\S+:/password \(Restart\)`},
@@ -47,22 +54,14 @@ func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g, head := NewWithT(t), t.TempDir()
-			g.Expect(os.CopyFS(head, os.DirFS(base))).To(Succeed())
-
-			config, err := os.ReadFile(head + "/talosclusterconfig.yaml")
-			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(os.WriteFile(head+"/talosclusterconfig.yaml", bytes.ReplaceAll(config, []byte(test.from), []byte(test.to)), 0o600)).To(Succeed())
+			g, head := NewWithT(t), editedDemo(t, test.from, test.to)
 
 			if test.extra != "" {
 				g.Expect(os.CopyFS(head, os.DirFS(test.extra))).To(Succeed())
 			}
 
-			var out bytes.Buffer
-
-			code := cli.Main([]string{"clusterctl-ichor", "diff", "--from", base, "-f", head}, "test", genericiooptions.IOStreams{Out: &out, ErrOut: &out})
-			g.Expect(out.String()).To(And(MatchRegexp(test.want), Not(ContainSubstring("-horse"))))
-			g.Expect(code).To(BeZero())
+			out, errOut := exits(g, ExitFine, "diff", "--from", demo, "-f", head)
+			g.Expect(errOut + out).To(And(MatchRegexp(test.want), Not(ContainSubstring("-horse"))))
 		})
 	}
 }

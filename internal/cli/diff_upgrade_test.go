@@ -33,22 +33,18 @@ func TestDiffAndValidateNameWhatAKubernetesUpgradeBreaks(t *testing.T) {
 			t.Parallel()
 
 			g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {"+tc.settings+"}"))
-			before := editedCase(t, "default-dhcp-off/before.yaml", "v1.35.2", tc.from)
-			after := editedCase(t, "default-dhcp-off/before.yaml", "v1.35.2", tc.to)
+			before := edited(t, hostCluster, "v1.35.2", tc.from)
+			after := edited(t, hostCluster, "v1.35.2", tc.to)
 
-			code, out, _ := runCLI("validate", "--strict", "-f", before, "-f", patch)
-			g.Expect(code).To(BeZero(), out)
+			exits(g, ExitFine, "validate", "--strict", "-f", before, "-f", patch)
 
-			code, out, _ = runCLI("validate", "-f", after, "-f", patch)
+			out, _ := exits(g, tc.validateCode, "validate", "-f", after, "-f", patch)
 			g.Expect(out).To(MatchRegexp(tc.want))
-			g.Expect(code).To(Equal(tc.validateCode))
 
-			code, _, errOut := runCLI("diff", "--fail-on-impossible", "--from", before, "--from", patch, "-f", after, "-f", patch)
+			_, errOut := exits(g, tc.diffCode, "diff", "--fail-on-impossible", "--from", before, "--from", patch, "-f", after, "-f", patch)
 			g.Expect(errOut).To(MatchRegexp(tc.want))
-			g.Expect(code).To(Equal(tc.diffCode))
 
-			code, _, errOut = runCLI("diff", "--fail-on-impossible", "--from", after, "--from", patch, "-f", after, "-f", patch)
-			g.Expect(code).To(BeZero(), "a cluster that runs the version: "+errOut)
+			exits(g, ExitFine, "diff", "--fail-on-impossible", "--from", after, "--from", patch, "-f", after, "-f", patch)
 		})
 	}
 }

@@ -105,10 +105,8 @@ func (r *restoreTest) confirm() {
 	r.options.confirm = value
 }
 
-func (r *restoreTest) reportHold() {
-	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
-		tcp.Status.Plan.Reason = controlplanev1.PlanWaitingForRestoreReason
-	})
+func (r *restoreTest) report(reason string) {
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) { tcp.Status.Plan.Reason = reason })
 }
 
 func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
@@ -137,14 +135,12 @@ func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 			})).To(Succeed())
 		}, "is Cluster c itself"},
 		"the manager does not report the hold": {func(r *restoreTest) {
-			r.edit(func(tcp *controlplanev1.TalosControlPlane) {
-				tcp.Status.Plan.Reason = controlplanev1.PlanWaitingForTemplateReason
-			})
+			r.report(controlplanev1.PlanWaitingForTemplateReason)
 		}, "no Machine was deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRestoreTest(t, bundle)
-			r.reportHold()
+			r.report(controlplanev1.PlanWaitingForRestoreReason)
 			r.confirm()
 			test.change(r)
 
@@ -163,7 +159,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	old.Finalizers = []string{clusterv1.MachineFinalizer}
 	old.Annotations = map[string]string{controlplanev1.PreTerminateHookAnnotation: "", controlplanev1.StoragePreDrainHookAnnotation: "", foreignHook: ""}
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
-	r.reportHold()
+	r.report(controlplanev1.PlanWaitingForRestoreReason)
 	r.confirm()
 
 	for range 2 {
@@ -196,7 +192,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 
 func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
-	r.reportHold()
+	r.report(controlplanev1.PlanWaitingForRestoreReason)
 	r.confirm()
 
 	old := &r.machines()[0]

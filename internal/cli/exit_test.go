@@ -46,8 +46,7 @@ clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 		"plan": ExitUsage, "plan --watch": ExitUsage, "etcd snapshot db": ExitUsage, "etcd restore db": ExitUsage, "uninstall-hooks": ExitUsage,
 		"storage check --node w --for reboot": ExitUnknown,
 	} {
-		code, out, errOut := runCLI(strings.Fields(command + " --kubeconfig kubeconfig")...)
-		g.Expect(code).To(Equal(want), command)
+		out, errOut := exits(g, want, strings.Fields(command+" --kubeconfig kubeconfig")...)
 		g.Expect(out+errOut).To(ContainSubstring("connection refused"), command)
 	}
 }
@@ -56,11 +55,8 @@ func TestUnreachableRegistryMirrorYieldsTheExpectedExitCode(t *testing.T) {
 	g := NewWithT(t)
 	manifests, _, _ := strings.Cut(mirroredCluster, `  - {host: "%[1]s"`)
 
-	streams, in, out, _ := genericiooptions.NewTestIOStreams()
-	fmt.Fprintf(in, manifests, closedPort())
-
-	g.Expect(Main([]string{"clusterctl-ichor", "images", "--check", "-f", "-"}, "test", streams)).To(Equal(ExitFindings))
-	g.Expect(out.String()).To(ContainSubstring("cannot be queried"))
+	out, _ := exits(g, ExitFindings, "images", "--check", "-f", tempFile(t, fmt.Sprintf(manifests, closedPort())))
+	g.Expect(out).To(ContainSubstring("cannot be queried"))
 }
 
 func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
@@ -69,8 +65,7 @@ func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
 	poweredOff, err := talossim.ForTest(t, talossim.Options{}).NewNode(talossim.NodeOptions{Name: "cp"})
 	g.Expect(err).NotTo(HaveOccurred())
 
-	code, _, errOut := runCLI("init", "lab", "--control-plane", poweredOff.Address(), "--output-dir", t.TempDir())
-	g.Expect(code).To(Equal(ExitUsage))
+	_, errOut := exits(g, ExitUsage, "init", "lab", "--control-plane", poweredOff.Address(), "--output-dir", t.TempDir())
 	g.Expect(errOut).To(ContainSubstring("host " + poweredOff.Address()))
 
 	machine := newControlPlaneMachine("cp")

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 )
 
 const mirroredCluster = `
@@ -66,11 +65,9 @@ func TestImagesCheckReportsImagesThatAMirrorLacks(t *testing.T) {
 	host, ca := mirror.Listener.Addr().String(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
 
 	check := func(secret string, exit int) string {
-		streams, in, out, messages := genericiooptions.NewTestIOStreams()
-		in.WriteString(fmt.Sprintf(mirroredCluster, host) + secret)
-		g.Expect(Main([]string{"clusterctl-ichor", "images", "--check", "-f", "-"}, "test", streams)).To(Equal(exit), "%s%s", out, messages)
+		out, messages := exits(g, exit, "images", "--check", "-f", tempFile(t, fmt.Sprintf(mirroredCluster, host)+secret))
 
-		return out.String() + messages.String()
+		return out + messages
 	}
 
 	g.Expect(strings.Split(check(fmt.Sprintf(mirrorSecret, "right-password", ca), ExitFindings), "\n")).To(HaveExactElements(

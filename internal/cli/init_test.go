@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -35,10 +34,8 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 		"lab --control-plane 127.0.0.1 --output-dir " + occupied:           "is not empty",
 	} {
 		g := NewWithT(t)
-		streams, _, _, messages := genericiooptions.NewTestIOStreams()
-
-		g.Expect(Main(append([]string{"clusterctl-ichor", "init"}, strings.Fields(args)...), "test", streams)).To(Equal(ExitUsage), args)
-		g.Expect(messages.String()).To(ContainSubstring(want))
+		_, messages := exits(g, ExitUsage, strings.Fields("init "+args)...)
+		g.Expect(messages).To(ContainSubstring(want))
 	}
 }
 
@@ -63,12 +60,11 @@ func TestInitDoesNotAutoSelectADiskWithMBRPartitionsForLonghorn(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	folder, address := t.TempDir(), node.Address()
+	args := []string{"init", "lab", "--control-plane", address, "--output-dir", folder, "--longhorn", "--install-disk", address + "=/dev/sda"}
 	run := func(flags ...string) string {
-		streams, _, out, messages := genericiooptions.NewTestIOStreams()
-		args := []string{"clusterctl-ichor", "init", "lab", "--control-plane", address, "--output-dir", folder, "--longhorn", "--install-disk", address + "=/dev/sda"}
-		Main(append(args, flags...), "test", streams)
+		_, out, messages := runCLI(append(args, flags...)...)
 
-		return out.String() + messages.String()
+		return out + messages
 	}
 
 	g.Expect(run()).To(And(MatchRegexp(`/dev/sdb .* HAS DATA \(sdb1\)`), ContainSubstring("choose the Longhorn disk")))

@@ -33,8 +33,7 @@ func TestMigrateNamesTheUpgradesOfAnOldClusterAPI(t *testing.T) {
 	kubeconfig := tempFile(t, fmt.Sprintf(`{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
 clusters: [{name: c, cluster: {server: %q}}]}`, server.URL))
 
-	code, _, errOut := runCLI("migrate", "--cluster", "prod", "--apply", "--kubeconfig", kubeconfig)
 	g := NewWithT(t)
+	_, errOut := exits(g, ExitFindings, "migrate", "--cluster", "prod", "--apply", "--kubeconfig", kubeconfig)
 	g.Expect(errOut).To(ContainSubstring("from 1.10 to 1.13 and then to 1.14"))
-	g.Expect(code).To(Equal(ExitFindings))
 }

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -13,16 +12,7 @@ import (
 func clusterOnTalos114(t *testing.T) string {
 	t.Helper()
 
-	return editedCase(t, "default-dhcp-off/before.yaml", "version: v1.13.6", "version: v1.14.1")
-}
-
-func textOf(t *testing.T, file string) string {
-	t.Helper()
-
-	content, err := os.ReadFile(file)
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-	return string(content)
+	return edited(t, hostCluster, "version: v1.13.6", "version: v1.14.1")
 }
 
 func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
@@ -35,13 +25,11 @@ func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
 			legacy := strings.ReplaceAll(textOf(t, "testdata/modernize/legacy.yaml"), "\n", lineEnd)
 			g, cluster, patches := NewWithT(t), clusterOnTalos114(t), tempFile(t, legacy)
 
-			code, out, errOut := runCLI("modernize", "-f", cluster, "-f", patches)
-			g.Expect(code).To(BeZero(), errOut)
+			out, _ := exits(g, ExitFine, "modernize", "-f", cluster, "-f", patches)
 			g.Expect(out).To(And(ContainSubstring("lab-cp-1: Try"), ContainSubstring("0 with a reboot"), ContainSubstring("--write")))
 			g.Expect(textOf(t, patches)).To(Equal(legacy))
 
-			code, _, errOut = runCLI("modernize", "-f", cluster, "-f", patches, "--write")
-			g.Expect(code).To(BeZero(), errOut)
+			exits(g, ExitFine, "modernize", "-f", cluster, "-f", patches, "--write")
 			g.Expect(textOf(t, cluster)).To(ContainSubstring("configDocuments: v1.14"))
 			g.Expect(textOf(t, patches)).To(Equal(strings.ReplaceAll(textOf(t, "testdata/modernize/documents.yaml"), "\n", lineEnd)))
 
@@ -76,9 +64,8 @@ func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
 			g, patch := NewWithT(t), hostPatch(t, "", tc.spec)
 			original := textOf(t, patch)
 
-			code, _, errOut := runCLI("modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
+			_, errOut := exits(g, ExitFine, "modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
 			g.Expect(errOut).To(MatchRegexp(tc.note))
-			g.Expect(code).To(BeZero())
 			g.Expect(textOf(t, patch)).To(Equal(original))
 		})
 	}
@@ -88,7 +75,7 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 	t.Parallel()
 
 	for want, tc := range map[string]struct{ cluster, other string }{
-		"first raise spec.talos.version": {editedCase(t, "default-dhcp-off/before.yaml"), tempFile(t, "")},
+		"first raise spec.talos.version": {edited(t, hostCluster), tempFile(t, "")},
 		"input.yaml":                     {clusterOnTalos114(t), tempFile(t, "kind: [")},
 		"sysctl":                         {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {sysctl: {}}"))},
 		"pass its file with -f":          {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {podsFrom: [{secretKeyRef: {name: a, key: a}}]}"))},
@@ -110,12 +97,10 @@ func TestModernizedCNIPatchIsRejectedUntilConfigDocumentsIsSet(t *testing.T) {
 
 	g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {network: {cni: {name: none}}}"))
 
-	code, _, errOut := runCLI("modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
-	g.Expect(code).To(BeZero(), errOut)
+	exits(g, ExitFine, "modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
 
-	code, out, _ := runCLI("validate", "-f", clusterOnTalos114(t), "-f", patch)
+	out, _ := exits(g, ExitFindings, "validate", "-f", clusterOnTalos114(t), "-f", patch)
 	g.Expect(out).To(MatchRegexp("error.*KubeNetworkConfig"))
-	g.Expect(code).To(Equal(ExitFindings))
 }
 
 func TestAModernizedFolderHasNoWarning(t *testing.T) {
@@ -130,10 +115,8 @@ func TestAModernizedFolderHasNoWarning(t *testing.T) {
 	a.add("worker1", patch)
 	a.succeeds("--address=cp1.yaml=198.18.0.1", "--address=worker1.yaml=198.18.0.2")
 
-	for _, command := range [][]string{{"modernize", "--write"}, {"validate", "--strict"}} {
-		code, out, errOut := runCLI(append(command, "-f", a.folder, "-f", a.secrets)...)
-		a.Expect(code).To(BeZero(), out+errOut)
-	}
+	exits(a, ExitFine, "modernize", "--write", "-f", a.folder, "-f", a.secrets)
+	exits(a, ExitFine, "validate", "--strict", "-f", a.folder, "-f", a.secrets)
 
 	a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("KubeFlannelCNIConfig"), ContainSubstring("/taints/")))
 }

@@ -4,8 +4,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -17,15 +15,6 @@ const (
 	// hostCluster is a cluster with one control-plane host, whose virtual IP is the control-plane endpoint.
 	hostCluster = caseFiles + "default-dhcp-off/before.yaml"
 )
-
-func tempFile(t *testing.T, content string) string {
-	t.Helper()
-
-	path := filepath.Join(t.TempDir(), "input.yaml")
-	NewWithT(t).Expect(os.WriteFile(path, []byte(content), 0o600)).To(Succeed())
-
-	return path
-}
 
 // hostPatch returns a file with a patch for the host of hostCluster.
 func hostPatch(t *testing.T, allow, spec string) string {
@@ -60,23 +49,18 @@ func TestValidateAndDiffRejectPatchesThatWouldCauseAnOutage(t *testing.T) {
 			g, harmful, allowed := NewWithT(t), hostPatch(t, "", spec), hostPatch(t, rule, spec)
 			rejected := MatchRegexp(`error: .*TalosConfigPatch default/extra.*\[rule: ` + rule + `\]`)
 
-			code, out, _ := runCLI("validate", "-f", hostCluster, "-f", harmful)
+			out, _ := exits(g, ExitFindings, "validate", "-f", hostCluster, "-f", harmful)
 			g.Expect(out).To(rejected)
-			g.Expect(code).To(Equal(1))
 
-			code, out, errOut := runCLI("diff", "--from", hostCluster, "-f", hostCluster, "-f", harmful)
+			out, errOut := exits(g, ExitFindings, "diff", "--from", hostCluster, "-f", hostCluster, "-f", harmful)
 			g.Expect(errOut).To(rejected)
 			g.Expect(out).To(ContainSubstring(": Impossible"))
-			g.Expect(code).To(Equal(1))
 
-			for name, args := range map[string][]string{
-				"allowed":     {"--from", hostCluster, "-f", hostCluster, "-f", allowed},
-				"already run": {"--from", hostCluster, "--from", harmful, "-f", hostCluster, "-f", harmful},
-				"deleted":     {"--from", hostCluster, "--from", harmful, "-f", hostCluster},
-			} {
-				code, out, errOut = runCLI(append([]string{"diff", "--fail-on-impossible"}, args...)...)
-				g.Expect(code).To(BeZero(), name+": "+errOut+out)
-			}
+			// The diff passes if the rule is allowed, if the cluster already runs the patch, and if the patch is deleted.
+			diff := []string{"diff", "--fail-on-impossible", "--from", hostCluster, "-f", hostCluster}
+			exits(g, ExitFine, append(diff, "-f", allowed)...)
+			exits(g, ExitFine, append(diff, "--from", harmful, "-f", harmful)...)
+			exits(g, ExitFine, append(diff, "--from", harmful)...)
 		})
 	}
 }
@@ -93,7 +77,6 @@ metadata: {name: a, namespace: default, annotations: {bootstrap.ichor.maesh.dev/
 spec: {layer: Role, role: ControlPlane, clusterName: lab, %s}
 `, allow, legacyDocument("cluster: {controlPlane: {localAPIServerPort: 7443}}")))
 
-		code, out, _ := runCLI("validate", "-f", hostCluster, "-f", patch)
-		g.Expect(code).To(Equal(want), out)
+		exits(g, want, "validate", "-f", hostCluster, "-f", patch)
 	}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli_test
+package cli
 
 import (
 	"testing"
@@ -17,8 +17,8 @@ const (
 func acrossMinors(t *testing.T, command, settings, workers string) string {
 	t.Helper()
 
-	before := editedCluster(t, "v1.13.9", "v1.12.11")
-	after := editedCluster(t, "v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: "+workers, "\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+settings)
+	before := edited(t, plainCluster, "v1.13.9", "v1.12.11")
+	after := edited(t, plainCluster, "v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: "+workers, "\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+settings)
 
 	return outputOf(command, "--from", before, "-f", after)
 }

@@ -1,47 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli_test
+package cli
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
-
-	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// editedCluster writes a cluster on Talos v1.13.9 and Kubernetes v1.35.2, with pairs of strings replaced.
-func editedCluster(t *testing.T, replacements ...string) string {
-	t.Helper()
-
-	g, name := NewWithT(t), filepath.Join(t.TempDir(), "cluster.yaml")
-	base, err := os.ReadFile("testdata/diff/add-module/before.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(os.WriteFile(name, []byte(strings.NewReplacer(replacements...).Replace(string(base))), 0o600)).To(Succeed())
-
-	return name
-}
-
-func outputOf(args ...string) string {
-	var out bytes.Buffer
-
-	cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args), "test", genericiooptions.IOStreams{Out: &out, ErrOut: &out})
-
-	return out.String()
-}
+// plainCluster runs Talos v1.13.9 and Kubernetes v1.35.2.
+const plainCluster = diffCases + "add-module/before.yaml"
 
 func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 	const warning = "no longer attach; use a later release (https://github.com/siderolabs/extensions/issues/1182)"
 
 	g := NewWithT(t)
 	on := func(talos, extension string) string {
-		return editedCluster(t, "v1.13.9", talos+"\n    schematic: {extensions: [siderolabs/"+extension+"]}")
+		return edited(t, plainCluster, "v1.13.9", talos+"\n    schematic: {extensions: [siderolabs/"+extension+"]}")
 	}
 
 	g.Expect(outputOf("validate", "-f", on("v1.13.8", "iscsi-tools"))).To(ContainSubstring(warning))
@@ -54,21 +29,21 @@ func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 }
 
 func TestDiffRejectsAnUpgradeOfAnEtcdThatIsTooOld(t *testing.T) {
-	g, after := NewWithT(t), editedCluster(t, "v1.13.9", "v1.14.1")
+	g, after := NewWithT(t), edited(t, plainCluster, "v1.13.9", "v1.14.1")
 
-	g.Expect(outputOf("diff", "--from", editedCluster(t, "v1.13.9", "v1.13.0"), "-f", after)).To(MatchRegexp(`Impossible(.|\n)*older than 3.6.11`))
-	g.Expect(outputOf("diff", "--from", editedCluster(t, "v1.13.9", "v1.13.1"), "-f", after)).To(
+	g.Expect(outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.13.0"), "-f", after)).To(MatchRegexp(`Impossible(.|\n)*older than 3.6.11`))
+	g.Expect(outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.13.1"), "-f", after)).To(
 		And(ContainSubstring("Reinstall"), Not(ContainSubstring("Impossible"))))
 }
 
 func TestDiffRejectsAPathThatPooledWorkersWouldBlock(t *testing.T) {
 	g := NewWithT(t)
 	preview := func(maxUnavailable string) string {
-		after := editedCluster(t, "v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: v1.37.0",
+		after := edited(t, plainCluster, "v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: v1.37.0",
 			"\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+stepwise,
 			"  replicas: 4\n", "  replicas: 2\n  rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: "+maxUnavailable+"}}}\n")
 
-		return outputOf("diff", "--from", editedCluster(t, "v1.13.9", "v1.14.1", "v1.35.2", "v1.33.7"), "-f", after)
+		return outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.14.1", "v1.35.2", "v1.33.7"), "-f", after)
 	}
 
 	g.Expect(preview("1")).To(And(ContainSubstring("Impossible"), MatchRegexp(`v1.36.3 -> blocked: MachineDeployment lab-workers: .*a second edit`)))

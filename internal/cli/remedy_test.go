@@ -75,8 +75,7 @@ metadata: {name: lab}
 	state.Created = true
 	g.Expect(errors.Join(state.Save(), state.Write(local.ManagementKubeconfigFile, []byte("unusable")))).To(Succeed())
 
-	code, _, errOut := runCLI("retry", "--dir", ".")
-	g.Expect(code).To(Equal(ExitUsage))
+	_, errOut := exits(g, ExitUsage, "retry", "--dir", ".")
 	g.Expect(errOut).To(ContainSubstring("is in use by 'ui'"))
 }
 

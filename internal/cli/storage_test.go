@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli_test
+package cli
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,21 +12,15 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-func storageCheck(input, arguments string) (code int, stdout, stderr string) {
-	streams, in, out, errOut := genericiooptions.NewTestIOStreams()
-	in.WriteString(input)
-	code = cli.Main(strings.Fields("clusterctl-ichor storage check -f - --node a "+arguments), "test", streams)
-
-	return code, out.String(), errOut.String()
+func checkStorage(input, arguments string) (code int, stdout, stderr string) {
+	return runWithInput(input, strings.Fields("storage check -f - --node a "+arguments)...)
 }
 
 func volumeOn(nodes ...string) *longhornsim.VolumeBuilder {
@@ -190,7 +182,7 @@ func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			code, stdout, stderr := storageCheck(storageDump(g, test.volume, test.change), "-o json --for "+test.arguments)
+			code, stdout, stderr := checkStorage(storageDump(g, test.volume, test.change), "-o json --for "+test.arguments)
 
 			var report struct {
 				Verdict, Eviction string
@@ -208,7 +200,7 @@ func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 
 func TestStorageCheckPrintsItsResultAsJSON(t *testing.T) {
 	g := NewWithT(t)
-	_, stdout, _ := storageCheck(storageDump(g, volumeOn("a", "b"), nil), "--for reboot -o json")
+	_, stdout, _ := checkStorage(storageDump(g, volumeOn("a", "b"), nil), "--for reboot -o json")
 	g.Expect(stdout).To(MatchJSON(`{"node":"a","operation":"reboot","verdict":"ok","reasons":[],"eviction":"NotNeeded","warnings":[],
 		"volumes":[{"name":"data","namespace":"default","pvc":"pg","verdict":"ok","reason":"","detail":""}]}`))
 }
@@ -235,7 +227,7 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 		"wrong type":        {strings.Replace(dump, "numberOfReplicas: 1", "numberOfReplicas: one", 1), "", 2, "spec.numberOfReplicas"},
 		"wrong operation":   {dump, "--for drain", 2, "must be reboot or delete"},
 	} {
-		code, stdout, stderr := storageCheck(test.input, "--for delete "+test.arguments)
+		code, stdout, stderr := checkStorage(test.input, "--for delete "+test.arguments)
 		g.Expect(stdout+stderr).To(ContainSubstring(test.want), name)
 		g.Expect(code).To(Equal(test.code), name)
 	}
@@ -250,19 +242,29 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 		code            int
 		want            string
 	}{
-		{"managers-down", "lab-worker-1 --for reboot", cli.ExitUnknown, "be: .* longhorn-manager is not running on node lab-worker-1"},
-		{"managers-down", "lab-worker-1 --for delete --strategy WaitHealthy", cli.ExitUnknown, "LonghornManagerDown"},
-		{"managers-down", "lab-cp-1 --for reboot", cli.ExitFine, "reboot: ok\n$"},
-		{"same-name-new-disk", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + ".* patch nodes.longhorn.io lab-worker-2"},
-		{"disk-added-again", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + "[^ ]*\n"},
-		{"attaching", "lab-worker-4 --for delete", cli.ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
+		{"managers-down", "lab-worker-1 --for reboot", ExitUnknown, "be: .* longhorn-manager is not running on node lab-worker-1"},
+		{"managers-down", "lab-worker-1 --for delete --strategy WaitHealthy", ExitUnknown, "LonghornManagerDown"},
+		{"managers-down", "lab-cp-1 --for reboot", ExitFine, "reboot: ok\n$"},
+		{"same-name-new-disk", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas + ".* patch nodes.longhorn.io lab-worker-2"},
+		{"disk-added-again", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas + "[^ ]*\n"},
+		{"attaching", "lab-worker-4 --for delete", ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
 	} {
 		g := NewWithT(t)
-		dump, err := os.ReadFile(filepath.Join("testdata", "longhorn", test.dump+".json"))
-		g.Expect(err).NotTo(HaveOccurred())
-
-		code, stdout, stderr := storageCheck(string(dump), "--node "+test.arguments)
+		code, stdout, stderr := checkStorage(textOf(t, "testdata/longhorn/"+test.dump+".json"), "--node "+test.arguments)
 		g.Expect(stdout+stderr).To(MatchRegexp(test.want), test.dump)
 		g.Expect(code).To(Equal(test.code), test.dump)
+	}
+}
+
+func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
+	const (
+		bundle = "dump/testdata/support-bundle"
+		nodes  = bundle + "/yamls/cluster/v1/nodes.yaml"
+	)
+
+	for _, files := range []string{"dump/testdata/appended-dump.yaml", bundle, bundle + "/yamls", nodes + " -f " + bundle + "/yamls/namespaced"} {
+		g := NewWithT(t)
+		stdout, stderr := exits(g, ExitFine, strings.Fields("storage check --node w1 --for reboot -f "+files)...)
+		g.Expect(stdout+stderr).To(MatchRegexp("^Node w1, reboot: ok\n  Warning: The dump has none of Longhorn's pods.*\n$"), files)
 	}
 }

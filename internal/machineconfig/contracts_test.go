@@ -9,7 +9,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -50,8 +49,7 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 					withInstall(&in)
 					with(t, &in)
 
-					config, err := machineconfig.Render(in)
-					check.NoError(t, err)
+					config := mustRender(t, in)
 
 					loadsAndValidates(t, config.Bytes)
 				})

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -277,12 +275,7 @@ func TestCommonEmbeddedConfigsAreAccepted(t *testing.T) {
 func renderTalos(t *testing.T, contract, document string) error {
 	t.Helper()
 
-	object := &bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "bad", Namespace: namespace}}
-	object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
-
-	patch, err := machineconfig.TalosPatch(object, document)
-	check.NoError(t, err)
-
+	patch := talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, document)
 	in := input(t, contract, true)
 	in.Patches = append(in.Patches, patch)
 

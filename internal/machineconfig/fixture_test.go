@@ -201,3 +201,12 @@ func patch(t testing.TB, text string) *machineconfig.Patch {
 
 	return machineconfig.ParsePatch(object)
 }
+
+func mustRender(t *testing.T, in machineconfig.Input) machineconfig.Config {
+	t.Helper()
+
+	config, err := machineconfig.Render(in)
+	check.NoError(t, err)
+
+	return config
+}

@@ -44,14 +44,12 @@ func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 					withInstall(&in)
 					with(t, &in)
 
-					config, err := machineconfig.Render(in)
-					check.NoError(t, err)
+					config := mustRender(t, in)
 
 					golden.Compare(t, filepath.Join("testdata", "golden", name), config.Bytes)
 					loadsAndValidates(t, config.Bytes)
 
-					again, err := machineconfig.Render(in)
-					check.NoError(t, err)
+					again := mustRender(t, in)
 
 					if !bytes.Equal(config.Bytes, again.Bytes) {
 						t.Errorf("a second render differs:\n%s", cmp.Diff(string(config.Bytes), string(again.Bytes)))
@@ -112,8 +110,7 @@ func TestMaskedConfigShowsNoSecret(t *testing.T) {
 		withInstall(&in)
 		withRegistries(t, &in)
 
-		config, err := machineconfig.Render(in)
-		check.NoError(t, err)
+		config := mustRender(t, in)
 
 		masked, err := config.Masked()
 		check.NoError(t, err)

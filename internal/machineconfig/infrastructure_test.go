@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) {
@@ -37,8 +35,7 @@ func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) 
 				})
 			}
 
-			rendered, err := machineconfig.Render(in)
-			check.NoError(t, err)
+			rendered := mustRender(t, in)
 
 			if got := strings.Join(rendered.Warnings, "\n"); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 				t.Errorf("warnings = %q, want %q", got, test.want)

@@ -259,17 +259,12 @@ func TestContainersMayMountHostDirectories(t *testing.T) {
 	t.Parallel()
 
 	for platform, refused := range map[bootstrapv1.Platform]bool{bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformCloud: true} {
-		object := &bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "data", Namespace: namespace}}
-		object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
-
-		patch, err := machineconfig.TalosPatch(object, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
-		check.NoError(t, err)
-
+		patch := talosPatch(t, "data", bootstrapv1.PatchLayerCluster, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
 		in := input(t, "v1.13", false)
 		in.TalosConfig.Spec.Platform = platform
 		in.Patches = append(in.Patches, patch)
 
-		if _, err = machineconfig.Render(in); (err != nil) != refused {
+		if _, err := machineconfig.Render(in); (err != nil) != refused {
 			t.Errorf("platform %s: got %v", platform, err)
 		}
 	}

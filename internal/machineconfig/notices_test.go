@@ -8,11 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
@@ -61,17 +57,11 @@ func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			object := &bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: namespace}}
-			object.Spec.ClusterName, object.Spec.Layer = "c1", bootstrapv1.PatchLayerCluster
-
-			patch, err := machineconfig.TalosPatch(object, tc.document)
-			check.NoError(t, err)
-
+			patch := talosPatch(t, "a", bootstrapv1.PatchLayerCluster, tc.document)
 			in := input(t, tc.contract, tc.controlPlane)
 			in.Patches = append(in.Patches, patch)
 
-			config, err := machineconfig.Render(in)
-			check.NoError(t, err)
+			config := mustRender(t, in)
 
 			has := func(text string) bool {
 				return slices.ContainsFunc(config.Warnings, func(warning string) bool { return strings.Contains(warning, text) })
@@ -112,8 +102,7 @@ func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 			in := input(t, tc.contract, true)
 			in.Patches = append(in.Patches, documentPatch(t, tc.document))
 
-			config, err := machineconfig.Render(in)
-			check.NoError(t, err)
+			config := mustRender(t, in)
 
 			got := strings.Join(config.Warnings, "\n")
 			if tc.want == "" && got != "" || !strings.HasPrefix(got, tc.want) {

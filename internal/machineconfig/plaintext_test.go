@@ -189,8 +189,7 @@ func TestVariablesWithSecretNamesCauseAWarning(t *testing.T) {
 	in.Patches = append(in.Patches, documentPatch(t,
 		"{kind: Config, config: {machine: {env: {API_TOKEN: "+plainValue+", KEYBOARD: de, TOKENS: a, http_proxy: 'http://p:1'}}}}"))
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	want := []string{
 		"Cluster layer: TalosConfigPatch p spec.documents[0]: Config: /machine/env/API_TOKEN: the variable API_TOKEN appears to hold a secret, which can be read in the patch " +

@@ -12,7 +12,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -103,8 +102,7 @@ func TestSecretsInTheBaseConfigCannotBePatched(t *testing.T) {
 				in := input(t, contract.String(), controlPlane)
 				withInstall(&in)
 
-				rendered, err := machineconfig.Render(in)
-				check.NoError(t, err)
+				rendered := mustRender(t, in)
 
 				loaded, err := configloader.NewFromBytes(rendered.Bytes)
 				check.NoError(t, err)

@@ -64,8 +64,7 @@ func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	in := input(t, "v1.14", false)
 	layered(t, &in)
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	want := explained{
 		Value: "4",
@@ -124,8 +123,7 @@ func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 		in := input(t, contract, true)
 		in.Provenance = true
 
-		config, err := machineconfig.Render(in)
-		check.NoError(t, err)
+		config := mustRender(t, in)
 
 		for at, want := range leaves {
 			if got := explain(t, config, at[0], at[1]).SetBy; got != want {
@@ -145,13 +143,11 @@ func TestEveryConfigValueHasARecordedSource(t *testing.T) {
 		withRegistries(t, &in)
 		withStorage(&in)
 
-		without, err := machineconfig.Render(in)
-		check.NoError(t, err)
+		without := mustRender(t, in)
 
 		in.Provenance = true
 
-		with, err := machineconfig.Render(in)
-		check.NoError(t, err)
+		with := mustRender(t, in)
 
 		if !bytes.Equal(without.Bytes, with.Bytes) {
 			t.Errorf("%s: the config differs with provenance", contract)

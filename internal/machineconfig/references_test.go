@@ -49,8 +49,7 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	in.References = machineconfig.NewReferences(secretOf("wg", "private", wireguardKey+"\n"))
 	in.Provenance = true
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	check.Contains(t, string(config.Bytes), "privateKey: "+wireguardKey+"\n")
 
@@ -158,8 +157,7 @@ func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 
 	in.Patches = append(in.Patches, left)
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	if text := string(config.Bytes); strings.Contains(text, "WireguardConfig") || !strings.Contains(text, "vm.swappiness") {
 		t.Errorf("the config has\n%s", text)

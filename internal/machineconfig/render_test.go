@@ -10,7 +10,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Rendering without resolving Secrets first is a caller error, and must not yield a config that lacks their values.
@@ -33,8 +32,7 @@ func TestConcurrentRendersDoNotRace(t *testing.T) {
 	in := input(t, "v1.14", false)
 	layered(t, &in)
 
-	want, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	want := mustRender(t, in)
 
 	var group sync.WaitGroup
 
@@ -65,8 +63,7 @@ func TestReferenceToAPatchForAnotherClusterWarns(t *testing.T) {
 	in.Patches = []*machineconfig.Patch{patch(t, patchOfOther)}
 	in.TalosConfig.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "p"}}
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	if len(config.Warnings) != 1 || !strings.Contains(config.Warnings[0], `spec.patchRefs[0]: TalosConfigPatch "p" targets other clusters`) {
 		t.Errorf("warnings %q, want one of the reference", config.Warnings)

@@ -234,8 +234,7 @@ func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 			for range 2 {
 				slices.Reverse(in.Patches)
 
-				config, err := machineconfig.Render(in)
-				check.NoError(t, err)
+				config := mustRender(t, in)
 
 				var got []string
 

@@ -111,8 +111,7 @@ func first[D any](r rendered) *D {
 func renderOf(t *testing.T, in machineconfig.Input) rendered {
 	t.Helper()
 
-	config, err := machineconfig.Render(in)
-	check.NoError(t, err)
+	config := mustRender(t, in)
 
 	provider, err := configloader.NewFromBytes(config.Bytes)
 	check.NoError(t, err)

@@ -7,10 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -231,13 +228,7 @@ func TestPatchThatMakesTheMergedConfigInvalidIsAdmittedButFailsToRender(t *testi
 func admitTalos(t *testing.T, document string) error {
 	t.Helper()
 
-	object := &bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "bad", Namespace: namespace}}
-	object.Spec.Layer = bootstrapv1.PatchLayerCluster
-
-	patch, err := machineconfig.TalosPatch(object, document)
-	check.NoError(t, err)
-
-	return patch.Check()
+	return talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, document).Check()
 }
 
 // The values are valid variants of those in wrongValues.

@@ -3,7 +3,6 @@
 package storage_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/storage"
@@ -44,10 +43,7 @@ func TestDisksAnnotationIsValidated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			got := errorText(storage.CheckDisksConfig(tc.value))
-			if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
-				t.Errorf("error %q, want %q", got, tc.want)
-			}
+			check.ErrorContains(t, storage.CheckDisksConfig(tc.value), tc.want)
 		})
 	}
 }
@@ -72,10 +68,7 @@ func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			got := errorText(storage.CheckNodeTags(tc.value))
-			if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
-				t.Errorf("error %q, want %q", got, tc.want)
-			}
+			check.ErrorContains(t, storage.CheckNodeTags(tc.value), tc.want)
 		})
 	}
 }

@@ -88,11 +88,3 @@ func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 		})
 	}
 }
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-
-	return err.Error()
-}

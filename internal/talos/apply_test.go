@@ -30,8 +30,7 @@ func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 	nodes := w.client().Nodes(reach, []talos.Machine{target})
 
 	try := func(patches ...string) []byte {
-		config, err := w.cluster.Config(machine.TypeWorker, patches...)
-		w.Expect(err).NotTo(HaveOccurred())
+		config := w.config(machine.TypeWorker, patches...)
 		w.Expect(nodes.Try(w.ctx, "w1", config, nil, waitTimeout, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
 
 		node, err := nodes.Probe(w.ctx, "w1")
@@ -52,12 +51,10 @@ func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 func TestProbeReportsUKIBootAndFailedDiskEncryptionKeySyncs(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 
-	config, err := w.cluster.Config(machine.TypeControlPlane,
+	config := w.config(machine.TypeControlPlane,
 		"apiVersion: v1alpha1\nkind: VolumeConfig\nname: EPHEMERAL\nencryption: {provider: luks2, keys: [{slot: 0, tpm: {}}, {slot: 1, nodeID: {}}]}\n")
-	w.Expect(err).NotTo(HaveOccurred())
 
-	n, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1", UKI: true}, config)
-	w.Expect(err).NotTo(HaveOccurred())
+	n := w.boot(talossim.NodeOptions{Name: "cp1", UKI: true}, config)
 	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(And(HaveField("UKI", true), HaveField("FailedKeySyncs", BeEmpty())))
 
 	n.SetFaults(talossim.Faults{TPMFails: true})

@@ -50,12 +50,9 @@ func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
-	config, err := w.cluster.Config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig: {cpuManagerPolicy: hunter}\n")
-	w.Expect(err).NotTo(HaveOccurred())
+	config := w.config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig: {cpuManagerPolicy: hunter}\n")
 
-	node, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1"}, config)
-	w.Expect(err).NotTo(HaveOccurred())
-
+	node := w.boot(talossim.NodeOptions{Name: "cp1"}, config)
 	w.nodes = append(w.nodes, node)
 	quoted := func() string { return w.open().Inspect(w.ctx, "cp1").ServiceError() }
 

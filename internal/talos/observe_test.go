@@ -241,15 +241,11 @@ func TestNodesOfOtherClustersAndInMaintenanceModeAreRecognized(t *testing.T) {
 
 	w := newWorld(t, talos.Options{})
 
-	blank, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "blank"}, nil)
-	w.Expect(err).NotTo(HaveOccurred())
+	blank := w.boot(talossim.NodeOptions{Name: "blank"}, nil)
 
-	ours := w.cluster
-	w.cluster, err = simulated["other"]()
-	w.Expect(err).NotTo(HaveOccurred())
-
+	w.use("other")
 	foreign := w.start("foreign", machinetype.TypeControlPlane)
-	w.cluster = ours
+	w.use("v1.14")
 
 	seen := w.open(machineOf(blank), machineOf(foreign)).Observe(w.ctx)
 	w.Expect(seen["blank"].Err).To(MatchError(talos.ErrMaintenance))

@@ -92,12 +92,9 @@ func TestContainerNodeCanBeStopped(t *testing.T) {
 
 	w := newWorld(t, talos.Options{})
 
-	config, err := w.cluster.Config(machine.TypeControlPlane)
-	w.Expect(err).NotTo(HaveOccurred())
+	config := w.config(machine.TypeControlPlane)
 
-	node, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1", Container: true}, config)
-	w.Expect(err).NotTo(HaveOccurred())
-
+	node := w.boot(talossim.NodeOptions{Name: "cp1", Container: true}, config)
 	w.nodes = append(w.nodes, node)
 	w.Expect(w.open().StopContainer(w.ctx, "cp1", w.open().InspectHost(w.ctx, "cp1").Boot)).To(Succeed())
 	w.Eventually(node.On, waitTimeout, "5ms").Should(BeFalse())

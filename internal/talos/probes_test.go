@@ -18,8 +18,7 @@ import (
 
 // reconfigure applies the base config with patches to the first node.
 func (w *world) reconfigure(patches ...string) {
-	config, err := w.cluster.Config(machine.TypeControlPlane, patches...)
-	w.Expect(err).NotTo(HaveOccurred())
+	config := w.config(machine.TypeControlPlane, patches...)
 
 	client, err := w.cluster.Client(w.ctx, w.nodes[0], role.Admin)
 	w.Expect(err).NotTo(HaveOccurred())
@@ -66,8 +65,7 @@ func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
 		w.Expect(c.probe()).To(c.want, c.patch)
 	}
 
-	unbuilt, err := w.cluster.Config(machine.TypeControlPlane, document("KubeletConfig", "extraArgs: {v: '3'}"))
-	w.Expect(err).NotTo(HaveOccurred())
+	unbuilt := w.config(machine.TypeControlPlane, document("KubeletConfig", "extraArgs: {v: '3'}"))
 	w.Expect(w.open().CheckKubeletSpec(w.ctx, "cp1", unbuilt)).To(fails("does not pass --v"))
 }
 
@@ -101,17 +99,11 @@ func TestPullProbeContactsTheRegistryEveryTime(t *testing.T) {
 	for _, version := range []string{"v1.12", "v1.14"} {
 		w := newWorld(t, talos.Options{})
 
-		var err error
+		w.use(version)
 
-		w.cluster, err = simulated[version]()
-		w.Expect(err).NotTo(HaveOccurred())
+		config := w.config(machine.TypeControlPlane)
 
-		config, err := w.cluster.Config(machine.TypeControlPlane)
-		w.Expect(err).NotTo(HaveOccurred())
-
-		node, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1", Image: "ghcr.io/siderolabs/installer:" + version + ".1"}, config)
-		w.Expect(err).NotTo(HaveOccurred())
-
+		node := w.boot(talossim.NodeOptions{Name: "cp1", Image: "ghcr.io/siderolabs/installer:" + version + ".1"}, config)
 		w.nodes = append(w.nodes, node)
 		node.SetFaults(talossim.Faults{DeadServer: "mirror.example.com"})
 

@@ -20,14 +20,10 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 
 	clock := frozenClock()
 	w := newWorld(t, talos.Options{Clock: clock})
-	config, err := w.cluster.Config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: 192.0.2.10\nlink: eth0\n")
-	w.Expect(err).NotTo(HaveOccurred())
+	config := w.config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: 192.0.2.10\nlink: eth0\n")
 
 	for _, name := range []string{"cp1", "cp2", "cp3", "cp4"} {
-		n, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: name}, config)
-		w.Expect(err).NotTo(HaveOccurred())
-
-		w.nodes = append(w.nodes, n)
+		w.nodes = append(w.nodes, w.boot(talossim.NodeOptions{Name: name}, config))
 	}
 
 	w.grow(0)

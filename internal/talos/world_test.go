@@ -70,22 +70,36 @@ func newWorld(t *testing.T, options talos.Options) *world {
 	w := &world{WithT: NewWithT(t), ctx: ctx, sim: talossim.ForTest(t, talossim.Options{}), pool: talos.NewPool(options)}
 	t.Cleanup(w.pool.Close)
 
-	var err error
-	w.cluster, err = simulated["v1.14"]()
-	w.Expect(err).NotTo(HaveOccurred())
+	w.use("v1.14")
 
 	return w
 }
 
-// start boots a simulated node of the test cluster.
-func (w *world) start(name string, kind machine.Type) *talossim.Node {
-	config, err := w.cluster.Config(kind)
+// use selects the simulated cluster whose secrets new configs and clients get.
+func (w *world) use(name string) {
+	cluster, err := simulated[name]()
 	w.Expect(err).NotTo(HaveOccurred())
 
-	n, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: name}, config)
+	w.cluster = cluster
+}
+
+func (w *world) config(kind machine.Type, patches ...string) []byte {
+	config, err := w.cluster.Config(kind, patches...)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	return config
+}
+
+func (w *world) boot(options talossim.NodeOptions, config []byte) *talossim.Node {
+	n, err := w.sim.Start(w.ctx, options, config)
 	w.Expect(err).NotTo(HaveOccurred())
 
 	return n
+}
+
+// start boots a simulated node of the test cluster.
+func (w *world) start(name string, kind machine.Type) *talossim.Node {
+	return w.boot(talossim.NodeOptions{Name: name}, w.config(kind))
 }
 
 // grow adds control-plane nodes named cp1, cp2 and so on, bootstraps the first through the pool, and waits until all are voters.

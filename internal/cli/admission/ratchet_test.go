@@ -9,6 +9,7 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/config/bootstrap/crd"
 )
 
@@ -19,6 +20,9 @@ func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing
 	g := NewWithT(t)
 
 	rules, err := Load(crd.Bases())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	v, err := rules.kinds[bootstrapv1.GroupVersion.WithKind("TalosClusterConfig")].validators()
 	g.Expect(err).NotTo(HaveOccurred())
 
 	parse := func(spec string) map[string]any {
@@ -39,25 +43,11 @@ func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing
 		"selector added":       {"{clusterName: a, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
 		"added for a Cluster":  {"{clusterName: a}", "{clusterName: a, secretsRef: {name: s}}", false},
 	} {
-		before, after := parse(test.before), parse(test.after)
-
-		for gvk, kind := range rules.kinds {
-			if gvk.Kind != "TalosClusterConfig" {
-				continue
-			}
-
-			v, err := kind.validators()
-			g.Expect(err).NotTo(HaveOccurred())
-
-			errs, _ := v.rules.Validate(t.Context(), nil, v.structural, after, before, celconfig.RuntimeCELCostBudget)
-			if !test.refused {
-				g.Expect(errs).To(BeEmpty(), name)
-
-				continue
-			}
-
-			g.Expect(errs).To(HaveLen(1), name)
-			g.Expect(errs[0].Error()).To(ContainSubstring("secretsRef needs clusterName"), name)
+		errs, _ := v.rules.Validate(t.Context(), nil, v.structural, parse(test.after), parse(test.before), celconfig.RuntimeCELCostBudget)
+		if test.refused {
+			g.Expect(errs).To(ConsistOf(MatchError(ContainSubstring("secretsRef needs clusterName"))), name)
+		} else {
+			g.Expect(errs).To(BeEmpty(), name)
 		}
 	}
 }

@@ -173,8 +173,7 @@ deletions:
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			result, err := convert.Convert(documents(tc.in...), options())
-			check.NoError(t, err)
+			result := mustConvert(t, tc.in...)
 
 			check.Equal(t, tree(t, tc.want), treeOf(t, spec{result.Patch.Spec.Documents, result.Patch.Spec.Deletions}))
 
@@ -235,11 +234,10 @@ func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
 func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 	t.Parallel()
 
-	result, err := convert.Convert(documents(
+	result := mustConvert(t,
 		"machine:\n  network:\n    interfaces:\n    - {interface: eth0, $patch: delete}\n    - interface: eth1\n      mtu: 9000\n  sysctls:\n    a.b: x\n",
 		"\n---\napiVersion: v1alpha1\nkind: WireguardConfig\nname: wg0\nprivateKey: x\n",
-	), options())
-	check.NoError(t, err)
+	)
 
 	for path, want := range map[string]string{
 		"spec.documents[0].config.machine.sysctls[a.b]":              "a.yaml:8 Config /machine/sysctls/a.b",

@@ -3,7 +3,6 @@
 package convert_test
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -79,8 +78,7 @@ func glob(t testing.TB, sort string) []string {
 func checkFaults(t *testing.T, text string, err error) {
 	t.Helper()
 
-	refused, ok := errors.AsType[*convert.Error](err)
-	if !ok || len(refused.Faults) == 0 {
+	if len(faultsOf(t, err)) == 0 {
 		t.Fatalf("got %v, want an Error with faults", err)
 	}
 

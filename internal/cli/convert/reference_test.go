@@ -22,8 +22,7 @@ func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) 
 	data, err := os.ReadFile("testdata/references.yaml")
 	check.NoError(t, err)
 
-	result, err := convert.Convert(documents(string(data)), options())
-	check.NoError(t, err)
+	result := mustConvert(t, string(data))
 
 	if patch := encode(t, result.Patch); strings.Contains(string(patch), planted) {
 		t.Errorf("the patch shows a secret:\n%s", patch)
@@ -50,4 +49,24 @@ func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 			t.Errorf("%s: offered %v, refused with what to do %v: either offer it, or say in the table of denied kinds why not", kind, offered, refused)
 		}
 	}
+}
+
+// convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others stay in the patch.
+func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
+	t.Parallel()
+
+	document := head("ExtensionServiceConfig", "name: tailscale\nenvironment: [TS_ROUTES=10.0.0.0/8, TS_AUTHKEY=hunter2, KEYBOARD=us, TUNNEL_TOKEN=hunter2, API_KEY=, PGPASSWORD=hunter2]\n")
+
+	result := mustConvert(t, document)
+
+	converted := result.Patch.Spec.Documents[0].ExtensionServiceConfig
+
+	check.Equal(t, []string{"TS_ROUTES=10.0.0.0/8", "KEYBOARD=us", "API_KEY="}, converted.Environment)
+
+	moved := map[string]string{}
+	for name, source := range converted.EnvironmentFrom {
+		moved[name] = result.Secret.StringData[source.SecretKeyRef.Key]
+	}
+
+	check.Equal(t, map[string]string{"PGPASSWORD": planted, "TS_AUTHKEY": planted, "TUNNEL_TOKEN": planted}, moved)
 }

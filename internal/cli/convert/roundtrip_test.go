@@ -3,14 +3,11 @@
 package convert_test
 
 import (
-	"net/url"
 	"testing"
 	"time"
 
-	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configpatcher"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
-	"github.com/siderolabs/talos/pkg/machinery/config/generate"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 
@@ -108,16 +105,15 @@ func TestConvertedPatchMergesLikeMachinery(t *testing.T) {
 				loaded, err := configpatcher.LoadPatch([]byte(tc.patch))
 				check.NoError(t, err)
 
-				want, err := configpatcher.Apply(configpatcher.WithConfig(generated(t, contract)), []configpatcher.Patch{loaded})
+				want, err := configpatcher.Apply(configpatcher.WithConfig(generated(t, contract, machine.TypeControlPlane, "/dev/sda")), []configpatcher.Patch{loaded})
 				check.NoError(t, err)
 
 				provider, err := want.Config()
 				check.NoError(t, err)
 
-				result, err := convert.Convert(documents(tc.patch), options())
-				check.NoError(t, err)
+				result := mustConvert(t, tc.patch)
 
-				merged := merge.New(generated(t, contract))
+				merged := merge.New(generated(t, contract, machine.TypeControlPlane, "/dev/sda"))
 				apply(t, merged, result)
 
 				got, err := merged.Encode()
@@ -141,11 +137,8 @@ func apply(t *testing.T, merged *merge.Config, result *convert.Result) {
 		check.NoError(t, err)
 
 		patch, err := merge.Load(data)
-		if err == nil {
-			err = merged.Apply(patch, nil)
-		}
-
 		check.NoError(t, err)
+		check.NoError(t, merged.Apply(patch, nil))
 	}
 
 	for _, deletion := range result.Patch.Spec.Deletions {
@@ -175,19 +168,3 @@ var bundle = func() *secrets.Bundle {
 
 	return bundle
 }()
-
-// generated returns a control-plane config as Talos generates it.
-func generated(t *testing.T, contract version.Contract) config.Provider {
-	t.Helper()
-
-	endpoint := url.URL{Scheme: "https", Host: "192.0.2.1:6443"}
-
-	input, err := generate.NewInput("test", endpoint.String(), "1.34.0", generate.WithVersionContract(contract.Machinery()), generate.WithSecretsBundle(bundle),
-		generate.WithInstallDisk("/dev/sda"))
-	check.NoError(t, err)
-
-	provider, err := input.Config(machine.TypeControlPlane)
-	check.NoError(t, err)
-
-	return provider
-}

@@ -6,40 +6,46 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// completeConfig returns what talosctl gen config writes, without comments.
-func completeConfig(t testing.TB, contract version.Contract, role machine.Type, disk string) string {
+// generated returns a config as Talos generates it.
+func generated(t testing.TB, contract version.Contract, role machine.Type, disk string) config.Provider {
 	t.Helper()
-	g := NewWithT(t)
 
 	input, err := generate.NewInput("demo", "https://api.example.com:6443", "1.34.2",
 		generate.WithVersionContract(contract.Machinery()), generate.WithSecretsBundle(bundle), generate.WithInstallDisk(disk),
 		generate.WithInstallImage("ghcr.io/siderolabs/installer:"+contract.Talos().String()))
-	g.Expect(err).NotTo(HaveOccurred())
+	check.NoError(t, err)
 
 	provider, err := input.Config(role)
-	g.Expect(err).NotTo(HaveOccurred())
+	check.NoError(t, err)
 
-	text, err := provider.EncodeString(encoder.WithComments(encoder.CommentsDisabled))
-	g.Expect(err).NotTo(HaveOccurred())
+	return provider
+}
+
+// completeConfig returns what talosctl gen config writes, without comments.
+func completeConfig(t testing.TB, contract version.Contract, role machine.Type, disk string) string {
+	t.Helper()
+
+	text, err := generated(t, contract, role, disk).EncodeString(encoder.WithComments(encoder.CommentsDisabled))
+	check.NoError(t, err)
 
 	return text
 }
 
-func mustConvert(t *testing.T, text string) *convert.Result {
+func mustConvert(t *testing.T, texts ...string) *convert.Result {
 	t.Helper()
 
-	result, err := convert.Convert(documents(text), options())
-	if err != nil {
-		t.Fatalf("%v\ninput:\n%s", err, text)
-	}
+	result, err := convert.Convert(documents(texts...), options())
+	check.NoError(t, err, texts)
 
 	return result
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const cluster = `apiVersion: cluster.x-k8s.io/v1beta2
@@ -56,6 +57,15 @@ func load(t *testing.T, content string) *manifest.Set {
 	g.Expect(set.Problems).To(BeEmpty())
 
 	return set
+}
+
+func subjectsOf(t *testing.T, set *manifest.Set) []*inventory.Subject {
+	t.Helper()
+
+	subjects, _, err := inventory.Subjects(set)
+	check.NoError(t, err)
+
+	return subjects
 }
 
 func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
@@ -174,9 +184,7 @@ func TestMachineToRenderIsSelectedByNameOrKind(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
-	subjects, _, err := inventory.Subjects(load(t, cluster+template+owned("MachineDeployment", "md")))
-	g.Expect(err).NotTo(HaveOccurred())
-
+	subjects := subjectsOf(t, load(t, cluster+template+owned("MachineDeployment", "md")))
 	for name, want := range map[string]bool{
 		"md": true, "md-template": true, "MachineDeployment/md": true, "machinedeployment/md": true, "default/md": true, "default/md-template": true,
 		"Machine/md": false, "other/md": false, "m": false, "": false,
@@ -188,9 +196,7 @@ func TestMachineToRenderIsSelectedByNameOrKind(t *testing.T) {
 func TestRenderErrorsAreAttributedToTheManifestObject(t *testing.T) {
 	t.Parallel()
 
-	subjects, _, err := inventory.Subjects(load(t, cluster+template+config+owned("MachineDeployment", "md")+machine("m", machineSpec("TalosConfig", "c"))))
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
+	subjects := subjectsOf(t, load(t, cluster+template+config+owned("MachineDeployment", "md")+machine("m", machineSpec("TalosConfig", "c"))))
 	plain, templated := subjects[0], subjects[1]
 
 	for name, tc := range map[string]struct {
@@ -247,9 +253,7 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 			g := NewWithT(t)
 
 			set := load(t, tc.in)
-			subjects, _, err := inventory.Subjects(set)
-			g.Expect(err).NotTo(HaveOccurred())
-
+			subjects := subjectsOf(t, set)
 			renderer := inventory.NewRenderer(set)
 			renderer.AllowMissing = tc.missingEndpoint
 
@@ -272,9 +276,7 @@ func TestOutputIsStableWithAGeneratedSecretsBundle(t *testing.T) {
 	g := NewWithT(t)
 
 	set := load(t, cluster+config+machine("m", machineSpec("TalosConfig", "c")))
-	subjects, _, err := inventory.Subjects(set)
-	g.Expect(err).NotTo(HaveOccurred())
-
+	subjects := subjectsOf(t, set)
 	var texts, raw []string
 
 	for range 2 {
@@ -319,9 +321,7 @@ func TestNewMachineIsCheckedAsTheControllerWould(t *testing.T) {
 			g := NewWithT(t)
 
 			set := load(t, cluster+template+noRoom+owned("MachineDeployment", "md")+tc.machines)
-			subjects, _, err := inventory.Subjects(set)
-			g.Expect(err).NotTo(HaveOccurred())
-
+			subjects := subjectsOf(t, set)
 			renderer := inventory.NewRenderer(set)
 			renderer.FirstInstall = true
 
