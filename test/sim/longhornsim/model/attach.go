@@ -340,17 +340,18 @@ func (s *State) syncRebuildingTickets() {
 	}
 }
 
-func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
-	enabled := v.Spec.OfflineRebuilding == lh.Enabled || (v.Spec.OfflineRebuilding != lh.Disabled && s.on(SettingOfflineRebuilding))
+func (s *State) rebuildsOffline(v *lh.Volume) bool {
+	return v.Spec.OfflineRebuilding == lh.Enabled || (v.Spec.OfflineRebuilding != lh.Disabled && s.on(SettingOfflineRebuilding))
+}
 
-	if !enabled || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || s.engineOf(v.Name) == nil {
+func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
+	if !s.rebuildsOffline(v) || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || s.engineOf(v.Name) == nil {
 		return false
 	}
 
-	replicas := s.replicasOf(v.Name)
 	healthy := 0
 
-	for _, r := range replicas {
+	for _, r := range s.replicasOf(v.Name) {
 		if (availableHealthy(r) || !s.Used(v.Name)) && s.nodeLaunches(r) {
 			healthy++
 		}
