@@ -200,12 +200,12 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
-VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation)
-# Slow suites that test the test environment, packaging, load or chaos. make test-long runs them all.
-LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts|up)|realtalos|stress|release/packaging)$$
+VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation) ./test/realtalos
+# Suites that have a target of their own.
+SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(e2e|sim/(talossim|kubesim)|framework/.*|integration/(admission|controlplane|longhorn|operations|ui))$$
-SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)'
+SLOW_PACKAGES = /test/(bench|e2e|stress|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|operations|ui))$$
+SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
@@ -253,9 +253,8 @@ test-sequences: test-tools ## Run SEQUENCES random sequences of edits, faults an
 	done
 
 .PHONY: test-hosts
-test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts, also with Longhorn
+test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts
 	$(GO_TEST) -timeout 30m ./test/integration/hosts $(TESTFLAGS)
-	$(GO_TEST) -timeout 30m ./test/realtalos -run '^TestLonghorn' $(TESTFLAGS)
 
 .PHONY: test-up
 test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move clusters on simulated hosts with the up command
@@ -269,9 +268,8 @@ test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; 
 RACE_SCENARIOS = ^Test(TwoManagers|MachineDeletedMidway|ChangeThatCutsTheNodeOff)
 
 .PHONY: test-race-operations
-test-race-operations: export ICHOR_TEST_LONG = 1
 test-race-operations: test-tools ## Run node operations with the race detector
-	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' $(TESTFLAGS)
+	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' -real $(TESTFLAGS)
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1
@@ -286,7 +284,7 @@ test-tools: ## Build and cache the Kubernetes, etcd and Cluster API binaries for
 
 .PHONY: test-e2e
 test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterctl life cycle, and scaling on E2E_INFRA (capd or sim)
-	ICHOR_TEST_LONG=1 $(GO_TEST) -tags e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade ./test/framework/clusterctl
+	ICHOR_TEST_LONG=1 $(GO_TEST) -tags e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade
 	E2E_INFRA=$(E2E_INFRA) $(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -long -machines $(E2E_MACHINES)
 
 .PHONY: test-e2e-upstream
