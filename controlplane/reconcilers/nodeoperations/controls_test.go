@@ -4,8 +4,10 @@ package nodeoperations_test
 
 import (
 	"encoding/base64"
+	"net/http"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // useGate adds a gate that reads a ConfigMap, and returns the function that opens or closes it. The ConfigMap does not exist before that.
@@ -162,6 +165,15 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 		c.Reports(controlplanev1.WaitingForSnapshotReason, "failed to take an etcd snapshot; retrying")
 		c.Expect(c.Order()).To(BeEmpty())
 
+		var checksOfRemovedAPIs atomic.Int64
+
+		c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
+			if r.URL.Path == "/metrics" {
+				checksOfRemovedAPIs.Add(1)
+			}
+
+			return 0
+		})
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.EtcdSnapshot.Directory = directory })
 		c.RunTo("cp1", nodeops.StepTry)
 		c.Expect(filepath.Glob(filepath.Join(directory, c.Namespace, bubble.ClusterName, "*"))).To(HaveLen(1))
@@ -170,6 +182,8 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 
 		c.Converge()
 		c.Expect(c.Order()).To(HaveExactElements("cp1", "cp1", "cp1", "cp1", "cp1", "w1"))
+		c.Expect(checksOfRemovedAPIs.Load()).To(BeEquivalentTo(1))
+		c.Expect(c.Events()).NotTo(ContainElement(ContainSubstring("RemovedAPIsInUse")))
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Runs("kubelet:"+bubble.KubernetesNext))).To(Equal(2))
 		c.Expect(c.Machine("cp1")).To(And(HaveField("Spec.Version", bubble.KubernetesNext), HaveField("Annotations", Not(HaveKey(controlplanev1.KubernetesHopAnnotation)))))
 	})

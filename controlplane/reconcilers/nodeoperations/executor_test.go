@@ -6,24 +6,30 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net/http"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/events"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -41,12 +47,12 @@ func TestNodeIsPolledMoreOftenWhileAStepIsNewOrOnTrial(t *testing.T) {
 }
 
 func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
-	assessed := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
+	hasWork := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
 
 	variants[bool]{
 		"running":       {at(nodeops.StepTry, lightWork), true},
-		"granted":       {all(assessed, granted("next")), true},
-		"not granted":   {assessed, false},
+		"granted":       {all(hasWork, granted("next")), true},
+		"not granted":   {hasWork, false},
 		"granted other": {granted("next"), false},
 	}.check(t, nil, (*operation).hasLightWork)
 }
@@ -74,8 +80,6 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 }
 
 func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
-	bundle, rotation := nodeopstest.OpenBundle(nodeopstest.NewBundleSecret())
-
 	variants[bool]{
 		"idle":                {nil, true},
 		"entry not released":  {granted("last"), true},
@@ -84,9 +88,7 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 		"unreachable":         {unreachable, false},
 		"deleted":             {deleted, false},
 	}.check(t, func(o *operation) { o.State.History.Last = "last" }, func(o *operation) bool {
-		readers := talos.Readers{Objects: o.Client, Metadata: o.Client, Live: o.Client}
-		o.nodes = nodeopstest.Must(talos.NewPool(talos.Options{Clock: o.Clock}).Connect(t.Context(), readers, o.cluster, bundle, rotation, nil))
-
+		connect(t, o)
 		o.keepFinalPoll()
 		_, err := o.readNode(t.Context())
 
@@ -219,7 +221,7 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 
 func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 	variants[bool]{
-		"Drain":       {at(nodeops.StepDrain, nodeopstest.Upgrade), false},
+		"Drain":       {all(onControlPlane, at(nodeops.StepDrain, nodeopstest.Upgrade)), false},
 		"StopStorage": {at(nodeops.StepStopStorage, nodeopstest.Upgrade), true},
 		"Recheck":     {at(nodeops.StepRecheck, nodeopstest.Upgrade), true},
 	}.check(t, nil, func(o *operation) bool {
@@ -263,52 +265,6 @@ func TestManagerIsTheSoleHostOnlyOnItsOwnNode(t *testing.T) {
 	}.check(t, nil, func(o *operation) bool { return o.disruptionOf(&o.safety, o.machine, &restartWork, nil).SoleHost })
 }
 
-func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
-	ranBefore := func(o *operation) { o.shared.baseline("w1", "current").ran[health.ProbeAPIPort] = true }
-	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
-	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
-
-	const cannotRun, fails = "no status", "the API server port probe can no longer run: no status"
-
-	variants[string]{
-		"Apply":                {all(step(nodeops.StepApply), ranBefore, failedBefore), cannotRun},
-		"Prepare":              {all(step(nodeops.StepPrepare), ranBefore), cannotRun},
-		"Try":                  {ranBefore, fails},
-		"Verify":               {all(step(nodeops.StepVerify), ranBefore), fails},
-		"Undo":                 {step(nodeops.StepUndo), ""},
-		"could not run before": {nil, cannotRun},
-		"failed before":        {failedBefore, "it already failed before the change"},
-	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (result string) {
-		for _, check := range o.runProbes(t.Context(), talos.Node{Err: errors.New("no status")}) {
-			result += check.Problem + check.Skipped
-		}
-
-		return result
-	})
-}
-
-func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
-	probe := func(name string) func(*operation) {
-		return func(o *operation) { o.State.Record.Work.Probes = []string{name} }
-	}
-	later := func(o *operation) { o.Now = testTime.Add(time.Minute) }
-
-	variants[bool]{
-		"image pull":        {all(probe(health.ProbeImagePull), later), true},
-		"time server":       {all(probe(health.ProbeTimeServer), later), true},
-		"resolver":          {all(probe(health.ProbeResolver), later), false},
-		"not yet in effect": {probe(health.ProbeImagePull), false},
-		"before the change": {all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), true},
-	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) bool {
-		passed, run := o.shared.baseline("w1", "current").passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
-		passed[run] = true
-
-		o.runProbes(t.Context(), talos.Node{})
-
-		return passed[run]
-	})
-}
-
 func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	variants[bool]{
 		"leaves Try":      {at(nodeops.StepTry, restartWork), true},
@@ -320,5 +276,144 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 		o.announce(t.Context(), o.State.At(nodeops.StepRestore, testTime))
 
 		return len(o.Recorder.(*events.FakeRecorder).Events) == 1
+	})
+}
+
+func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
+	variants[string]{
+		"in sync":     {inSync, "v1.36.1"},
+		"not in sync": {nil, "v1.35.4"},
+		"other owner": {all(inSync, func(o *operation) { o.machine.OwnerReferences = nil }), "v1.35.4"},
+	}.check(t, outdated, func(o *operation) string {
+		o.config.Name = "w1"
+		must(errors.Join(o.Client.Create(t.Context(), o.machine), o.Client.Create(t.Context(), o.config), o.completeUpdate(t.Context())))
+		must(o.Client.Get(t.Context(), client.ObjectKeyFromObject(o.machine), o.machine))
+
+		return o.machine.Spec.Version
+	})
+}
+
+func TestKeptConfigsAreReadOnlyForANodeThatMayChangeAgain(t *testing.T) {
+	variants[bool]{
+		"unchanged":     {nil, false},
+		"other inputs":  {annotated(bootstrapv1.RunningFingerprintAnnotation), true},
+		"other config":  {annotated(bootstrapv1.RunningHashAnnotation), true},
+		"never changed": {all(annotated(bootstrapv1.RunningHashAnnotation), func(o *operation) { o.State.History.Trial.Rollout = "" }), false},
+	}.check(t, func(o *operation) {
+		connect(t, o)
+
+		o.inputs = inputs.NewReader(o.Client, o.Client, o.Client)
+		o.config.Name, o.config.Status.ConfigContract, o.machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
+		must(errors.Join(o.Client.Create(t.Context(), o.config), o.assess(t.Context())))
+		NewWithT(t).Expect(o.result.generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}))
+
+		o.State.History.Trial.Rollout = "rollout"
+		o.machine.Annotations[bootstrapv1.RunningFingerprintAnnotation] = o.result.fingerprint
+		o.machine.Annotations[bootstrapv1.RunningHashAnnotation] = nodeops.Hash(nil)
+	}, func(o *operation) bool {
+		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // it can read nothing
+
+		return o.assess(t.Context()) != nil
+	})
+}
+
+func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
+	g, o := NewWithT(t), newOperation()
+	all(disconnected, at(nodeops.StepTry, restartWork))(o)
+	connect(t, o, o.machine)
+	must(o.Client.Create(t.Context(), o.machine))
+
+	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Confirm{}})).NotTo(Succeed())
+	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Restore{}})).To(Succeed())
+}
+
+func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
+	variants[bool]{
+		"idle":    {nil, false},
+		"deleted": {deleted, true},
+	}.check(t, nil, func(o *operation) bool {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
+		api := holding(node)
+		o.ClusterCache = api
+		must(errors.Join(workload.Cordon(t.Context(), api.live, "w1"), o.releaseNode(t.Context()), api.live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
+
+		return node.Spec.Unschedulable
+	})
+}
+
+func TestNodeIsInspectedUnlessAPollSuffices(t *testing.T) {
+	notReady := func(o *operation) { o.Node.NotReady = "not ready" }
+	wasReady := func(o *operation) { o.State.Record.Before.Ready = true }
+
+	variants[bool]{
+		"stays ready":    {wasReady, false},
+		"never ready":    {notReady, false},
+		"lost readiness": {all(wasReady, notReady), true},
+		"unreachable":    {all(wasReady, notReady, unreachable), false},
+	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) { o.Proven = true }), func(o *operation) bool {
+		dialed := connect(t, o, o.machine)
+		o.observeHealth(t.Context())
+
+		return len(dialed()) > 0
+	})
+}
+
+func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfItDoesNotTell(t *testing.T) {
+	variants[bool]{
+		"control plane": {onControlPlane, true},
+		"worker":        {nil, false},
+		"light":         {all(onControlPlane, at(nodeops.StepApply, lightWork)), false},
+		"unreachable":   {all(onControlPlane, unreachable), false},
+	}.check(t, nil, func(o *operation) bool {
+		connect(t, o, o.machine)
+
+		return o.holdsVIP(t.Context())
+	})
+}
+
+func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
+	g, o := NewWithT(t), newOperation()
+	o.RunsOutside = true
+	connect(t, o, o.machine)
+
+	g.Expect(o.observe(t.Context())).To(Succeed())
+	g.Expect(o.Operation).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
+}
+
+func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
+	g, o := NewWithT(t), newOperation()
+
+	// Any request to the workload cluster would panic.
+	o.Settings.Canary.Image = "image"
+	o.observeStep(t.Context(), 0)
+
+	o.Settings.Canary.Image, o.Disruption.Unused = "", true
+	o.observeStep(t.Context(), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
+
+	g.Expect(o.Operation).To(And(HaveField("Undrained", ""), HaveField("Canary", BeZero())))
+}
+
+func TestDrainDependsOnTheNodeAndItsPeers(t *testing.T) {
+	missing := func(o *operation) { o.ClusterCache = workloadAPI{status: http.StatusNotFound} }
+
+	variants[string]{
+		"one of several": {nil, "all pods"},
+		"only node":      {func(o *operation) { o.safety.singleNode = true }, "pods with volumes"},
+		"missing":        {missing, "fails"},
+		"never joined":   {all(missing, withoutNode), "nothing"},
+	}.check(t, func(o *operation) {
+		o.ClusterCache = workloadAPI{status: http.StatusOK}
+		o.shared.rememberUnjoined("w1", unjoinedNode{name: "w1"})
+	}, func(o *operation) string {
+		switch err := o.observeDrain(t.Context()); {
+		case err != nil:
+			return "fails"
+		case o.drain == nil:
+			return "nothing"
+		case o.drain.OnlyWithVolumes:
+			return "pods with volumes"
+		default:
+			return "all pods"
+		}
 	})
 }

@@ -3,15 +3,26 @@
 package nodeoperations
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"reflect"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -22,6 +33,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -50,6 +63,92 @@ func newOperation() *operation {
 	o.Now, o.Timing = testTime, r.OperationTiming
 
 	return o
+}
+
+var testBundle = sync.OnceValue(func() *secrets.Bundle {
+	bundle, _ := nodeopstest.OpenBundle(nodeopstest.NewBundleSecret())
+
+	return bundle
+})
+
+var errRefused = errors.New("refused")
+
+// connect gives the operation a Talos client for Machines whose nodes all refuse connections. It returns those that were dialed.
+func connect(t *testing.T, o *operation, machines ...*clusterv1.Machine) (dialed func() []string) {
+	t.Helper()
+
+	var (
+		mu    sync.Mutex
+		names []string
+		known []talos.Machine
+	)
+
+	byAddress := map[string]string{}
+
+	for i, m := range machines {
+		address := fmt.Sprint("127.1.0.", i+1)
+		byAddress[address+":50000"] = m.Name
+		m.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: address}}
+		known = append(known, talos.MachineOf(m))
+	}
+
+	pool := talos.NewPool(talos.Options{Clock: o.Clock, Dial: func(_ context.Context, address string) (net.Conn, error) {
+		mu.Lock()
+		defer mu.Unlock()
+
+		names = append(names, byAddress[address])
+
+		return nil, errRefused
+	}})
+	t.Cleanup(pool.Close)
+
+	o.bundle = testBundle()
+	o.nodes = nodeopstest.Must(pool.Connect(t.Context(), talos.Readers{Objects: o.Client}, o.cluster, o.bundle, secrets.CARotation{}, known))
+
+	return func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+
+		return slices.Compact(slices.Sorted(slices.Values(names)))
+	}
+}
+
+// workloadAPI is a ClusterCache. Its zero value is not connected.
+type workloadAPI struct {
+	clustercache.ClusterCache
+
+	live client.Client
+
+	// status is that of the responses to a clientset, all of which have an empty object.
+	status int
+}
+
+func holding(objects ...client.Object) workloadAPI {
+	return workloadAPI{live: fake.NewClientBuilder().WithObjects(objects...).Build()}
+}
+
+func (w workloadAPI) GetUncachedClient(context.Context, client.ObjectKey) (client.Client, error) {
+	if w.live == nil {
+		return nil, clustercache.ErrClusterNotConnected
+	}
+
+	return w.live, nil
+}
+
+func (w workloadAPI) GetReader(ctx context.Context, cluster client.ObjectKey) (client.Reader, error) {
+	return w.GetUncachedClient(ctx, cluster)
+}
+
+func (w workloadAPI) GetRESTConfig(context.Context, client.ObjectKey) (*rest.Config, error) {
+	if w.status == 0 {
+		return nil, clustercache.ErrClusterNotConnected
+	}
+
+	return &rest.Config{Transport: w}, nil
+}
+
+func (w workloadAPI) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: w.status, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
 }
 
 func newMachine(name string) *clusterv1.Machine {
@@ -121,6 +220,8 @@ func onControlPlane(o *operation) {
 func deleted(o *operation) {
 	o.machine.DeletionTimestamp, o.Deleting = &metav1.Time{Time: testTime}, true
 }
+
+func disconnected(o *operation) { o.ClusterCache = workloadAPI{} }
 
 func withoutNode(o *operation) { o.machine.Status.NodeRef.Name = "" }
 

@@ -62,6 +62,7 @@ var operationStories = map[string]bubble.Story{
 		c.Patch("sysctl", "", bubble.Sysctl)
 		c.Converge()
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(bubble.SysctlMark))).To(Equal(3))
+		c.Expect(c.Metric("ichor_control_plane_endpoint_up")).To(ConsistOf(1.0))
 		c.Expect(c.Metric("ichor_nodes")).To(ConsistOf(3.0))
 		c.Expect(c.Machine("w1").Annotations).To(And(
 			HaveKeyWithValue(bootstrapv1.RunningHashAnnotation, nodeops.Hash(c.Node("w1").Config())),

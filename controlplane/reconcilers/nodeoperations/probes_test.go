@@ -13,10 +13,13 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -116,5 +119,21 @@ func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
 		patch.Spec.Priority = new(int32(10))
 		bubble.Must(yaml.Unmarshal([]byte("[{kind: Layer2VIPConfig, name: "+bubble.EndpointHost+"}]"), &patch.Spec.Deletions))
 		undoes(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
+	})
+}
+
+func TestChangeForWhichTheKubeletKillsAPodIsUndone(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		pod := c.AddPod("victim", "w1")
+		c.RunFor(2 * bubble.Tick)
+
+		c.TakesBack(func() {
+			c.Patch("harm", "w", "{kind: KubeletConfig, kubeletConfig: {config: {maxPods: 1}}}")
+			c.RunTo("w1", nodeops.StepTry)
+
+			rejected := `{"status": {"phase": "Failed", "reason": "OutOfpods"}}`
+			bubble.Must(c.Kubernetes.Status().Patch(c.Ctx, pod, client.RawPatch(types.MergePatchType, []byte(rejected))))
+		}, "its kubelet killed Pod default/victim")
+		c.DeletePatch("harm")
 	})
 }

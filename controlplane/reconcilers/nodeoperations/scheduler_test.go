@@ -4,6 +4,8 @@ package nodeoperations
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +19,6 @@ import (
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -154,13 +155,6 @@ func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
 	g.Expect(unavailable(nodeops.Machine{}, true, nil, true)).To(BeFalse())
 }
 
-// disconnected is a ClusterCache without a connection.
-type disconnected struct{ clustercache.ClusterCache }
-
-func (disconnected) GetReader(context.Context, client.ObjectKey) (client.Reader, error) {
-	return nil, clustercache.ErrClusterNotConnected
-}
-
 func TestSchedulerViewOfAMachine(t *testing.T) {
 	ready := func(o *operation) { o.result.ready = true }
 	newInputs := func(o *operation) { o.revision = "new" }
@@ -182,7 +176,7 @@ func TestSchedulerViewOfAMachine(t *testing.T) {
 		"not covered":                {uncovered, ""},
 		"not covered, but leased":    {all(uncovered, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), "Config leased"},
 	}.check(t, func(o *operation) {
-		o.ClusterCache, o.result.Work, o.tcp.Status.Version = disconnected{}, lightWork, "v1.35.4"
+		o.ClusterCache, o.result.Work, o.tcp.Status.Version = workloadAPI{}, lightWork, "v1.35.4"
 		o.machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
 	}, func(o *operation) string {
 		must(o.State.Store(o.machine.Annotations))
@@ -275,4 +269,156 @@ func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g.Expect(publish(0, controlplanev1.GateClosedReason, "second", 1)).To(Equal("second, 1 rows, 1 events"))
 	g.Expect(publish(0, controlplanev1.GateClosedReason, "third", 1)).To(Equal("second, 1 rows, 1 events"))
 	g.Expect(publish(time.Second, controlplanev1.GateClosedReason, "second", 2)).To(Equal("second, 2 rows, 1 events"))
+}
+
+func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
+	variants[int]{
+		"joined":     {onControlPlane, 1},
+		"not joined": {all(onControlPlane, withoutNode), 0},
+		"deleted":    {all(onControlPlane, deleted), 0},
+		"worker":     {nil, 0},
+	}.check(t, nil, func(o *operation) int {
+		connect(t, o, o.machine)
+		o.readControlPlane(t.Context(), &o.safety, []clusterv1.Machine{*o.machine})
+
+		return len(o.safety.apiServers)
+	})
+}
+
+func assessed(work nodeops.Work) func(*operation) {
+	return func(o *operation) { o.Assessment.Work, o.Assessment.Current = work, nodeopstest.Before }
+}
+
+// view returns the scheduler's view of the operation's Machine.
+func view(o *operation) *clusterView {
+	v := &clusterView{all: []clusterv1.Machine{*o.machine}, objects: map[string]*clusterv1.Machine{"w1": o.machine}}
+	v.Now, v.Spec = o.Now, o.tcp.Spec.NodeOperations
+	v.Machines = []nodeops.Machine{{Name: "w1", ControlPlane: o.Disruption.ControlPlane, Unavailable: o.Unreachable != "", State: o.State, Assessment: o.Assessment}}
+
+	return v
+}
+
+func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
+	variants[[]string]{
+		"disruptive": {all(onControlPlane, assessed(restartWork)), []string{"cp2", "w1"}},
+		"light":      {all(onControlPlane, assessed(lightWork)), nil},
+		"worker":     {assessed(restartWork), nil},
+	}.check(t, nil, func(o *operation) []string {
+		other := newOperation()
+		other.machine.Name = "cp2"
+		onControlPlane(other)
+
+		// None of this work needs a snapshot, which would panic.
+		o.tcp.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
+		dialed, v := connect(t, o, o.machine, other.machine), view(o)
+		nodeopstest.Must(o.admit(t.Context(), v))
+
+		return dialed()
+	})
+}
+
+func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
+	variants[bool]{
+		"live":        {all(onControlPlane, assessed(restartWork)), true},
+		"no work":     {onControlPlane, false},
+		"light":       {all(onControlPlane, assessed(lightWork)), false},
+		"reboot":      {all(onControlPlane, assessed(nodeopstest.Upgrade)), false},
+		"unavailable": {all(onControlPlane, assessed(restartWork), unreachable), false},
+		"worker":      {assessed(restartWork), false},
+	}.check(t, nil, func(o *operation) bool {
+		dialed := connect(t, o, o.machine)
+		o.markVIPHolders(t.Context(), view(o))
+
+		return len(dialed()) > 0
+	})
+}
+
+func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
+	gate := func(expression string) func(*operation) {
+		return func(o *operation) {
+			object := controlplanev1.GateObject{APIVersion: "v1", Kind: "Node", Name: "w1"}
+			o.tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{{Expression: expression, Object: object}}
+		}
+	}
+	earlier := testTime.Add(-time.Hour)
+	recorded := func(o *operation) {
+		o.tcp.Annotations[controlplanev1.GatesOpenAnnotation] = earlier.Format(time.RFC3339)
+	}
+
+	variants[time.Time]{
+		"no gates": {nil, time.Time{}},
+		"open":     {gate("true"), testTime},
+		"closed":   {gate("false"), time.Time{}},
+		"recorded": {all(gate("true"), recorded), earlier},
+	}.check(t, nil, func(o *operation) time.Time {
+		o.ClusterCache = holding(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
+		must(o.Client.Create(t.Context(), o.tcp))
+
+		v := view(o)
+		v.GatesOpenAt = o.gatesOpenAt()
+		must(errors.Join(o.readGates(t.Context(), v), o.Client.Get(t.Context(), o.key, o.tcp)))
+
+		return o.gatesOpenAt()
+	})
+}
+
+func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
+	insisted := func(o *operation) { o.tcp.Annotations[controlplanev1.InsistAnnotation], o.revision = "same", "same" }
+	failed := func(o *operation) { o.State.Failure.Rollout = "rollout" }
+	hadOrders := func(o *operation) {
+		o.shared.lastVerdict.Store(&rolloutwatch.Verdict{Orders: map[string]rolloutwatch.Orders{"w1": {TakeBack: true}}})
+	}
+
+	variants[bool]{
+		"insisted":   {insisted, false},
+		"failed":     {failed, false},
+		"overruled":  {all(insisted, failed), true},
+		"new orders": {hadOrders, true},
+	}.check(t, nil, func(o *operation) bool {
+		v := view(o)
+		v.Unused = true
+		must(o.watch(t.Context(), v))
+
+		return len(v.wake) > 0
+	})
+}
+
+func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
+	watched := func(o *operation) { o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: testTime} }
+	last := nodeops.Vitals{Endpoint: "last"}
+
+	variants[nodeops.Vitals]{
+		"recent":              {nil, last},
+		"old":                 {func(o *operation) { o.shared.vitals.time = time.Time{} }, nodeops.Vitals{}},
+		"with control plane":  {all(onControlPlane, watched, func(o *operation) { o.shared.vitals.controlPlane = true }), last},
+		"lacks control plane": {all(onControlPlane, watched), nodeops.Vitals{}},
+		"manager is inside":   {func(o *operation) { o.shared.vitals.time, o.shared.lastNoResponse = time.Time{}, testTime }, nodeops.Vitals{}},
+		"endpoint responds":   {func(o *operation) { o.shared.vitals.time, o.RunsOutside = time.Time{}, true }, nodeops.Vitals{}},
+	}.check(t, func(o *operation) { o.shared.vitals = timedVitals{Vitals: last, time: testTime} }, func(o *operation) nodeops.Vitals {
+		connect(t, o)
+
+		v := view(o)
+		v.Timing = o.Timing
+		vitals := o.readVitals(t.Context(), v)
+
+		return nodeops.Vitals{Endpoint: vitals.Endpoint, NoResponse: vitals.NoResponse}
+	})
+}
+
+func TestControlPlaneAndTwoWorkersShowThatNothingResponds(t *testing.T) {
+	g, o, v := NewWithT(t), newOperation(), &clusterView{}
+	dialed := connect(t, o, newMachine("w1"), newMachine("w2"), newMachine("w3"), newMachine("cp1"))
+	v.Machines = []nodeops.Machine{{Name: "w1"}, {Name: "w2"}, {Name: "w3"}, {Name: "cp1", ControlPlane: true}}
+
+	g.Expect(o.nothingResponds(t.Context(), v, true)).To(BeTrue())
+	g.Expect(dialed()).To(ConsistOf("cp1", "w1", "w2"))
+}
+
+func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
+	g, o := NewWithT(t), newOperation()
+	record := schedule.SnapshotRecord{}.With("name", testTime, nodeopstest.Upgrade.Goal)
+	o.tcp.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
+	o.tcp.Annotations[controlplanev1.EtcdSnapshotAnnotation] = string(nodeopstest.Must(json.Marshal(record)))
+
+	g.Expect(o.checkSnapshot(t.Context(), &nodeops.Machine{Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}})).To(BeZero())
 }

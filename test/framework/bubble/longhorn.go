@@ -3,6 +3,7 @@
 package bubble
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -44,7 +45,8 @@ var schemalessCRDs = sync.OnceValue(func() []*apiextensionsv1.CustomResourceDefi
 	return crds
 })
 
-// InstallLonghorn creates an attached volume for each list of nodes. No volume may ever lack a readable copy.
+// InstallLonghorn creates an attached volume for each list of nodes. Each volume must end with all its replicas, and may never
+// lack a readable copy unless the cluster has only one node.
 func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) LonghornSim {
 	admin := nodeopstest.Must(client.New(c.Network.adminConfig(), client.Options{Scheme: longhornsim.NewScheme()}))
 	for _, crd := range schemalessCRDs() {
@@ -52,7 +54,7 @@ func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) Longho
 	}
 
 	sim := nodeopstest.Must(longhornsim.Start(c.Ctx, longhornsim.Options{
-		Config: c.Network.adminConfig(), Machines: c.World, Manual: true, NoWebhook: true, ExistingCRDs: true,
+		Config: c.Network.adminConfig(), Machines: c.World, Manual: true, Workloads: true, NoWebhook: true, ExistingCRDs: true,
 	}))
 
 	for i, nodes := range volumes {
@@ -61,7 +63,15 @@ func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) Longho
 
 	c.EachTick(func() { Must(sim.Settle(c.Ctx)) })
 	c.T.Cleanup(func() {
-		c.Expect(sim.Violations()).To(BeEmpty())
+		if len(c.World.Nodes()) > 1 {
+			c.Expect(sim.Violations()).To(BeEmpty())
+		}
+
+		state := nodeopstest.Must(sim.State(context.WithoutCancel(c.Ctx)))
+		for name, volume := range state.Volumes {
+			c.Expect(state.UsableCopies(name)).To(HaveLen(volume.Spec.NumberOfReplicas), name)
+		}
+
 		c.Expect(sim.Stop()).To(Succeed())
 	})
 	c.RunFor(2 * Tick)

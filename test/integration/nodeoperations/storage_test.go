@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -272,36 +271,6 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	})
 }
 
-func TestUpgradeRespectsMachineDrainRulesAndPodLabels(t *testing.T) {
-	c := parallel(t, shape{workers: 1, full: true})
-	sim := c.installLonghorn()
-	c.addVolume(sim, "skipped", "w1", c.controlPlanes[0], "w1")
-
-	skipped := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "skipped"}}
-	label := `{"metadata":{"labels":{"` + clusterv1.PodDrainLabel + `":"skip"}}}`
-	c.Expect(c.kubernetes.Patch(c.Ctx, skipped, client.RawPatch(types.MergePatchType, []byte(label)))).To(Succeed())
-
-	job, evicted := c.addPod("job", "w1"), c.addPod("evicted", "w1")
-	c.Create(builder.These{&clusterv1.MachineDrainRule{ObjectMeta: metav1.ObjectMeta{Name: "jobs"}, Spec: clusterv1.MachineDrainRuleSpec{
-		Drain: clusterv1.MachineDrainRuleDrainConfig{Behavior: clusterv1.MachineDrainRuleDrainBehaviorWaitCompleted},
-		Pods:  []clusterv1.MachineDrainRulePodSelector{{Selector: &metav1.LabelSelector{MatchLabels: job.Labels}}},
-	}}})
-
-	read := func(pod *corev1.Pod) error { return c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod) }
-
-	c.upgradeWorkers()
-	c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to complete: default/job")
-	c.Eventually(read).WithArguments(evicted).Should(Satisfy(apierrors.IsNotFound))
-	c.Expect(read(job)).To(Succeed())
-	c.Expect(job.DeletionTimestamp).To(BeNil())
-	c.Expect(c.installs("w1")).To(BeZero())
-
-	c.Expect(c.kubernetes.Delete(c.Ctx, job)).To(Succeed())
-	c.upgraded(talos114, "w1")
-	c.Expect(read(skipped)).To(Succeed())
-	c.intact(sim)
-}
-
 // longhorn-manager exits at startup if the new image lacks iscsi-tools.
 func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
 	c := parallel(t, shape{workers: 2, full: true})
@@ -331,23 +300,4 @@ func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
 		c.upToDate()
 		c.Expect(sim.Violations()).To(BeEmpty())
 	})
-}
-
-func TestSingleNodeUpgradeRequiresAllowDowntime(t *testing.T) {
-	c := parallel(t, shape{full: true})
-	node, sim := c.controlPlanes[0], c.installLonghorn()
-	c.addVolume(sim, "data", node, node)
-	stateless := c.addPod("stateless", node)
-
-	c.setVersion(talos114)
-	c.reports(controlplanev1.DowntimeNotAllowedReason, "spec.nodeOperations.allowDowntime")
-
-	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
-	c.upgraded(talos114, node)
-	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(stateless), stateless)).To(Succeed())
-	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "data"}, &corev1.Pod{})).To(Satisfy(apierrors.IsNotFound))
-
-	state, err := sim.State(c.Ctx)
-	c.Expect(err).NotTo(HaveOccurred())
-	c.Expect(state.UsableCopies("data")).To(ConsistOf(node))
 }

@@ -6,14 +6,33 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
 const longhornIsNotReady = "Waiting for Longhorn on node w1"
+
+// mountVolume creates a volume with replicas on some nodes, and returns the pod that uses it.
+func mountVolume(c *bubble.Cluster, sim bubble.LonghornSim, user string, replicas ...string) *corev1.Pod {
+	bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(replicas...).Claim(metav1.NamespaceDefault, "data")))
+	pod := nodeopstest.Must(sim.Workload(c.Ctx, metav1.NamespaceDefault, "user", user, "data"))
+	c.RunUntil("the volume is attached", func() bool {
+		return nodeopstest.Must(sim.State(c.Ctx)).Volumes["data"].Status.State == lh.VolumeAttached
+	})
+
+	return pod
+}
 
 var storageStories = map[string]bubble.Story{
 	"replica-fails-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -55,6 +74,41 @@ var storageStories = map[string]bubble.Story{
 		c.RunTo("w1", nodeops.StepReboot)
 		sim.RemoveISCSI("w1", false)
 	}),
+	"drain-respects-rules-and-pod-labels": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		skipped := mountVolume(c, c.InstallLonghorn(""), "w1", "cp1", "w1")
+		label := `{"metadata":{"labels":{"` + clusterv1.PodDrainLabel + `":"skip"}}}`
+		bubble.Must(c.Kubernetes.Patch(c.Ctx, skipped, client.RawPatch(types.MergePatchType, []byte(label))))
+
+		job, evicted := c.AddPod("job", "w1"), c.AddPod("evicted", "w1")
+		c.Create(&clusterv1.MachineDrainRule{ObjectMeta: metav1.ObjectMeta{Name: "jobs"}, Spec: clusterv1.MachineDrainRuleSpec{
+			Drain: clusterv1.MachineDrainRuleDrainConfig{Behavior: clusterv1.MachineDrainRuleDrainBehaviorWaitCompleted},
+			Pods:  []clusterv1.MachineDrainRulePodSelector{{Selector: &metav1.LabelSelector{MatchLabels: job.Labels}}},
+		}})
+		c.RunFor(2 * bubble.Tick)
+
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(bubble.Running, "waiting for pods to complete: default/job")
+		c.RunFor(5 * bubble.Tick)
+		c.Expect(c.HasPod(evicted.Name)).To(BeFalse())
+		c.Expect(c.HasPod(job.Name)).To(BeTrue())
+		c.Expect(c.Installs("w1")).To(BeZero())
+
+		bubble.Must(c.Kubernetes.Delete(c.Ctx, job))
+		c.Upgraded("w1")
+		c.Expect(c.HasPod(skipped.Name)).To(BeTrue())
+	}),
+	"only-node-needs-allow-downtime": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		user := mountVolume(c, c.InstallLonghorn(""), "cp1", "cp1")
+		c.AddPod("stateless", "cp1")
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = nil })
+		c.SetTalos("cp1", bubble.TalosNext)
+		c.Reports(controlplanev1.DowntimeNotAllowedReason, "spec.nodeOperations.allowDowntime")
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
+		c.Upgraded("cp1")
+		c.Expect(c.HasPod("stateless")).To(BeTrue())
+		c.Expect(c.HasPod(user.Name)).To(BeFalse())
+	}),
 	"healing-is-aborted": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})
 		sim.StallRebuilds(true)
@@ -64,6 +118,7 @@ var storageStories = map[string]bubble.Story{
 		c.Stops("the operation was aborted at step Heal")
 		sim.StallRebuilds(false)
 		c.Retry()
+		c.RunFor(5 * bubble.Tick)
 	}),
 }
 

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
+	ranBefore := func(o *operation) { o.shared.baseline("w1", "current").ran[health.ProbeAPIPort] = true }
+	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
+	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
+
+	const cannotRun, fails = "no status", "the API server port probe can no longer run: no status"
+
+	variants[string]{
+		"Apply":                {all(step(nodeops.StepApply), ranBefore, failedBefore), cannotRun},
+		"Prepare":              {all(step(nodeops.StepPrepare), ranBefore), cannotRun},
+		"Try":                  {ranBefore, fails},
+		"Verify":               {all(step(nodeops.StepVerify), ranBefore), fails},
+		"Undo":                 {step(nodeops.StepUndo), ""},
+		"could not run before": {nil, cannotRun},
+		"failed before":        {failedBefore, "it already failed before the change"},
+	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (result string) {
+		for _, check := range o.runProbes(t.Context(), talos.Node{Err: errors.New("no status")}) {
+			result += check.Problem + check.Skipped
+		}
+
+		return result
+	})
+}
+
+func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
+	probe := func(name string) func(*operation) {
+		return func(o *operation) { o.State.Record.Work.Probes = []string{name} }
+	}
+	later := func(o *operation) { o.Now = testTime.Add(time.Minute) }
+
+	variants[bool]{
+		"image pull":        {all(probe(health.ProbeImagePull), later), true},
+		"time server":       {all(probe(health.ProbeTimeServer), later), true},
+		"resolver":          {all(probe(health.ProbeResolver), later), false},
+		"not yet in effect": {probe(health.ProbeImagePull), false},
+		"before the change": {all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), true},
+	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) bool {
+		passed, run := o.shared.baseline("w1", "current").passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
+		passed[run] = true
+
+		o.runProbes(t.Context(), talos.Node{})
+
+		return passed[run]
+	})
+}
+
+func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
+	original := maps.Clone(probeFuncs)
+
+	t.Cleanup(func() { probeFuncs = original })
+
+	synctest.Test(t, func(t *testing.T) {
+		var slow []string
+
+		for name := range original {
+			probeFuncs[name] = func(_ *prober, ctx context.Context) (health.Check, error) { //nolint:revive // It is the signature of a method.
+				if deadline, _ := ctx.Deadline(); time.Until(deadline) == outboundProbeTimeout {
+					slow = append(slow, name)
+				}
+
+				return health.Check{}, nil
+			}
+
+			(&prober{before: true}).run(t.Context(), name)
+		}
+
+		NewWithT(t).Expect(slow).To(ConsistOf(health.ProbeImagePull, health.ProbeTimeServer, health.ProbeResolver))
+	})
+}
+
+func TestSilentAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
+	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]}`
+
+	peerAt := func(port int) func(*operation) {
+		return func(o *operation) { o.safety.controlPlanes = map[string]talos.Node{"cp2": {APIServerPort: port}} }
+	}
+
+	variants[bool]{
+		"only node":            {nil, false},
+		"port of a peer":       {peerAt(7443), false},
+		"port of the endpoint": {all(peerAt(6443), func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 7443 }), false},
+		"other port":           {peerAt(6443), true},
+	}.check(t, nil, func(o *operation) bool {
+		ctx := workload.WithDialer(t.Context(), func(context.Context, string, string) (net.Conn, error) { return nil, errRefused })
+		must(o.Client.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "c-kubeconfig"}, Data: map[string][]byte{"value": []byte(kubeconfig)}}))
+
+		check, _ := (&prober{operation: o, node: talos.Node{Host: "127.0.0.1", APIServerPort: 7443}}).endpoint(ctx)
+
+		return check.Problem != ""
+	})
+}
+
+func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
+	known := func(names ...string) func(*operation) {
+		var nodes []client.Object
+
+		for _, name := range names {
+			nodes = append(nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Addresses: []corev1.NodeAddress{{Address: "127.0.0.2"}}}})
+		}
+
+		return func(o *operation) { o.ClusterCache = holding(nodes...) }
+	}
+
+	variants[string]{
+		"all known":  {known("w1", "w2", "other"), "w2"},
+		"none known": {known(), ""},
+		"unreadable": {disconnected, "fails"},
+	}.check(t, nil, func(o *operation) string {
+		for _, name := range []string{"w1", "w2", "other"} {
+			must(o.Client.Create(t.Context(), newMachine(name)))
+		}
+
+		peers, err := (&prober{operation: o}).peerAddresses(t.Context(), func(m *clusterv1.Machine) bool { return m.Name != "other" })
+		if err != nil {
+			return "fails"
+		}
+
+		return strings.Join(slices.Sorted(maps.Keys(peers)), " ")
+	})
+}
