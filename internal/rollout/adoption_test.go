@@ -21,14 +21,14 @@ func adopting() rollout.Snapshot {
 func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 	t.Parallel()
 
-	for want, change := range map[string]func(*rollout.Snapshot){
-		"it has no Machine":    func(s *rollout.Snapshot) { uninitialized(s); s.Machines = nil },
+	for want, change := range map[string]edit{
+		"it has no Machine":    with(uninitialized, noMachines),
 		"has no Machine;":      func(s *rollout.Snapshot) { s.Machines = s.Machines[:2] },
 		"has not responded":    func(s *rollout.Snapshot) { s.Machines[1].Etcd = etcd.View{Problem: "no route"} },
 		"has no Node yet":      func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" },
 		"does not own":         func(s *rollout.Snapshot) { s.Machines[1].Ours = false },
-		"is being deleted":     func(s *rollout.Snapshot) { markDeleting(s, 1, stages[atHook]) },
-		"spec.replicas is 5":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = new(int32(5)) },
+		"is being deleted":     atItsHook(1),
+		"spec.replicas is 5":   wantReplicas(5),
 		"spec.replicas is 1":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = nil },
 		"the bundle is absent": func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "the bundle is absent" },
 		"does not match": func(s *rollout.Snapshot) {

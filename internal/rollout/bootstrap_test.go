@@ -7,7 +7,6 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
@@ -21,15 +20,15 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 
 	cases := map[string]struct {
 		recorded bool
-		changes  []func(*rollout.Snapshot)
+		change   edit
 		released string
 	}{
-		"nothing is recorded yet":                {false, nil, ""},
-		"Bootstrap is about to be called":        {true, nil, ""},
-		"called":                                 {true, []func(*rollout.Snapshot){called}, ""},
-		"called, and unreachable since":          {true, []func(*rollout.Snapshot){called, unreachable(1)}, ""},
-		"the call waits for the deleted machine": {true, []func(*rollout.Snapshot){unreachable(1)}, "cp02"},
-		"both are unreachable and being deleted": {false, []func(*rollout.Snapshot){unreachable(0), unreachable(1), deleted}, "cp01"},
+		"nothing is recorded yet":                {false, unchanged, ""},
+		"Bootstrap is about to be called":        {true, unchanged, ""},
+		"called":                                 {true, called, ""},
+		"called, and unreachable since":          {true, with(called, unreachable(1)), ""},
+		"the call waits for the deleted machine": {true, unreachable(1), "cp02"},
+		"both are unreachable and being deleted": {false, with(unreachable(0), unreachable(1), deleted), "cp01"},
 	}
 
 	for name, tc := range cases {
@@ -39,14 +38,12 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 			s := settled(2)
 			unbootstrapped(&s)
 
-			if mark := markFor("cp01"); tc.recorded {
-				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
+			if tc.recorded {
+				bootstrapRecorded(&s)
 			}
 
 			s.Machines[1].Deletion = &rollout.Deletion{Since: s.Now, AtHook: true}
-			for _, change := range tc.changes {
-				change(&s)
-			}
+			tc.change(&s)
 
 			d := rollout.Plan(s)
 			if hook, _ := d.Action.(rollout.ReleaseHook); hook.Machine != tc.released {
@@ -62,10 +59,10 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
-		change func(*rollout.Snapshot)
+		change edit
 		name   string
 	}{
-		"hook removed": {func(*rollout.Snapshot) {}, "Wait"},
+		"hook removed": {unchanged, "Wait"},
 		"hook removed, and its etcd has another member": {func(s *rollout.Snapshot) { s.Machines = append(s.Machines, settled(2).Machines[1]) }, "AddHook"},
 		"kept": {func(s *rollout.Snapshot) { s.Machines[0].Hook = true }, "RecordBootstrap"},
 		"initialized earlier, and its hook was removed": {func(s *rollout.Snapshot) {
@@ -80,8 +77,7 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 			s := settled(1)
 			uninitialized(&s)
 
-			mark := markFor("cp01")
-			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
+			bootstrapRecorded(&s)
 			s.Machines[0].Hook, s.Machines[0].NodeName = false, "cp01"
 			markDeleting(&s, 0, stages[atHook])
 			tc.change(&s)
@@ -100,11 +96,11 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 	t.Parallel()
 
-	called := func(ago time.Duration) func(*rollout.Snapshot) {
+	called := func(ago time.Duration) edit {
 		return func(s *rollout.Snapshot) { s.Machines[0].BootstrapCalled = s.Now.Add(-ago) }
 	}
 
-	deleting := func(hook bool) func(*rollout.Snapshot) {
+	deleting := func(hook bool) edit {
 		return func(s *rollout.Snapshot) {
 			s.Machines[1].Hook, s.Machines[1].Deletion = hook, &rollout.Deletion{Since: s.Now, AtHook: hook}
 		}
@@ -114,23 +110,17 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 
 	cases := map[string]struct {
 		own, bundle  bool
-		change       func(*rollout.Snapshot)
+		change       edit
 		name, reason string
 	}{
-		"never called":             {true, true, func(*rollout.Snapshot) {}, "Bootstrap", controlplanev1.PlanBootstrappingReason},
-		"called a moment ago":      {true, true, called(time.Second), "Wait", controlplanev1.PlanBootstrappingReason},
-		"called nearly 5 min. ago": {true, true, called(rollout.BootstrapWait - 1), "Wait", controlplanev1.PlanBootstrappingReason},
-		"called 5 minutes ago":     {true, true, called(rollout.BootstrapWait), "Bootstrap", controlplanev1.PlanBootstrappingReason},
-		"called, and now unreachable": {true, true, func(s *rollout.Snapshot) {
-			called(time.Minute)(s)
-			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
-		}, "Wait", controlplanev1.PlanBootstrappingReason},
-		"called long ago, and now unreachable": {true, true, func(s *rollout.Snapshot) {
-			called(time.Hour)(s)
-			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
-		}, "Wait", controlplanev1.PlanBootstrapUnprovenReason},
-		"only on the control plane":                            {true, false, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"only on the Secret":                                   {false, true, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"never called":                                         {true, true, unchanged, "Bootstrap", controlplanev1.PlanBootstrappingReason},
+		"called a moment ago":                                  {true, true, called(time.Second), "Wait", controlplanev1.PlanBootstrappingReason},
+		"called nearly 5 min. ago":                             {true, true, called(rollout.BootstrapWait - 1), "Wait", controlplanev1.PlanBootstrappingReason},
+		"called 5 minutes ago":                                 {true, true, called(rollout.BootstrapWait), "Bootstrap", controlplanev1.PlanBootstrappingReason},
+		"called, and now unreachable":                          {true, true, with(called(time.Minute), unreachable(0)), "Wait", controlplanev1.PlanBootstrappingReason},
+		"called long ago, and now unreachable":                 {true, true, with(called(time.Hour), unreachable(0)), "Wait", controlplanev1.PlanBootstrapUnprovenReason},
+		"only on the control plane":                            {true, false, unchanged, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"only on the Secret":                                   {false, true, unchanged, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the machine is gone":                                  {true, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
 		"the machine is gone, removed from the Secret":         {true, false, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
 		"the machine is gone, removed from the controlplane":   {false, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},

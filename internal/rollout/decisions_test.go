@@ -67,27 +67,6 @@ func markForRemediation(m *rollout.Machine) {
 		metav1.Condition{Type: clusterv1.MachineOwnerRemediatedCondition, Status: metav1.ConditionFalse})
 }
 
-func outdated(s *rollout.Snapshot, machines ...int) {
-	for _, i := range machines {
-		s.Machines[i].Differences = []rollout.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}}
-	}
-}
-
-// makeTalosUnhealthy makes Talos unhealthy on the machines, while etcd and Kubernetes stay healthy.
-func makeTalosUnhealthy(s *rollout.Snapshot, machines ...int) {
-	for _, i := range machines {
-		s.Machines[i].Conditions = onlyTalosUnhealthy
-	}
-}
-
-// makeSchedulerUnhealthy makes only the scheduler unhealthy on the machines.
-func makeSchedulerUnhealthy(s *rollout.Snapshot, machines ...int) {
-	for _, i := range machines {
-		s.Machines[i].Conditions = slices.Clone(s.Machines[i].Conditions)
-		s.Machines[i].Conditions[2].Status = metav1.ConditionFalse
-	}
-}
-
 // clearEtcdState makes a Machine's node report no etcd data, and removes the Machine's recorded member and address.
 func clearEtcdState(s *rollout.Snapshot, i int) {
 	m := &s.Machines[i]
@@ -111,7 +90,7 @@ func unbootstrapped(s *rollout.Snapshot) {
 
 // joining returns a change in which cp04 is being deleted, has lost its hook and does not respond, while cp03 is joining etcd. etcd has
 // listed cp03's learner, under the hostname talos-b, for the given time. cp03's own probe is older, so the learner matches no Machine.
-func joining(since time.Duration) func(*rollout.Snapshot) {
+func joining(since time.Duration) edit {
 	return func(s *rollout.Snapshot) {
 		for i := range 2 {
 			s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members[:3])
@@ -129,13 +108,6 @@ func joining(since time.Duration) func(*rollout.Snapshot) {
 	}
 }
 
-// outdatedByRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
-// spec.rollout.after.
-func outdatedByRolloutAfter(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
-	s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
-	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
-}
-
 // decision holds the fields of a rollout.Decision that tests compare: its action and reason, but not its message.
 type decision struct {
 	Action any
@@ -147,7 +119,7 @@ func wait(reason string) decision { return decision{rollout.Wait{}, reason} }
 // planCase is a change to a steady control plane with the given replicas, and the expected decision.
 type planCase struct {
 	replicas int32
-	change   func(*rollout.Snapshot)
+	change   edit
 	want     decision
 }
 
@@ -179,24 +151,16 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T) {
 	t.Parallel()
 	checkDecisions(t, map[string]planCase{
-		"steady state":                {3, func(*rollout.Snapshot) {}, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"steady state":                {3, unchanged, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
 		"no Cluster":                  {3, func(s *rollout.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
 		"paused":                      {3, func(s *rollout.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
 		"the control plane is paused": {3, func(s *rollout.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
-		"a Machine without an owner": {
-			3, func(s *rollout.Snapshot) { s.Machines[1].Ours, s.Machines[1].Orphan = false, true },
-			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
-		},
+		"a Machine without an owner":  {3, withoutOwner(1), decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason}},
 		"a deleting Machine without an owner waits for its hook": {
-			3, func(s *rollout.Snapshot) {
-				markDeleting(s, 1, stages[3])
-				s.Machines[1].Ours, s.Machines[1].Orphan = false, true
-			},
-			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
+			3, with(atItsHook(1), withoutOwner(1)), decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
 		"the control plane is deleted, and its Machines are orphaned": {
-			3, func(s *rollout.Snapshot) { s.ControlPlane.Deleting, s.ControlPlane.Orphaning = true, true },
-			wait(controlplanev1.PlanDeletingReason),
+			3, func(s *rollout.Snapshot) { s.ControlPlane.Deleting, s.ControlPlane.Orphaning = true, true }, wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane is deleted without its Machines, along with the workers that need it": {
 			3, func(s *rollout.Snapshot) {
@@ -242,7 +206,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"a Machine without the etcd hook": {
-			3, func(s *rollout.Snapshot) { s.Machines[1].Hook = false }, decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+			3, withoutHook(1), decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 		"a member that is not recorded": {
 			3, func(s *rollout.Snapshot) { s.Machines[1].RecordedMembers = nil },
@@ -281,7 +245,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
 		"an address that is not recorded": {
-			3, func(s *rollout.Snapshot) { clearEtcdState(s, 1) }, decision{rollout.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
+			3, withoutEtcdState(1), decision{rollout.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
 		},
 		"not bootstrapped, and a machine that had an address before a move is unreachable": {
 			2, func(s *rollout.Snapshot) {
@@ -298,28 +262,12 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			},
 			decision{rollout.RecordBootstrap{Record: rollout.BootstrapRecord{Machine: "cp02"}}, controlplanev1.PlanRecordingReason},
 		},
-		"not bootstrapped, and the secrets are gone": {
-			1, func(s *rollout.Snapshot) {
-				uninitialized(s)
-				clearEtcdState(s, 0)
-				s.Machines[0].AddressRecorded, s.ControlPlane.SecretsProblem = true, "no bundle"
-			},
-			wait(controlplanev1.PlanWaitingForSecretsReason),
-		},
+		"not bootstrapped, and the secrets are gone": {1, with(unbootstrapped, noSecrets), wait(controlplanev1.PlanWaitingForSecretsReason)},
 		"hook removed before initialization, with etcd data": {
-			1, func(s *rollout.Snapshot) {
-				uninitialized(s)
-				markDeleting(s, 0, stages[3])
-				s.Machines[0].Hook = false
-			},
-			wait(controlplanev1.PlanMachineDeletingReason),
+			1, with(uninitialized, atItsHook(0), withoutHook(0)), wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"hook removed by a user while it is a member": {
-			3, func(s *rollout.Snapshot) {
-				markDeleting(s, 1, stages[3])
-				s.Machines[1].Hook = false
-			},
-			decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+			3, with(atItsHook(1), withoutHook(1)), decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 		"hook removed without a member, and its node joins while its infrastructure is deleted": {
 			2, func(s *rollout.Snapshot) {
@@ -387,8 +335,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			decision{rollout.RemoveEtcdMember{Machine: "cp04", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"the leader is deleted": {
-			3, func(s *rollout.Snapshot) { markDeleting(s, 0, stages[3]) },
-			decision{rollout.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
+			3, atItsHook(0), decision{rollout.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted leader cannot transfer leadership": {
 			3, func(s *rollout.Snapshot) {
@@ -404,19 +351,9 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp01", Member: 1, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"one is deleted during an operation on another": {
-			3, func(s *rollout.Snapshot) {
-				markDeleting(s, 1, stages[3])
-				s.Machines[2].Operation = "reboot"
-			},
-			wait(controlplanev1.PlanOperationRunningReason),
-		},
+		"one is deleted during an operation on another": {3, with(atItsHook(1), rebooting(2)), wait(controlplanev1.PlanOperationRunningReason)},
 		"one is deleted during its own operation": {
-			3, func(s *rollout.Snapshot) {
-				markDeleting(s, 1, stages[3])
-				s.Machines[1].Operation = "reboot"
-			},
-			decision{rollout.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
+			3, with(atItsHook(1), rebooting(1)), decision{rollout.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"one that has left etcd is deleted during an operation on another": {
 			3, func(s *rollout.Snapshot) {

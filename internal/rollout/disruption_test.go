@@ -30,13 +30,7 @@ func TestDeletionsRespectStorageSafety(t *testing.T) {
 		"a surge Machine that never joins is remediated": {
 			3, failedSurge, decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
 		},
-		"it is not remediated without quorum": {
-			3, func(s *rollout.Snapshot) {
-				failedSurge(s)
-				unreachable(0, 2)(s)
-			},
-			wait(controlplanev1.PlanMachineDeletingReason),
-		},
+		"it is not remediated without quorum": {3, with(failedSurge, unreachable(0, 2)), wait(controlplanev1.PlanMachineDeletingReason)},
 		"a Machine with a healthy member is not remediated": {
 			4, func(s *rollout.Snapshot) {
 				waitsForNode(s)
@@ -46,13 +40,7 @@ func TestDeletionsRespectStorageSafety(t *testing.T) {
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"a surge Machine receives the replicas": {3, waitsForNode, decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason}},
-		"there is only one surge Machine": {
-			4, func(s *rollout.Snapshot) {
-				waitsForNode(s)
-				s.ControlPlane.Spec.Replicas = new(int32(3))
-			},
-			wait(controlplanev1.PlanMachineDeletingReason),
-		},
+		"there is only one surge Machine":       {4, with(waitsForNode, wantReplicas(3)), wait(controlplanev1.PlanMachineDeletingReason)},
 		"maxSurge 0 allows none": {
 			3, func(s *rollout.Snapshot) {
 				waitsForNode(s)
@@ -69,11 +57,7 @@ func TestDeletionsRespectStorageSafety(t *testing.T) {
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"a dead member is removed during an operation on another Machine": {
-			3, func(s *rollout.Snapshot) {
-				unreachable(1)(s)
-				markDeleting(s, 1, stages[3])
-				s.Machines[0].Operation = "reboot"
-			},
+			3, with(unreachable(1), atItsHook(1), rebooting(0)),
 			decision{rollout.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 	})

@@ -19,7 +19,7 @@ import (
 
 // gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
 type gateCase struct {
-	change func(*rollout.Snapshot)
+	change edit
 	want   string // the blocking reason, or empty if the check passes
 }
 
@@ -28,39 +28,9 @@ const (
 	cannot   = controlplanev1.MachineCannotBeRemediatedReason
 )
 
-func unreachable(i ...int) func(*rollout.Snapshot) {
-	return func(s *rollout.Snapshot) {
-		for _, at := range i {
-			s.Machines[at].Etcd = etcd.View{Problem: "no answer"}
-		}
-	}
-}
-
-func markDeleting(s *rollout.Snapshot, i int, stage string) {
-	s.Machines[i].Deletion = &rollout.Deletion{Since: s.Now, Stage: stage, AtHook: stage == stages[3]}
-}
-
-func uninitialized(s *rollout.Snapshot) {
-	s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = false, rollout.BootstrapMark{}, rollout.BootstrapMark{}
-	for i := range s.Machines {
-		s.Machines[i].NodeName = ""
-	}
-}
-
-var (
-	clusterDeleting = func(s *rollout.Snapshot) { s.Cluster.Deleting = true }
-	topologyAhead   = func(s *rollout.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
-	rebooting       = func(s *rollout.Snapshot) { s.Machines[1].Operation = "reboot" }
-	machineDeleting = func(s *rollout.Snapshot) { markDeleting(s, 0, stages[1]) }
-	healthUnknown   = func(s *rollout.Snapshot) { s.Machines[1].Conditions = allUnknown }
-
-	noSecrets  = func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "no bundle" }
-	noTemplate = func(s *rollout.Snapshot) { s.ControlPlane.TemplateProblem = "SimMachineTemplate t2 does not exist" }
-)
-
 var preconditionCases = map[string]gateCase{
 	"A cluster that is being deleted gets no new machine.":     {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
-	"A machine needs the cluster's network and load balancer.": {func(s *rollout.Snapshot) { s.Cluster.InfrastructureProvisioned = false }, controlplanev1.PlanWaitingForInfrastructureReason},
+	"A machine needs the cluster's network and load balancer.": {noInfrastructure, controlplanev1.PlanWaitingForInfrastructureReason},
 	"The machine config contains the endpoint.":                {func(s *rollout.Snapshot) { s.Cluster.Endpoint = false }, controlplanev1.PlanWaitingForEndpointReason},
 	"The machine config contains the cluster's secrets.":       {noSecrets, controlplanev1.PlanWaitingForSecretsReason},
 	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
@@ -78,15 +48,9 @@ var gateCases = map[string]map[string]gateCase{
 			*s = settled(1)
 			markDeleting(s, 0, stages[1])
 		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | replacing a remediated Machine": {func(s *rollout.Snapshot) {
-			healthUnknown(s)
-			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
-		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | Talos is unhealthy on all": {func(s *rollout.Snapshot) {
-			makeTalosUnhealthy(s, 0, 1, 2, 3, 4)
-			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
-		}, ""},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.":                                  {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | replacing a remediated Machine": {with(healthUnknown, remediating("gone")), ""},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | Talos is unhealthy on all":      {with(talosUnhealthy(0, 1, 2, 3, 4), remediating("gone")), ""},
 		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | no complete control plane": {func(s *rollout.Snapshot) {
 			for i := range s.Machines {
 				s.Machines[i].Conditions = allUnknown
@@ -94,22 +58,19 @@ var gateCases = map[string]map[string]gateCase{
 
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, controlplanev1.PlanMachineUnhealthyReason},
-		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {func(s *rollout.Snapshot) { s.Machines = nil }, controlplanev1.PlanControlPlaneLostReason},
+		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {noMachines, controlplanev1.PlanControlPlaneLostReason},
 		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {unreachable(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
 	}),
 	"removal": {
 		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {func(s *rollout.Snapshot) {
 			s.Machines[4].StorageBlocker = "1 volume blocks node cp05"
 		}, controlplanev1.StorageUnsafeReason},
-		"Cluster deletion takes precedence.":                                    {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
-		"A pending topology version change would cause a needless replacement.": {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
-		"One machine at a time.":                                                {machineDeleting, controlplanev1.PlanMachineDeletingReason},
-		"An in-place operation already disrupts one node.":                      {rebooting, controlplanev1.PlanOperationRunningReason},
-		"A Machine is deleted only if its replacement can be created.":          {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
-		"A Machine is deleted only if its replacement can be created. | scaling down": {func(s *rollout.Snapshot) {
-			noTemplate(s)
-			s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-		}, ""},
+		"Cluster deletion takes precedence.":                                                          {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
+		"A pending topology version change would cause a needless replacement.":                       {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
+		"One machine at a time.":                                                                      {machineDeleting, controlplanev1.PlanMachineDeletingReason},
+		"An in-place operation already disrupts one node.":                                            {rebooting(1), controlplanev1.PlanOperationRunningReason},
+		"A Machine is deleted only if its replacement can be created.":                                {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
+		"A Machine is deleted only if its replacement can be created. | scaling down":                 {with(noTemplate, wantReplicas(3)), ""},
 		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
 		"The remaining members must form a quorum.":                                                   {unreachable(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
 		"The remaining members must form a quorum. | the deleted one is unreachable":                  {unreachable(4), ""},
@@ -117,24 +78,19 @@ var gateCases = map[string]map[string]gateCase{
 	"remediation": {
 		"Cluster deletion takes precedence.":                                                 {clusterDeleting, deferred},
 		"A pending topology version change would make the replacement outdated immediately.": {topologyAhead, deferred},
-		"A node that Ichor is rebooting is not unhealthy.":                                   {func(s *rollout.Snapshot) { s.Machines[4].Operation = "reboot" }, deferred},
+		"A node that Ichor is rebooting is not unhealthy.":                                   {rebooting(4), deferred},
 		"A Machine is remediated only if its replacement can be created.":                    {noSecrets, deferred},
 		"Another replacement will not fix a failure that recurs on each one.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
 			s.Machines[4].RemediationFor = &rollout.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
 		}, cannot},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {machineDeleting, deferred},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | an unhealthy member blocks the deletion": {func(s *rollout.Snapshot) {
-			unreachable(3)(s)
-			markDeleting(s, 0, stages[3])
-		}, ""},
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.":                                           {machineDeleting, deferred},
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | an unhealthy member blocks the deletion": {with(unreachable(3), atItsHook(0)), ""},
 		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 			s.Machines[4].Etcd = settled(5).Machines[4].Etcd
 		}, deferred},
-		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | its member is dead": {func(s *rollout.Snapshot) {
-			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
-		}, ""},
+		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | its member is dead": {remediating("gone"), ""},
 		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[4].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}

@@ -80,8 +80,7 @@ func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T
 		s := settled(1)
 		uninitialized(&s)
 
-		mark := markFor("cp01")
-		s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
+		bootstrapRecorded(&s)
 		s.Machines[0].Created = s.Now.Add(-age)
 		s.Machines[0].Conditions = conditionsOf("False", "kube-apiserver ends with 1")
 

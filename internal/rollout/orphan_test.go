@@ -16,7 +16,7 @@ import (
 )
 
 // withOrphans adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
-func withOrphans(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot) {
+func withOrphans(since time.Duration, members ...etcd.MemberID) edit {
 	return func(s *rollout.Snapshot) {
 		s.Orphans = map[etcd.MemberID]time.Time{}
 
@@ -36,10 +36,7 @@ func withOrphans(since time.Duration, members ...etcd.MemberID) func(*rollout.Sn
 func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 
-	unreachable := func(i int) func(*rollout.Snapshot) {
-		return func(s *rollout.Snapshot) { s.Machines[i].Etcd = etcd.View{Problem: "no answer"} }
-	}
-	lagging := func(i int) func(*rollout.Snapshot) {
+	lagging := func(i int) edit {
 		return func(s *rollout.Snapshot) {
 			for j := range s.Machines {
 				s.Machines[j].Etcd.Applied = 250_000
@@ -48,7 +45,7 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 			s.Machines[i].Etcd.Applied = 1
 		}
 	}
-	node := func(nodes rollout.Nodes) func(*rollout.Snapshot) {
+	node := func(nodes rollout.Nodes) edit {
 		return func(s *rollout.Snapshot) { s.Nodes = nodes }
 	}
 
@@ -56,37 +53,37 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 
 	cases := map[string]struct {
 		machines int32
-		changes  []func(*rollout.Snapshot)
+		change   edit
 		removed  etcd.MemberID
 		waits    string
 	}{
-		"grace period over":             {3, []func(*rollout.Snapshot){withOrphans(long, 9)}, 9, ""},
-		"two are removed one at a time": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8)}, 8, ""},
-		"a joining member is removed first": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8), func(s *rollout.Snapshot) {
+		"grace period over":             {3, withOrphans(long, 9), 9, ""},
+		"two are removed one at a time": {3, withOrphans(long, 9, 8), 8, ""},
+		"a joining member is removed first": {3, with(withOrphans(long, 9, 8), func(s *rollout.Snapshot) {
 			for i := range s.Machines {
 				s.Machines[i].Etcd.Members[3].Learner = true // 9
 			}
-		}}, 9, ""},
-		"it has just been seen":            {3, []func(*rollout.Snapshot){withOrphans(0, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"within the grace period":          {3, []func(*rollout.Snapshot){withOrphans(long-time.Second, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"no first-seen time":               {3, []func(*rollout.Snapshot){withOrphans(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"two of four report it":            {3, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(2)}, 0, controlplanev1.PlanEtcdUnknownReason},
-		"four of six are healthy":          {5, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(4)}, 9, ""},
-		"three of six are healthy":         {5, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(4), lagging(3)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"three of five, and two to remove": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8), lagging(2)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"the Nodes cannot be read":         {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node without a Machine has its address": {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
+		}), 9, ""},
+		"it has just been seen":            {3, withOrphans(0, 9), 0, controlplanev1.PlanRemovingOrphanReason},
+		"within the grace period":          {3, withOrphans(long-time.Second, 9), 0, controlplanev1.PlanRemovingOrphanReason},
+		"no first-seen time":               {3, with(withOrphans(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }), 0, controlplanev1.PlanRemovingOrphanReason},
+		"two of four report it":            {3, with(withOrphans(long, 9), unreachable(2)), 0, controlplanev1.PlanEtcdUnknownReason},
+		"four of six are healthy":          {5, with(withOrphans(long, 9), unreachable(4)), 9, ""},
+		"three of six are healthy":         {5, with(withOrphans(long, 9), unreachable(4), lagging(3)), 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"three of five, and two to remove": {3, with(withOrphans(long, 9, 8), lagging(2)), 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"the Nodes cannot be read":         {3, with(withOrphans(long, 9), node(rollout.Nodes{})), 0, controlplanev1.PlanEtcdUnaccountedReason},
+		"a Node without a Machine has its address": {3, with(withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}, Ready: true},
-		}})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node that is not ready has its address": {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
+		}})), 0, controlplanev1.PlanEtcdUnaccountedReason},
+		"a Node that is not ready has its address": {3, with(withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}},
-		}})}, 9, ""},
-		"during an operation": {3, []func(*rollout.Snapshot){withOrphans(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 9, ""},
-		"a machine's etcd membership is unknown": {3, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(2), func(s *rollout.Snapshot) {
+		}})), 9, ""},
+		"during an operation": {3, with(withOrphans(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }), 9, ""},
+		"a machine's etcd membership is unknown": {3, with(withOrphans(long, 9), unreachable(2), func(s *rollout.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[2])
 			s.Machines[3].Name, s.Machines[3].RecordedMembers, s.Machines[3].Addresses, s.Machines[3].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](4)
-		}}, 0, controlplanev1.PlanEtcdUnaccountedReason},
+		}), 0, controlplanev1.PlanEtcdUnaccountedReason},
 	}
 
 	for name, tc := range cases {
@@ -94,9 +91,7 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 			t.Parallel()
 
 			s := settled(tc.machines)
-			for _, change := range tc.changes {
-				change(&s)
-			}
+			tc.change(&s)
 
 			got := rollout.Plan(s)
 
@@ -138,14 +133,14 @@ func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *test
 	}
 
 	cases := map[string]struct {
-		changes []func(*rollout.Snapshot)
-		want    rollout.Action
+		change edit
+		want   rollout.Action
 	}{
-		"just seen":                         {[]func(*rollout.Snapshot){withOrphans(0, 9)}, rollout.Wait{}},
-		"within the grace period":           {[]func(*rollout.Snapshot){withOrphans(rollout.OrphanGrace-time.Second, 9)}, rollout.Wait{}},
-		"grace period over":                 {[]func(*rollout.Snapshot){withOrphans(rollout.OrphanGrace, 9)}, removal},
-		"joining member":                    {[]func(*rollout.Snapshot){withOrphans(0, 9), joins}, removal},
-		"the member has the Machine's name": {[]func(*rollout.Snapshot){withOrphans(0, 9), own}, removal},
+		"just seen":                         {withOrphans(0, 9), rollout.Wait{}},
+		"within the grace period":           {withOrphans(rollout.OrphanGrace-time.Second, 9), rollout.Wait{}},
+		"grace period over":                 {withOrphans(rollout.OrphanGrace, 9), removal},
+		"joining member":                    {with(withOrphans(0, 9), joins), removal},
+		"the member has the Machine's name": {with(withOrphans(0, 9), own), removal},
 	}
 
 	for name, tc := range cases {
@@ -153,9 +148,7 @@ func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *test
 			t.Parallel()
 
 			s := settled(3)
-			for _, change := range tc.changes {
-				change(&s)
-			}
+			tc.change(&s)
 
 			s.Machines = append(s.Machines, rollout.Machine{
 				Name: "cp04", Created: s.Now, Ours: true, Hook: true, Deletion: &rollout.Deletion{Since: s.Now, AtHook: true},

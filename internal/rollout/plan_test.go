@@ -19,19 +19,19 @@ import (
 func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 	t.Parallel()
 
-	due := func(in time.Duration) func(*rollout.Snapshot) {
+	due := func(in time.Duration) edit {
 		return func(s *rollout.Snapshot) { s.ControlPlane.Spec.Rollout.After = metav1.NewTime(s.Now.Add(in)) }
 	}
 
 	cases := map[string]struct {
-		change func(*rollout.Snapshot)
+		change edit
 		want   time.Duration
 	}{
-		"steady state":                       {func(*rollout.Snapshot) {}, 5 * time.Minute},
+		"steady state":                       {unchanged, 5 * time.Minute},
 		"steady, and a rollout is due soon":  {due(time.Minute), time.Minute},
 		"steady, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
-		"after an action":                    {func(s *rollout.Snapshot) { markDeleting(s, 1, stages[3]) }, 2 * time.Second},
-		"waiting":                            {func(s *rollout.Snapshot) { markDeleting(s, 1, stages[1]) }, 20 * time.Second},
+		"after an action":                    {atItsHook(1), 2 * time.Second},
+		"waiting":                            {deletedUpTo(1, stages[1]), 20 * time.Second},
 		"paused":                             {func(s *rollout.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
 		"no infrastructure yet": {func(s *rollout.Snapshot) {
 			uninitialized(s)

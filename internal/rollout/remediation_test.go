@@ -25,21 +25,21 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 
 	cases := map[string]struct {
 		replicas int32
-		change   func(*rollout.Snapshot)
+		change   edit
 		want     string // in the machine's message; empty if remediation starts
 		retries  int
 	}{
-		"one of three":      {3, func(*rollout.Snapshot) {}, "", 0},
-		"the only one":      {1, func(*rollout.Snapshot) {}, controlplanev1.MachineCannotBeRemediatedReason, 0},
+		"one of three":      {3, unchanged, "", 0},
+		"the only one":      {1, unchanged, controlplanev1.MachineCannotBeRemediatedReason, 0},
 		"a second of three": {3, func(s *rollout.Snapshot) { s.Machines[1].Etcd = etcd.View{} }, controlplanev1.MachineRemediationDeferredReason, 0},
-		"one of two":        {2, func(*rollout.Snapshot) {}, controlplanev1.MachineRemediationDeferredReason, 0},
+		"one of two":        {2, unchanged, controlplanev1.MachineRemediationDeferredReason, 0},
 		"the others would not form a quorum": {5, func(s *rollout.Snapshot) {
 			s.Machines[3].Etcd.Applied, s.Machines[4].Etcd.Applied = 250_000, 250_000 // the second and the third are far behind
 		}, controlplanev1.MachineCannotBeRemediatedReason, 0},
 		"no other machine serves":  {3, func(s *rollout.Snapshot) { s.Machines[1].Conditions, s.Machines[2].Conditions = nil, nil }, controlplanev1.MachineCannotBeRemediatedReason, 0},
 		"another is being deleted": {3, func(s *rollout.Snapshot) { s.Machines[1].Deletion = &rollout.Deletion{Since: s.Now} }, controlplanev1.MachineRemediationDeferredReason, 0},
 		"another is starting":      {3, func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" }, controlplanev1.MachineRemediationDeferredReason, 0},
-		"during a node operation":  {3, func(s *rollout.Snapshot) { s.Machines[0].Operation = "reboot" }, controlplanev1.MachineRemediationDeferredReason, 0},
+		"during a node operation":  {3, rebooting(0), controlplanev1.MachineRemediationDeferredReason, 0},
 		"first replacement is not created, and its member is healthy": {5, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone"}, ptr.To[int32](7)
 			s.Machines[0].Etcd = settled(5).Machines[0].Etcd

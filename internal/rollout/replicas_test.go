@@ -19,19 +19,9 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 	t.Parallel()
 	checkDecisions(t, map[string]planCase{
 		"too few, and the infrastructure is gone": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				s.Cluster.InfrastructureProvisioned = false
-			},
-			wait(controlplanev1.PlanWaitingForInfrastructureReason),
+			3, with(wantReplicas(5), noInfrastructure), wait(controlplanev1.PlanWaitingForInfrastructureReason),
 		},
-		"too few, and the secrets are gone": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				s.ControlPlane.SecretsProblem = "no bundle"
-			},
-			wait(controlplanev1.PlanWaitingForSecretsReason),
-		},
+		"too few, and the secrets are gone": {3, with(wantReplicas(5), noSecrets), wait(controlplanev1.PlanWaitingForSecretsReason)},
 		"too few, and an operation is running": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
@@ -39,13 +29,7 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
-		"too few, and the topology is ahead": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				s.Cluster.TopologyVersion = "v1.37.0"
-			},
-			wait(controlplanev1.PlanWaitingForTopologyReason),
-		},
+		"too few, and the topology is ahead": {3, with(wantReplicas(5), topologyAhead), wait(controlplanev1.PlanWaitingForTopologyReason)},
 		"too few, and the topology is at this step": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
@@ -77,10 +61,7 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"too few, and the Cluster is being deleted": {
-			3, func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = ptr.To[int32](5); s.Cluster.Deleting = true },
-			wait(controlplanev1.PlanClusterDeletingReason),
-		},
+		"too few, and the Cluster is being deleted": {3, with(wantReplicas(5), clusterDeleting), wait(controlplanev1.PlanClusterDeletingReason)},
 		"the failure domain with the fewest Machines": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
@@ -90,11 +71,7 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			decision{rollout.CreateMachine{FailureDomain: "c"}, controlplanev1.PlanScalingUpReason},
 		},
 		"too many: the one with the delete-machine annotation": {
-			5, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-				s.Machines[3].DeleteRequested = true
-			},
-			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanScalingDownReason},
+			5, with(wantReplicas(3), deleteRequested(3)), decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanScalingDownReason},
 		},
 		"too many: the one outside the control-plane failure domains": {
 			5, func(s *rollout.Snapshot) {
@@ -110,236 +87,110 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			decision{rollout.DeleteMachine{Machine: "cp03"}, controlplanev1.PlanScalingDownReason},
 		},
 		"too many: the unhealthy one": {
-			5, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp04"}
-				markForRemediation(&s.Machines[3])
-			},
+			5, with(wantReplicas(3), remediating("cp04"), toRemediate(3)),
 			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
 		},
 		"too many: the dead one before an outdated one": {
-			5, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-				markForRemediation(&s.Machines[3])
-				s.Machines[3].Conditions = s.Machines[3].Conditions[:5]
-				outdatedByRolloutAfter(s, controlplanev1.OnDeleteRollout)
-			},
+			5, with(wantReplicas(3), dead(3), outdatedByRolloutAfter(controlplanev1.OnDeleteRollout)),
 			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanScalingDownReason},
 		},
 		"too many, and two are dead": {
-			5, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-
-				for _, i := range []int{2, 3} {
-					markForRemediation(&s.Machines[i])
-					s.Machines[i].Conditions = s.Machines[i].Conditions[:5]
-				}
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
+			5, with(wantReplicas(3), dead(2, 3)), wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 	})
-}
-
-// failAllConditions sets every health condition of a Machine to unhealthy, with the given reason.
-func failAllConditions(m *rollout.Machine, created time.Time, reason string) {
-	m.Created, m.Conditions = created, conditionsOf(metav1.ConditionFalse, "It is not")
-	for i := range m.Conditions {
-		m.Conditions[i].Reason = reason
-	}
 }
 
 func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 	t.Parallel()
 	checkDecisions(t, map[string]planCase{
 		"created before spec.rollout.after, in place": {
-			3, func(s *rollout.Snapshot) { outdatedByRolloutAfter(s, controlplanev1.InPlaceRollout) },
-			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			3, outdatedByRolloutAfter(controlplanev1.InPlaceRollout), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"created before spec.rollout.after, on deletion": {
-			3, func(s *rollout.Snapshot) { outdatedByRolloutAfter(s, controlplanev1.OnDeleteRollout) }, wait(controlplanev1.PlanOnDeleteReason),
+			3, outdatedByRolloutAfter(controlplanev1.OnDeleteRollout), wait(controlplanev1.PlanOnDeleteReason),
 		},
 		"outdated: a new Machine is created first": {
-			3, func(s *rollout.Snapshot) { outdated(s, 0, 1, 2) }, decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			3, outdated(0, 1, 2), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"outdated, maxSurge is 0, and the template is missing": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				noTemplate(s)
-
-				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
-			},
-			wait(controlplanev1.PlanWaitingForTemplateReason),
+			3, with(outdated(0, 1, 2), noTemplate, noSurge), wait(controlplanev1.PlanWaitingForTemplateReason),
 		},
 		"outdated and unhealthy, and the template is missing": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				noTemplate(s)
-				makeTalosUnhealthy(s, 1)
-			},
-			wait(controlplanev1.PlanWaitingForTemplateReason),
+			3, with(outdated(0, 1, 2), noTemplate, talosUnhealthy(1)), wait(controlplanev1.PlanWaitingForTemplateReason),
 		},
 		"unhealthy, and the template is missing": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
-				markForRemediation(&s.Machines[1])
-				noTemplate(s)
-			},
-			wait(controlplanev1.MachineRemediationDeferredReason),
+			3, with(remediating("cp02"), toRemediate(1), noTemplate), wait(controlplanev1.MachineRemediationDeferredReason),
 		},
 		"outdated and unhealthy, with the others healthy: it is replaced first": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 1)
-				markForRemediation(&s.Machines[1])
-				s.Machines[1].Conditions = s.Machines[1].Conditions[:5]
-			},
-			decision{rollout.DeleteMachine{Machine: "cp02"}, controlplanev1.PlanRollingOutReason},
+			3, with(outdated(1), dead(1)), decision{rollout.DeleteMachine{Machine: "cp02"}, controlplanev1.PlanRollingOutReason},
 		},
 		"the only one is outdated, and its Talos is unhealthy": {
-			1, func(s *rollout.Snapshot) {
-				outdated(s, 0)
-				makeTalosUnhealthy(s, 0)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			1, with(outdated(0), talosUnhealthy(0)), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"the only one is deleted, and its Talos is unhealthy": {
-			1, func(s *rollout.Snapshot) {
-				markDeleting(s, 0, stages[3])
-				makeTalosUnhealthy(s, 0)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
+			1, with(atItsHook(0), talosUnhealthy(0)), decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"all outdated, and Talos is unhealthy on all": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeTalosUnhealthy(s, 0, 1, 2)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			3, with(outdated(0, 1, 2), talosUnhealthy(0, 1, 2)), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"all outdated, Talos is unhealthy on all, and maxSurge is 0": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeTalosUnhealthy(s, 0, 1, 2)
-
-				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
-			},
+			3, with(outdated(0, 1, 2), talosUnhealthy(0, 1, 2), noSurge),
 			decision{rollout.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
 		},
 		"all outdated, Talos is unhealthy on all, and one is shutting down": {
 			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeTalosUnhealthy(s, 0, 1, 2)
+				outdated(0, 1, 2)(s)
+				talosUnhealthy(0, 1, 2)(s)
 
 				s.Machines[1].Steady = false
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"outdated, and Talos is unhealthy on an up-to-date one": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1)
-				makeTalosUnhealthy(s, 2)
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
+			3, with(outdated(0, 1), talosUnhealthy(2)), wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"the only one outdated, and without a scheduler": {
-			1, func(s *rollout.Snapshot) {
-				outdated(s, 0)
-				makeSchedulerUnhealthy(s, 0)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			1, with(outdated(0), schedulerUnhealthy(0)), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"the only one is deleted, and has no scheduler": {
-			1, func(s *rollout.Snapshot) {
-				markDeleting(s, 0, stages[3])
-				makeSchedulerUnhealthy(s, 0)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
+			1, with(atItsHook(0), schedulerUnhealthy(0)), decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"all outdated, and none has a scheduler": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeSchedulerUnhealthy(s, 0, 1, 2)
-			},
-			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+			3, with(outdated(0, 1, 2), schedulerUnhealthy(0, 1, 2)), decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"all outdated, none has a scheduler, and maxSurge is 0": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeSchedulerUnhealthy(s, 0, 1, 2)
-
-				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
-			},
+			3, with(outdated(0, 1, 2), schedulerUnhealthy(0, 1, 2), noSurge),
 			decision{rollout.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
 		},
 		"all outdated, and the one with the only scheduler is marked for deletion": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 0, 1, 2)
-				makeSchedulerUnhealthy(s, 0, 1)
-
-				s.Machines[2].DeleteRequested = true
-				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
+			3, with(outdated(0, 1, 2), schedulerUnhealthy(0, 1), deleteRequested(2), noSurge), wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"none has a scheduler, and all are up to date": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				makeSchedulerUnhealthy(s, 0, 1, 2)
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
+			3, with(wantReplicas(5), schedulerUnhealthy(0, 1, 2)), wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"too few, and one has a Node and runs no control plane": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				failAllConditions(&s.Machines[2], s.Now.Add(-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
-			},
+			3, with(wantReplicas(5), failing(2, rollout.StartWait, controlplanev1.MachineComponentMissingReason)),
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"too few, and the control plane of a new one does not start": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				failAllConditions(&s.Machines[2], s.Now, controlplanev1.MachineComponentNotReadyReason)
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
+			3, with(wantReplicas(5), failing(2, 0, controlplanev1.MachineComponentNotReadyReason)), wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"enough, and one has a Node and runs no control plane yet": {
-			3, func(s *rollout.Snapshot) {
-				failAllConditions(&s.Machines[2], s.Now, controlplanev1.MachineComponentMissingReason)
-			},
-			wait(controlplanev1.PlanWaitingForMachineReason),
+			3, failing(2, 0, controlplanev1.MachineComponentMissingReason), wait(controlplanev1.PlanWaitingForMachineReason),
 		},
 		"too few, and one has a Node and runs no control plane yet": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				failAllConditions(&s.Machines[2], s.Now.Add(time.Second-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
-			},
+			3, with(wantReplicas(5), failing(2, rollout.StartWait-time.Second, controlplanev1.MachineComponentMissingReason)),
 			wait(controlplanev1.PlanWaitingForMachineReason),
 		},
-		"too few, and Talos is unhealthy on one": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				makeTalosUnhealthy(s, 1)
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
-		},
+		"too few, and Talos is unhealthy on one": {3, with(wantReplicas(5), talosUnhealthy(1)), wait(controlplanev1.PlanMachineUnhealthyReason)},
 		"one was remediated, and Talos is unhealthy on all": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
-				makeTalosUnhealthy(s, 0, 1, 2)
-			},
+			3, with(wantReplicas(5), remediating("gone"), talosUnhealthy(0, 1, 2)),
 			decision{rollout.CreateMachine{Remediation: &rollout.RemediationRecord{Machine: "gone"}}, controlplanev1.PlanRemediatingReason},
 		},
-		"outdated, and another is unhealthy": {
-			3, func(s *rollout.Snapshot) {
-				outdated(s, 1)
-				markForRemediation(&s.Machines[2])
-				s.Machines[2].Conditions = s.Machines[2].Conditions[:5]
-			},
-			wait(controlplanev1.PlanMachineUnhealthyReason),
-		},
+		"outdated, and another is unhealthy": {3, with(outdated(1), dead(2)), wait(controlplanev1.PlanMachineUnhealthyReason)},
 		"the only one is outdated and unhealthy": {
 			1, func(s *rollout.Snapshot) {
-				outdated(s, 0)
+				outdated(0)(s)
 				s.Machines[0].Conditions = nil
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),

@@ -16,18 +16,18 @@ func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	const waiting = controlplanev1.PlanWaitingForRestoreReason
 
 	for name, test := range map[string]struct {
-		change         func(*rollout.Snapshot)
+		change         edit
 		action, reason string
 	}{
-		"a healthy control plane":       {func(*rollout.Snapshot) {}, "Wait", waiting},
-		"a missing replica":             {func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = new(int32(5)) }, "Wait", waiting},
-		"a removed hook":                {func(s *rollout.Snapshot) { s.Machines[0].Hook = false }, "Wait", waiting},
+		"a healthy control plane":       {unchanged, "Wait", waiting},
+		"a missing replica":             {wantReplicas(5), "Wait", waiting},
+		"a removed hook":                {withoutHook(0), "Wait", waiting},
 		"a deleted Machine":             {func(s *rollout.Snapshot) { s.Machines[0].Deletion = &rollout.Deletion{AtHook: true} }, "Wait", waiting},
-		"an earlier loss of etcd":       {func(s *rollout.Snapshot) { s.Machines = nil; uninitialized(s) }, "Wait", waiting},
+		"an earlier loss of etcd":       {with(noMachines, uninitialized), "Wait", waiting},
 		"no template for a new Machine": {func(s *rollout.Snapshot) { s.ControlPlane.TemplateProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForTemplateReason},
 		"no secrets for a new Machine":  {func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForSecretsReason},
 		"a paused control plane":        {func(s *rollout.Snapshot) { s.ControlPlane.Paused = true }, "Wait", controlplanev1.PlanPausedReason},
-		"the control plane is deleted":  {func(s *rollout.Snapshot) { s.ControlPlane.Deleting = true }, "ReleaseHooks", controlplanev1.PlanDeletingReason},
+		"the control plane is deleted":  {controlPlaneDeleting, "ReleaseHooks", controlplanev1.PlanDeletingReason},
 	} {
 		s := settled(3)
 		test.change(&s)

@@ -20,22 +20,9 @@ import (
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	t.Parallel()
 
-	empty := func(machines int32) rollout.Snapshot {
-		s := settled(machines)
-		uninitialized(&s)
-
-		for i := range s.Machines {
-			clearEtcdState(&s, i)
-			s.Machines[i].AddressRecorded = true
-		}
-
-		return s
-	}
-
-	recorded := func(called time.Duration) func(*rollout.Snapshot) {
+	recorded := func(called time.Duration) edit {
 		return func(s *rollout.Snapshot) {
-			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
-			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
+			bootstrapRecorded(s)
 
 			if called > 0 {
 				s.Machines[0].BootstrapCalled = s.Now.Add(-called)
@@ -45,25 +32,23 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 
 	cases := map[string]struct {
 		machines   int32
-		change     func(*rollout.Snapshot)
+		change     edit
 		action     string
 		annotation string // the annotation that the user removes to override
 	}{
-		"no machine":            {0, func(*rollout.Snapshot) {}, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
-		"an empty machine":      {1, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call": {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a call without effect": {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"the only machine is deleted and unreachable": {1, func(s *rollout.Snapshot) {
-			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
-			markDeleting(s, 0, stages[atHook])
-		}, "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
+		"no machine":                                  {0, unchanged, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
+		"an empty machine":                            {1, unchanged, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a record, and no call":                       {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a call without effect":                       {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"the only machine is deleted and unreachable": {1, with(unreachable(0), atItsHook(0)), "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := empty(tc.machines)
+			s := settled(tc.machines)
+			unbootstrapped(&s)
 			tc.change(&s)
 
 			if d := rollout.Plan(s); rollout.Name(d.Action) != tc.action || !rollout.Begins(s) {
@@ -97,47 +82,26 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 
 	cases := map[string]struct {
 		machines     int32
-		change       func(*rollout.Snapshot)
+		change       edit
 		name, reason string
 	}{
 		"its Machines are restored": {3, uninitialized, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the empty one is deleted": {1, func(s *rollout.Snapshot) {
-			uninitialized(s)
-			clearEtcdState(s, 0)
-			s.Machines[0].AddressRecorded = true
-			markDeleting(s, 0, stages[atHook])
-		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
+		"the empty one is deleted":  {1, with(unbootstrapped, atItsHook(0)), "ReleaseHook", controlplanev1.PlanReleasingReason},
 		"one that never had an address is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0] = rollout.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
 			markDeleting(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"the machine chosen for bootstrap is deleted and unreachable": {1, func(s *rollout.Snapshot) {
-			uninitialized(s)
-			clearEtcdState(s, 0)
-			s.Machines[0].Etcd, s.Machines[0].AddressRecorded = etcd.View{Problem: "no answer"}, true
-			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
-			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
-			markDeleting(s, 0, stages[atHook])
-		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
+		"the machine chosen for bootstrap is deleted and unreachable": {1, with(unbootstrapped, unreachable(0), bootstrapRecorded, atItsHook(0)), "ReleaseHook", controlplanev1.PlanReleasingReason},
 		"the only restored machine has data, but its etcd is down": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded = nil, true
 			markDeleting(s, 0, stages[atHook])
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only restored machine is unreachable": {1, func(s *rollout.Snapshot) {
-			uninitialized(s)
-			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
-		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only restored machine is deleted": {1, func(s *rollout.Snapshot) {
-			uninitialized(s)
-			markDeleting(s, 0, stages[atHook])
-		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the whole control plane is deleted": {1, func(s *rollout.Snapshot) {
-			uninitialized(s)
-			s.ControlPlane.Deleting = true
-		}, "ReleaseHooks", controlplanev1.PlanDeletingReason},
+		"the only restored machine is unreachable": {1, with(uninitialized, unreachable(0)), "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"the only restored machine is deleted":     {1, with(uninitialized, atItsHook(0)), "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"the whole control plane is deleted":       {1, with(uninitialized, controlPlaneDeleting), "ReleaseHooks", controlplanev1.PlanDeletingReason},
 		"a member matches no Machine": {4, func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Replicas = new(int32(3))
 			s.Machines = s.Machines[:3]
@@ -147,7 +111,7 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 			situations["it is unreachable, and its member matches only by address"](s)
 			markDeleting(s, 2, stages[atHook])
 		}, "Wait", controlplanev1.PlanServedElsewhereReason},
-		"all are healthy": {3, func(*rollout.Snapshot) {}, "None", controlplanev1.PlanUpToDateReason},
+		"all are healthy": {3, unchanged, "None", controlplanev1.PlanUpToDateReason},
 	}
 
 	for name, tc := range cases {

@@ -47,7 +47,7 @@ func (w *world) shutDown(n *node) {
 }
 
 // deletedWhileStarting returns a control plane whose last machine has not joined etcd and is being deleted.
-func deletedWhileStarting(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rollout.Snapshot) {
+func deletedWhileStarting(change func(s *rollout.Snapshot, last *rollout.Machine)) edit {
 	return func(s *rollout.Snapshot) {
 		at := len(s.Machines) - 1
 		clearEtcdState(s, at)

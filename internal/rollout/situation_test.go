@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -35,14 +34,14 @@ func changeMember3(s *rollout.Snapshot, change func(*etcd.Member)) {
 }
 
 // unreachableWith makes the node of cp03 unresponsive.
-func unreachableWith(problem string) func(*rollout.Snapshot) {
+func unreachableWith(problem string) edit {
 	return func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd, s.Machines[2].Conditions = etcd.View{Problem: problem}, allUnknown
 	}
 }
 
 // unprovisioned leaves cp03 unprovisioned, with a reason from Cluster API and no node address.
-func unprovisioned(condition, message string) func(*rollout.Snapshot) {
+func unprovisioned(condition, message string) edit {
 	return func(s *rollout.Snapshot) {
 		s.Machines[2] = rollout.Machine{
 			Name: "cp03", Ours: true, Hook: true, Created: s.Now, Etcd: etcd.View{Problem: "it has no address yet (does the guest agent run?)"},
@@ -55,8 +54,8 @@ func unprovisioned(condition, message string) func(*rollout.Snapshot) {
 }
 
 // situations are the control plane states under test. Each concerns cp03, one of three machines.
-var situations = map[string]func(*rollout.Snapshot){
-	"all are healthy": func(*rollout.Snapshot) {},
+var situations = map[string]edit{
+	"all are healthy": unchanged,
 	"its node has another hostname": func(s *rollout.Snapshot) {
 		changeMember3(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].NodeName = "talos-w9x-yz1"
@@ -108,11 +107,8 @@ var situations = map[string]func(*rollout.Snapshot){
 	"its etcd reports an error that is no alarm": func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd.Errors = []string{"etcdserver: some day's new error"}
 	},
-	"its Talos waits for what it does not have": func(s *rollout.Snapshot) { makeTalosUnhealthy(s, 2) },
-	"its Talos waits for what it does not have, and the spec is another by now": func(s *rollout.Snapshot) {
-		makeTalosUnhealthy(s, 2)
-		outdated(s, 2)
-	},
+	"its Talos waits for what it does not have":                                 talosUnhealthy(2),
+	"its Talos waits for what it does not have, and the spec is another by now": with(talosUnhealthy(2), outdated(2)),
 	"its clock is wrong": unreachableWith("the node takes our certificate for not valid yet or expired: its clock and ours differ"),
 	"its node is slow":   unreachableWith("connected, and no answer within 10s"),
 	"its member is far behind": func(s *rollout.Snapshot) {
@@ -147,10 +143,10 @@ var situations = map[string]func(*rollout.Snapshot){
 func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 	t.Parallel()
 
-	wanted := map[string]func(*rollout.Snapshot){
-		"1. nothing is wanted":       func(*rollout.Snapshot) {},
-		"2. two more machines":       func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = ptr.To[int32](5) },
-		"3. a user has deleted cp03": func(s *rollout.Snapshot) { markDeleting(s, 2, stages[3]) },
+	wanted := map[string]edit{
+		"1. nothing is wanted":       unchanged,
+		"2. two more machines":       wantReplicas(5),
+		"3. a user has deleted cp03": atItsHook(2),
 	}
 
 	var b strings.Builder
