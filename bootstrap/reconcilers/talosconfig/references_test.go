@@ -48,11 +48,20 @@ func TestMachineWaitsForASecretReferencedByAPatch(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("privateKey: " + wireguardKey + "\n"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(bootstrapv1.RenderedInput{Kind: "Secret", Name: "wireguard", Layer: "Cluster"}))
 
-	// Wait for the patch's status to settle, because it may lag behind the TalosConfig's. Then check that another reconcile neither reads
-	// nor rewrites the existing bootstrap data.
+	// Wait for the result of everything that follows the render, because a busy manager can be silent for longer than rests waits and still
+	// have work left.
+	w.handedOver("w-1")
+	w.Eventually(read[corev1.Secret](w, "c-talosconfig")).ShouldNot(BeNil())
+	w.Eventually(read[corev1.Secret](w, "wireguard")).Should(HaveField("Labels", HaveKey(moveLabel)))
+	w.reports("c", bundleOK, "True", "Available")
+	w.reports("c", "Ready", "True", "Ready")
 	w.counts("tunnel", 1, 0)
+	w.patchReports("tunnel", "Effective", "True", "Effective")
 	w.patchReports("tunnel", "Ready", "True", "Ready")
 	w.patchReports("tunnel", "Movable", "True", "Movable")
+	w.reconcileAgain("w-1")
+
+	// Another reconcile neither reads nor rewrites the existing bootstrap data.
 	since := w.rests()
 	w.reconcileAgain("w-1")
 	w.Expect(since()).To(BeEmpty())
