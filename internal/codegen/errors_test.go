@@ -33,12 +33,23 @@ func only(kind string) model.Tables {
 	return t
 }
 
-// good returns generator tables that enable the valid kind, with a change applied.
-func good(change func(*model.Tables)) model.Tables {
-	t := only("Good")
+// changed returns generator tables that enable one kind, with a change applied.
+func changed(kind string, change func(*model.Tables)) model.Tables {
+	t := only(kind)
 	change(&t)
 
 	return t
+}
+
+// good is changed for the valid kind.
+func good(change func(*model.Tables)) model.Tables { return changed("Good", change) }
+
+func refusing(kind string, row model.Refusal) model.Tables {
+	return changed(kind, func(t *model.Tables) { t.Refusals = []model.Refusal{row} })
+}
+
+func referring(row model.ReferenceRow) model.Tables {
+	return good(func(t *model.Tables) { t.References = []model.ReferenceRow{row} })
 }
 
 func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
@@ -48,10 +59,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 		r := model.ScalarRow{Go: "registry.Size", Examples: []string{"1"}, Reason: "special"}
 		change(&r)
 
-		tables := only("SpecialStruct")
-		tables.Scalars = []model.ScalarRow{r}
-
-		return tables
+		return changed("SpecialStruct", func(t *model.Tables) { t.Scalars = []model.ScalarRow{r} })
 	}
 
 	object := func(wire map[string]string) model.Tables {
@@ -100,26 +108,19 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			`denied kind Gone: the owner "" is not one of ["SecretsBundle" "Cluster" "AnotherManager"]`,
 		},
 		"refusal with another owner": {
-			good(func(t *model.Tables) {
-				t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "text: secret", Owner: "me"}}
-			}),
+			refusing("Good", model.Refusal{Go: owner + "Text", Message: "text: secret", Owner: "me"}),
 			`refusal of errors/problems.Good.Text: the owner "me" is not one of`,
 		},
 		"owner of a field in a list": {
-			func() model.Tables {
-				tables := only("SoundsSecret")
-				tables.Refusals = []model.Refusal{{Go: "errors/problems.sounding.Text", Message: "apiToken: secret", Owner: model.Bundle}}
-
-				return tables
-			}(),
+			refusing("SoundsSecret", model.Refusal{Go: "errors/problems.sounding.Text", Message: "apiToken: secret", Owner: model.Bundle}),
 			"field errors/problems.sounding.Text has an owner and is within a list or map",
 		},
 		"unused refusal": {
-			good(func(t *model.Tables) { t.Refusals = []model.Refusal{{Go: owner + "Gone", Message: "gone: secret"}} }),
+			refusing("Good", model.Refusal{Go: owner + "Gone", Message: "gone: secret"}),
 			"refusal of errors/problems.Good.Gone: the row matches nothing",
 		},
 		"refusal by the wire name": {
-			good(func(t *model.Tables) { t.Refusals = []model.Refusal{{Go: owner + "text", Message: "text: secret"}} }),
+			refusing("Good", model.Refusal{Go: owner + "text", Message: "text: secret"}),
 			"refusal of errors/problems.Good.text: the row matches nothing",
 		},
 		"unused override": {
@@ -159,19 +160,15 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			"harmless errors/problems.Good.Text: the row matches nothing",
 		},
 		"unused reference": {
-			good(func(t *model.Tables) {
-				t.References = []model.ReferenceRow{{Go: owner + "Gone", As: model.Credential, Reason: "why"}}
-			}),
+			referring(model.ReferenceRow{Go: owner + "Gone", As: model.Credential, Reason: "why"}),
 			"reference for errors/problems.Good.Gone: the row matches nothing",
 		},
 		"reference without a form": {
-			good(func(t *model.Tables) { t.References = []model.ReferenceRow{{Go: owner + "Text", Reason: "why"}} }),
+			referring(model.ReferenceRow{Go: owner + "Text", Reason: "why"}),
 			"reference for errors/problems.Good.Text: the row must set As",
 		},
 		"reference without a reason": {
-			good(func(t *model.Tables) {
-				t.References = []model.ReferenceRow{{Go: owner + "Text", As: model.Credential}}
-			}),
+			referring(model.ReferenceRow{Go: owner + "Text", As: model.Credential}),
 			"reference for errors/problems.Good.Text: the row has no Reason",
 		},
 		"reference for a forbidden field": {
@@ -182,15 +179,11 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			"field errors/problems.Good.Text has both a Refusal and a ReferenceRow; remove one",
 		},
 		"content that is not a string": {
-			good(func(t *model.Tables) {
-				t.References = []model.ReferenceRow{{Go: owner + "Flag", As: model.Content, Reason: "why"}}
-			}),
+			referring(model.ReferenceRow{Go: owner + "Flag", As: model.Content, Reason: "why"}),
 			"field errors/problems.Good.Flag is not a string, or a list or map of strings",
 		},
 		"credential that is a boolean": {
-			good(func(t *model.Tables) {
-				t.References = []model.ReferenceRow{{Go: owner + "Flag", As: model.Credential, Reason: "why"}}
-			}),
+			referring(model.ReferenceRow{Go: owner + "Flag", As: model.Credential, Reason: "why"}),
 			"field errors/problems.Good.Flag is neither a string nor bytes, so it cannot come from a Secret",
 		},
 		"unused object": {
@@ -198,12 +191,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			"object registry.Gone: the row matches nothing",
 		},
 		"object that is not a struct": {
-			func() model.Tables {
-				t := only("FreeForm")
-				t.Objects = []model.ObjectRow{{Go: "registry.Free", Reason: "why"}}
-
-				return t
-			}(),
+			changed("FreeForm", func(t *model.Tables) { t.Objects = []model.ObjectRow{{Go: "registry.Free", Reason: "why"}} }),
 			"registry.Free is in the object table but is not a struct",
 		},
 		"object with a field without a name": {
@@ -220,16 +208,11 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			"refusal of errors/problems.Good.Text: duplicate row",
 		},
 		"refusal that names another field": {
-			good(func(t *model.Tables) { t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "context: secret"}} }),
+			refusing("Good", model.Refusal{Go: owner + "Text", Message: "context: secret"}),
 			"the refusal of errors/problems.Good.Text does not begin with the field's name",
 		},
 		"refusal of a float": {
-			func() model.Tables {
-				tables := only("FloatField")
-				tables.Refusals = []model.Refusal{{Go: "errors/problems.FloatField.Ratio", Message: "ratio: secret"}}
-
-				return tables
-			}(),
+			refusing("FloatField", model.Refusal{Go: "errors/problems.FloatField.Ratio", Message: "ratio: secret"}),
 			"field errors/problems.FloatField.Ratio has type float32, for which no schema type can reject every value",
 		},
 		"note that is too long": {
@@ -267,12 +250,9 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 			row(func(r *model.ScalarRow) { r.Pattern = "(" }), "substitution of registry.Size: pattern:",
 		},
 		"enum without a value that machinery has": {
-			func() model.Tables {
-				tables := only("ShortEnum")
-				tables.Scalars = []model.ScalarRow{{Go: "errors/problems.Phase", Enum: []string{"waiting"}, Reason: "special"}}
-
-				return tables
-			}(),
+			changed("ShortEnum", func(t *model.Tables) {
+				t.Scalars = []model.ScalarRow{{Go: "errors/problems.Phase", Enum: []string{"waiting"}, Reason: "special"}}
+			}),
 			"substitution of errors/problems.Phase: the row lists 1 values, machinery has 2",
 		},
 		"text of a substitution that is too long": {

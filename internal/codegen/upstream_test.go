@@ -5,7 +5,6 @@ package main
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/codegen/load"
@@ -126,9 +125,8 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 			tables := upstreamTables()
 			tc.change(&tables)
 
-			if _, err := model.Build(catalog, tables); err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("got %v, want %q", err, tc.want)
-			}
+			_, err := model.Build(catalog, tables)
+			check.ErrorContains(t, err, tc.want)
 		})
 	}
 }

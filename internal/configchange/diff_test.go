@@ -8,10 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	gocmp "github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func must[T any](value T, err error) T {
@@ -91,9 +90,7 @@ func TestDiffListsChangedPaths(t *testing.T) {
 			got = append(got, fmt.Sprintf("%s %s %s", change.Type, change, change.Effect))
 		}
 
-		if diff := gocmp.Diff(test.want, strings.Join(got, "\n")); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, test.want, strings.Join(got, "\n"))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
@@ -38,13 +39,9 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 		target, staying := configchange.Revert(running, parse(test.from), talos114, test.node)
 		reverted := configchange.Diff(running, target, talos114, test.node)
 
-		if got := strings.Join(reverted.Paths(), " "); got != test.reverted {
-			t.Errorf("%s: reverts %q, want %q", name, got, test.reverted)
-		}
+		check.EqualIn(t, name, test.reverted, strings.Join(reverted.Paths(), " "))
 
-		if got := strings.Join(staying.Paths(), " "); got != test.staying {
-			t.Errorf("%s: keeps %q, want %q", name, got, test.staying)
-		}
+		check.EqualIn(t, name, test.staying, strings.Join(staying.Paths(), " "))
 	}
 }
 
@@ -71,8 +68,6 @@ func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		if got := test.diff(t).Restore(parse(test.to), parse(test.previous)); got != test.want {
-			t.Errorf("%s: got %t, want %t", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, test.diff(t).Restore(parse(test.to), parse(test.previous)))
 	}
 }

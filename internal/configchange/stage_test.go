@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
@@ -103,16 +102,12 @@ cluster: {apiServer: {image: %[1]s}, controllerManager: {image: %[1]s}, schedule
 			staged := must(configchange.Parse(must(config, err)))
 			applied := configchange.Diff(running, staged, test.talos, test.node)
 
-			if diff := cmp.Diff(now.Paths(), applied.Effective().Paths()); diff != "" {
-				t.Errorf("%s: the stage differs from its config (-stage +config):\n%s", name, diff)
-			}
+			check.EqualIn(t, name, now.Paths(), applied.Effective().Paths())
 
 			got = append(got, strings.TrimSpace(now.NextComponent().String()+" "+strings.Join(applied.Paths(), " ")))
 			running, changes = staged, configchange.Diff(staged, desired, test.talos, test.node)
 		}
 
-		if diff := cmp.Diff(test.want, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, test.want, got)
 	}
 }

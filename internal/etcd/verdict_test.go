@@ -42,6 +42,8 @@ type want struct {
 	message string
 }
 
+var allowed = want{reason: etcd.OK}
+
 func got(v etcd.Verdict) want {
 	if v.OK != (v.Reason == etcd.OK) {
 		return want{"CONTRADICTION", v.Message}
@@ -62,20 +64,18 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 		id    etcd.MemberID
 		want  want
 	}{
-		"one of three":      {healthy(3), 2, want{reason: etcd.OK}},
-		"one of two":        {healthy(2), 2, want{reason: etcd.OK}},
-		"the last member":   {healthy(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
-		"the leader":        {healthy(3), 1, want{reason: etcd.OK}},
-		"an unknown member": {healthy(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
-		"the unreachable one of three": {
-			unreachable(healthy(3), "cp3"), 3, want{reason: etcd.OK},
-		},
+		"one of three":                 {healthy(3), 2, allowed},
+		"one of two":                   {healthy(2), 2, allowed},
+		"the last member":              {healthy(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
+		"the leader":                   {healthy(3), 1, allowed},
+		"an unknown member":            {healthy(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
+		"the unreachable one of three": {unreachable(healthy(3), "cp3"), 3, allowed},
 		"a healthy one of three with another unreachable": {
 			unreachable(healthy(3), "cp3"), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) is " +
 				"on a node that reports no etcd status: connection refused"},
 		},
-		"a healthy one of five with another unreachable": {unreachable(healthy(5), "cp5"), 2, want{reason: etcd.OK}},
+		"a healthy one of five with another unreachable": {unreachable(healthy(5), "cp5"), 2, allowed},
 		"a healthy one of five with two unreachable": {
 			unreachable(healthy(5), "cp4", "cp5"), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 2 of 4 voting members would be healthy and 3 are needed: 4 (Machine cp4) is " +
@@ -94,11 +94,11 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 		"while another is a learner": {
 			withMember(healthy(3), learner(4)), 2, want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`},
 		},
-		"the learner": {withMember(healthy(3), learner(4)), 4, want{reason: etcd.OK}},
+		"the learner": {withMember(healthy(3), learner(4)), 4, allowed},
 		"while another has not started": {
 			withMember(healthy(3), unstarted(4)), 2, want{etcd.MembersChanging, "etcd member 4 (never started) is still joining"},
 		},
-		"the one that has not started": {withMember(healthy(3), unstarted(4)), 4, want{reason: etcd.OK}},
+		"the one that has not started": {withMember(healthy(3), unstarted(4)), 4, allowed},
 		"one voter has the old list": {
 			edited(withMember(healthy(3), learner(4)), "cp3", func(h *etcd.Host) { h.View.Members = h.View.Members[:3] }), 4,
 			want{etcd.MembersChanging, "the etcd members of cp3 report a different member list than the quorum"},
@@ -116,18 +116,16 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm " + etcd.Alarm{Member: 3, Type: "CORRUPT"}.String()},
 		},
 		"the corrupt one": {
-			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 3, want{reason: etcd.OK},
+			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 3, allowed,
 		},
 		"another lags within the limit": {
-			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View.Applied = 0; h.View.Leader = 1 }), 2, want{reason: etcd.OK},
+			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View.Applied = 0; h.View.Leader = 1 }), 2, allowed,
 		},
 		"another lags beyond the limit": {
 			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Applied = 20_000 }), 1,
 			want{etcd.QuorumAtRisk, "without etcd member 1 (Machine cp1), 0 of 2 voting members would be healthy and 2 are needed: 2 (Machine cp2) is more than 10000 entries behind, 3 (Machine cp3) is more than 10000 entries behind"},
 		},
-		"an alarm that every member's status repeats": {
-			withAlarm(healthy(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 3, want{reason: etcd.OK},
-		},
+		"an alarm that every member's status repeats": {withAlarm(healthy(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 3, allowed},
 		"a healthy one while another has that alarm": {
 			withAlarm(healthy(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
@@ -155,9 +153,9 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		hosts []etcd.Host
 		want  want
 	}{
-		"one healthy member":    {healthy(1), want{reason: etcd.OK}},
-		"two healthy members":   {healthy(2), want{reason: etcd.OK}},
-		"three healthy members": {healthy(3), want{reason: etcd.OK}},
+		"one healthy member":    {healthy(1), allowed},
+		"two healthy members":   {healthy(2), allowed},
+		"three healthy members": {healthy(3), allowed},
 		"four of five are healthy": {
 			unreachable(healthy(5), "cp5"),
 			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 4 of 5 are: 5 (Machine cp5) is on a node " +
@@ -204,7 +202,7 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		},
 		"alarm that only an unmatched member reports": {
 			append(healthy(3), etcd.Host{Name: "x", View: etcd.View{Answered: true, Self: 99, Alarms: []etcd.Alarm{{Member: 1, Type: "NOSPACE"}}}}),
-			want{reason: etcd.OK},
+			allowed,
 		},
 		"no machines": {nil, want{etcd.MembersUnknown, "no node reports etcd members"}},
 	}
@@ -228,11 +226,11 @@ func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 		hosts []etcd.Host
 		want  want
 	}{
-		"three of four are healthy": {orphaned(3), want{reason: etcd.OK}},
-		"two of three are healthy":  {orphaned(2), want{reason: etcd.OK}},
+		"three of four are healthy": {orphaned(3), allowed},
+		"two of three are healthy":  {orphaned(2), allowed},
 		"one of two is healthy":     {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
 		"two of four are healthy":   {unreachable(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
-		"four of six are healthy":   {unreachable(orphaned(5), "cp5"), want{reason: etcd.OK}},
+		"four of six are healthy":   {unreachable(orphaned(5), "cp5"), allowed},
 	}
 
 	for name, tc := range cases {

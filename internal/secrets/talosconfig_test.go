@@ -96,9 +96,7 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 		check.NoError(t, err)
 
 		got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339)}
-		if diff := cmp.Diff([]string{test.begin, test.end}, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, []string{test.begin, test.end}, got)
 	}
 }
 

@@ -154,8 +154,6 @@ func TestStorageIsCheckedWhenDeletingAMachineWithoutANodeRef(t *testing.T) {
 		"no matching Node":  {given{}.build().state(), true, "AllowTermination Evacuated"},
 		"not installed":     {storage.NotInstalled(), true, "AllowTermination Evacuated"},
 	} {
-		if got := describeStep(test.state.PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]); got != test.want {
-			t.Errorf("%s: got %s, want %s", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, describeStep(test.state.PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
 	}
 }

@@ -25,9 +25,7 @@ func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 		"failed shard": {given{sharded("a b c", 1), shardFailed("c")}, "Degraded 2/3 [{a Healthy} {b Healthy} {c Failed}]"},
 	} {
 		v := test.given.build().state().Overview().Volumes[0]
-		if got := fmt.Sprintf("%s %d/%d %v", v.Health, v.Healthy, v.Wanted, v.Replicas); got != test.want {
-			t.Errorf("%s: got %s, want %s", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, fmt.Sprintf("%s %d/%d %v", v.Health, v.Healthy, v.Wanted, v.Replicas))
 	}
 }
 

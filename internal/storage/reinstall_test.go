@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func wiped(on string) change { return diskConditions(on, notReady("DiskFilesystemChanged")) }
@@ -98,9 +99,7 @@ func TestRecoveryRemovesOnlyDispensableRecordsOfAKnownPreviousDisk(t *testing.T)
 		"too few nodes":   {given{three, wants(20), marked}, "rebuilt data"},
 		"rebuilt":         {given{three, marked}, "rebuilt data"},
 	} {
-		if got := describeRecovery(test.given.build().state().PlanRecovery()); got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, describeRecovery(test.given.build().state().PlanRecovery()))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // An etcd restore loses the Longhorn volumes that have no healthy replica on a worker, here nodes c and d. A case with no current state
@@ -37,8 +38,6 @@ func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 			current = test.current.build().state()
 		}
 
-		if got := strings.Join(test.snapshot.build().state().LostByRestore([]string{"c", "d"}, current), " "); got != test.lost {
-			t.Errorf("%s: got %q, want %q", name, got, test.lost)
-		}
+		check.EqualIn(t, name, test.lost, strings.Join(test.snapshot.build().state().LostByRestore([]string{"c", "d"}, current), " "))
 	}
 }

@@ -21,14 +21,8 @@ func TestEtcdVersionOfTheNewestTalosMatchesMachinery(t *testing.T) {
 		t.Errorf("got etcd %q, and machinery says %s", got, want)
 	}
 
-	older, err := version.ParseTalos("v1.13.4")
-	check.NoError(t, err)
-
-	check.Equal(t, "3.6", version.EtcdOf(older))
-
-	if got := version.EtcdOf(version.Talos{}); got != "" {
-		t.Errorf("no Talos: got etcd %q", got)
-	}
+	check.Equal(t, "3.6", version.EtcdOf(mustTalos(t, "v1.13.4")))
+	check.Equal(t, "", version.EtcdOf(version.Talos{}))
 }
 
 func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
@@ -46,17 +40,7 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 		{"v1.14.1", 6, ""},
 		{"v1.14.1", 7, ""},
 	} {
-		talos, err := version.ParseTalos(tc.talos)
-		check.NoError(t, err)
-
-		got := ""
-		if err = version.CheckEtcd(talos, tc.minor); err != nil {
-			got = err.Error()
-		}
-
-		if got != tc.want {
-			t.Errorf("Talos %s, etcd 3.%d: got %q, want %q", tc.talos, tc.minor, got, tc.want)
-		}
+		check.Error(t, version.CheckEtcd(mustTalos(t, tc.talos), tc.minor), tc.want)
 	}
 
 	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))

@@ -3,9 +3,8 @@
 package version_test
 
 import (
+	"cmp"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -61,12 +60,8 @@ func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 			talos, err := version.ParseTalos(tc.in)
 			check.Error(t, err, tc.want)
 
-			if tc.want != "" {
-				return
-			}
-
-			if got := []string{talos.String(), talos.Contract().String()}; !cmp.Equal(got, []string{tc.in, tc.contract}) {
-				t.Errorf("got %v, want %s with contract %s", got, tc.in, tc.contract)
+			if tc.want == "" {
+				check.Equal(t, []string{tc.in, tc.contract}, []string{talos.String(), talos.Contract().String()})
 			}
 		})
 	}
@@ -79,16 +74,8 @@ func TestReleasesAreOrderedSemantically(t *testing.T) {
 
 	for i, older := range ascending {
 		for j, newer := range ascending {
-			want := 0
-			if i < j {
-				want = -1
-			} else if i > j {
-				want = 1
-			}
-
-			check.Equal(t, want, mustTalos(t, older).Compare(mustTalos(t, newer)))
-
-			check.Equal(t, want, mustKubernetes(t, older).Compare(mustKubernetes(t, newer)))
+			check.Equal(t, cmp.Compare(i, j), mustTalos(t, older).Compare(mustTalos(t, newer)))
+			check.Equal(t, cmp.Compare(i, j), mustKubernetes(t, older).Compare(mustKubernetes(t, newer)))
 		}
 	}
 }

@@ -91,10 +91,7 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 
 			begun := time.Now()
 			err := workload.Serves(t.Context(), test.server, authority)
-
-			if (err == nil) != (test.want == "") || (err != nil && !strings.Contains(err.Error(), test.want)) {
-				t.Errorf("%v, want %q", err, test.want)
-			}
+			check.ErrorContains(t, err, test.want)
 
 			if took := time.Since(begun); tier.Long() && took > 15*time.Second {
 				t.Errorf("it took %s: a question lasts five seconds at most", took)
@@ -152,9 +149,8 @@ func signedBy(t *testing.T, template, parent *x509.Certificate, signer *ecdsa.Pr
 		signer = key
 	}
 
-	if content, err = x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer); err != nil {
-		t.Fatal(err)
-	}
+	content, err = x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
+	check.NoError(t, err)
 
 	return key, content
 }

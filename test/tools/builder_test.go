@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // fakeCatalog replaces the catalog with one small program that builds quickly and offline. Its module requires only itself, which gives the
@@ -108,13 +110,9 @@ func TestNextBuildDeletesFilesLeftByAKilledBuild(t *testing.T) {
 
 func TestWaitingForLockEndsWithContext(t *testing.T) {
 	b := fakeCatalog(t)
-	if err := os.MkdirAll(b.Cache, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, os.MkdirAll(b.Cache, 0o755))
 	unlock, err := lockFile(t.Context(), filepath.Join(b.Cache, ".small.lock"), func() {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	defer unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 150*time.Millisecond)
 	defer cancel()
@@ -136,16 +134,12 @@ func TestUnknownToolErrorListsTheValidNames(t *testing.T) {
 // The test compares the tool catalog with the go.mod files, and builds no tool.
 func TestEveryCatalogToolHasAPinnedVersionAndItsOwnCacheDirectory(t *testing.T) {
 	b, err := NewBuilder(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	seen := map[string]bool{}
 	for _, row := range catalog {
 		t.Run(row.name, func(t *testing.T) {
 			id, err := b.identify(row)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 			if !strings.HasPrefix(id.version, "v") || len(id.sum) != 12 {
 				t.Errorf("identity %+v", id)
 			}
@@ -163,8 +157,6 @@ func TestEveryCatalogToolHasAPinnedVersionAndItsOwnCacheDirectory(t *testing.T) 
 func mustPath(t *testing.T, b *Builder, name string) string {
 	t.Helper()
 	path, err := b.Path(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	return path
 }

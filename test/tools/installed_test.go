@@ -5,13 +5,13 @@ package tools
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestInstalledToolOfThePinnedVersionIsUsed(t *testing.T) {
 	etcd, err := Path(t.Context(), Etcd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	t.Setenv("KUBEBUILDER_ASSETS", filepath.Dir(etcd))
 	t.Setenv(CacheEnv, t.TempDir())
 	if got, err := Path(t.Context(), Etcd); got != etcd {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -47,17 +46,13 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 		t.Errorf("the control plane does not control it: %v", created.OwnerReferences)
 	}
 
-	if diff := cmp.Diff(map[string]string{
+	check.Equal(t, map[string]string{
 		controlplanev1.PreTerminateHookAnnotation: "", controlplanev1.RemediationForAnnotation: record.Marshal(),
-	}, created.Annotations); diff != "" {
-		t.Error(diff)
-	}
+	}, created.Annotations)
 
-	if diff := cmp.Diff(map[string]string{
+	check.Equal(t, map[string]string{
 		"tier": "gold", clusterv1.ClusterNameLabel: "prod", clusterv1.MachineControlPlaneLabel: "", clusterv1.MachineControlPlaneNameLabel: "cp",
-	}, created.Labels); diff != "" {
-		t.Error(diff)
-	}
+	}, created.Labels)
 
 	if n := len(created.Spec.ReadinessGates); n != len(readinessGates)+1 {
 		t.Errorf("%d readiness gates: %v", n, created.Spec.ReadinessGates)

@@ -41,17 +41,11 @@ func newOrphanedPlane(t *testing.T) *orphanedPlane {
 		Namespace: testNamespace, Name: testPlane, Finalizers: []string{controlplanev1.TalosControlPlaneFinalizer},
 	}}
 
-	l.must(s.Create(t.Context(), cluster))
-	l.must(s.Create(t.Context(), tcp))
+	check.NoError(l.t, s.Create(t.Context(), cluster))
+	check.NoError(l.t, s.Create(t.Context(), tcp))
 	l.seen = &observation{cluster: cluster, controlPlane: tcp, clusterName: testCluster, plane: l.r.memory.of(planeKey, tcp.UID)}
 
 	return l
-}
-
-func (l *orphanedPlane) must(err error) {
-	l.t.Helper()
-
-	check.NoError(l.t, err)
 }
 
 // orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner remains because of its
@@ -59,19 +53,19 @@ func (l *orphanedPlane) must(err error) {
 func (l *orphanedPlane) orphan(object, owner client.Object) {
 	l.t.Helper()
 
-	l.must(l.store.Delete(l.t.Context(), owner))
-	l.must(l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
+	check.NoError(l.t, l.store.Delete(l.t.Context(), owner))
+	check.NoError(l.t, l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
 
 	before, _ := object.DeepCopyObject().(client.Object)
 
 	object.SetOwnerReferences(nil)
-	l.must(l.store.Patch(l.t.Context(), object, client.MergeFrom(before)))
+	check.NoError(l.t, l.store.Patch(l.t.Context(), object, client.MergeFrom(before)))
 }
 
 // owners returns an object's current owner references.
 func (l *orphanedPlane) owners(object client.Object) []metav1.OwnerReference {
 	l.t.Helper()
-	l.must(l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
+	check.NoError(l.t, l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
 
 	return object.GetOwnerReferences()
 }
@@ -84,7 +78,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	tests := map[string]func(*orphanedPlane) client.Object{
 		"a Machine": func(l *orphanedPlane) client.Object {
 			created := machineFor(l.seen.controlPlane, testCluster, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: "cp-0"}})
-			l.must(l.store.Create(l.t.Context(), created))
+			check.NoError(l.t, l.store.Create(l.t.Context(), created))
 
 			l.seen.machines = []*machine{{object: created.DeepCopy(), stored: created.DeepCopy()}}
 			l.seen.snapshot.Machines = []rollout.Machine{{Name: created.Name, Ours: true}}
@@ -99,20 +93,20 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 		},
 		"the kubeconfig": func(l *orphanedPlane) client.Object {
 			found := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: "prod-kubeconfig"}, Type: clusterv1.ClusterSecretType}
-			l.must(l.store.Create(l.t.Context(), found))
+			check.NoError(l.t, l.store.Create(l.t.Context(), found))
 			l.orphan(found, l.seen.controlPlane.DeepCopy())
-			l.must(l.r.renewKubeconfig(l.t.Context(), l.seen, &corev1.Secret{}, found.DeepCopy()))
+			check.NoError(l.t, l.r.renewKubeconfig(l.t.Context(), l.seen, &corev1.Secret{}, found.DeepCopy()))
 
 			return found
 		},
 		"the template": func(l *orphanedPlane) client.Object {
 			template := &infrav1.SimMachineTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: testPlane}}
-			l.must(l.store.Create(l.t.Context(), template))
+			check.NoError(l.t, l.store.Create(l.t.Context(), template))
 			l.orphan(template, l.seen.cluster.DeepCopy())
 
 			l.seen.template = &metav1.PartialObjectMetadata{ObjectMeta: *template.ObjectMeta.DeepCopy()}
 			l.seen.template.SetGroupVersionKind(infrav1.GroupVersion.WithKind("SimMachineTemplate"))
-			l.must(l.r.ownTemplate(l.t.Context(), l.seen))
+			check.NoError(l.t, l.r.ownTemplate(l.t.Context(), l.seen))
 
 			return template
 		},
@@ -120,7 +114,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 			config := newConfig(l.seen.controlPlane, testCluster, "cp-0")
 
 			created, err := toUnstructured(storeScheme(), config)
-			l.must(err)
+			check.NoError(l.t, err)
 
 			applied := 0
 			l.r.Client = interceptor.NewClient(l.store, interceptor.Funcs{
@@ -161,7 +155,7 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 	config := newConfig(l.seen.controlPlane, testCluster, "cp-0")
 
 	created, err := toUnstructured(storeScheme(), config)
-	l.must(err)
+	check.NoError(l.t, err)
 
 	writes := 3
 	l.r.Client = interceptor.NewClient(l.store, interceptor.Funcs{
@@ -170,18 +164,18 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 
 			if err == nil && writes > 0 {
 				writes--
-				l.must(l.store.Get(ctx, client.ObjectKeyFromObject(config), config))
+				check.NoError(l.t, l.store.Get(ctx, client.ObjectKeyFromObject(config), config))
 
 				before := config.DeepCopy()
 				config.Finalizers = append(config.Finalizers, "example.com/"+string(rune('a'+writes)))
-				l.must(l.store.Patch(ctx, config, client.MergeFrom(before)))
+				check.NoError(l.t, l.store.Patch(ctx, config, client.MergeFrom(before)))
 			}
 
 			return err
 		},
 	})
 
-	l.must(l.r.applyNew(t.Context(), l.seen, created))
+	check.NoError(l.t, l.r.applyNew(t.Context(), l.seen, created))
 
 	if !ownedBy(config, l.seen.controlPlane) || len(config.Finalizers) != 3 {
 		t.Errorf("want the control plane as owner and 3 finalizers, got %+v", config.ObjectMeta)

@@ -117,9 +117,7 @@ func TestOfflineValidationExplainsSchemaViolations(t *testing.T) {
 			var object map[string]any
 			g.Expect(yaml.Unmarshal([]byte(tc.in), &object)).To(Succeed())
 
-			got, err := rules.Check(object)
-			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(got).To(Equal(tc.want))
+			g.Expect(rules.Check(object)).To(Equal(tc.want))
 		})
 	}
 }

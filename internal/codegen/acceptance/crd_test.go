@@ -38,9 +38,7 @@ func moduleDir(t *testing.T, module string) string {
 	t.Helper()
 
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", module).Output()
-	if err != nil {
-		t.Fatalf("find module %v: %v", module, err)
-	}
+	check.NoError(t, err, module)
 
 	return strings.TrimSpace(string(out))
 }

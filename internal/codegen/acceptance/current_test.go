@@ -14,29 +14,28 @@ import (
 )
 
 func TestGeneratedFilesAreCurrent(t *testing.T) {
+	isCurrent := func(want []byte, dir, name string) {
+		t.Helper()
+
+		got, err := os.ReadFile(filepath.Join(repository, dir, name))
+		if diff := cmp.Diff(string(want), string(got)); err != nil || diff != "" {
+			t.Errorf("%s/%s is stale (%v); run make generate (-want +got):\n%s", dir, name, err, diff)
+		}
+	}
+
 	api := buildModel(t)
 
 	files, err := emit.Files(api, "v1alpha1")
 	check.NoError(t, err)
 
 	for name, want := range files {
-		got, err := os.ReadFile(filepath.Join(repository, "api", "machineconfig", "v1alpha1", name))
-		if err != nil {
-			t.Fatalf("%s: %v; run make generate", name, err)
-		}
-
-		if diff := cmp.Diff(string(want), string(got)); diff != "" {
-			t.Errorf("%s is stale; run make generate (-want +got):\n%s", name, diff)
-		}
+		isCurrent(want, "api/machineconfig/v1alpha1", name)
 	}
 
 	pages := referencePages(t, api)
 
 	for name, want := range pages {
-		got, err := os.ReadFile(filepath.Join(repository, "docs", "reference", name))
-		if string(want) != string(got) {
-			t.Errorf("docs/reference/%s is stale (%v); run make generate", name, err)
-		}
+		isCurrent(want, "docs/reference", name)
 	}
 
 	present, err := filepath.Glob(filepath.Join(repository, "docs", "reference", "*.md"))
@@ -46,9 +45,5 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 
 	want, err := firstVersions(t).Source("version")
 	check.NoError(t, err)
-
-	got, err := os.ReadFile(filepath.Join(repository, "internal", "version", "zz_generated.tables.go"))
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("the tables of first versions are stale (%v); run make generate (-want +got):\n%s", err, diff)
-	}
+	isCurrent(want, "internal/version", "zz_generated.tables.go")
 }

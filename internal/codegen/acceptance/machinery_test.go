@@ -218,9 +218,7 @@ func without(t *testing.T, source []byte, fields []machineconfigv1alpha1.Refused
 				node = n[key]
 			case []any:
 				i, err := strconv.Atoi(key)
-				if err != nil {
-					t.Fatalf("path %s: %s is no index", f.Path, step)
-				}
+				check.NoError(t, err, f.Path)
 
 				node = n[i]
 			default:

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,9 +16,7 @@ import (
 )
 
 func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
-	d := newKeeperFixture(t, nil)
-	d.bundle()
-	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
+	d := settled(t)
 
 	for _, trusted := range []int{2, 2, 1, 1} {
 		_, err := d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")
@@ -29,9 +26,7 @@ func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 		bundle, err := d.keeper.Read(d.secret("c-talos"))
 		d.Expect(err).NotTo(HaveOccurred())
 
-		config, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
-		d.Expect(err).NotTo(HaveOccurred())
-
+		config := d.talosconfig()
 		cas, _ := base64.StdEncoding.DecodeString(config.Contexts["c"].CA)
 		certificate, _ := base64.StdEncoding.DecodeString(config.Contexts["c"].Crt)
 

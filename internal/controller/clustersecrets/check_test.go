@@ -123,14 +123,7 @@ func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 }
 
 func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T) {
-	ref := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
-	ref.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
-
-	theirs := ref.DeepCopy()
-	theirs.Spec.SecretsRef.Name = "b-talos"
-
-	own := ref.DeepCopy()
-	own.Spec.SecretsRef.Name = "c-talos"
+	ref, theirs, own := copying("mine"), copying("b-talos"), copying("c-talos")
 
 	tests := map[string]struct {
 		prepare func(d *keeperFixture) []client.Object
@@ -295,9 +288,7 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 }
 
 func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
-	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
-	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
-
+	config := copying("mine")
 	d := newKeeperFixture(t, nil)
 	clusters := []*clusterv1.Cluster{clusterNamed("a", "uid-a"), clusterNamed("b", "uid-b")}
 
@@ -318,6 +309,14 @@ func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 	d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "secret mine: holds the bundle of Cluster")
 	d.Expect(d.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "a-talos"}, &corev1.Secret{}) == nil).NotTo(
 		Equal(d.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "b-talos"}, &corev1.Secret{}) == nil))
+}
+
+// copying returns a TalosClusterConfig whose spec.secretsRef names the Secret.
+func copying(secret string) *bootstrapv1.TalosClusterConfig {
+	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
+	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: secret}
+
+	return config
 }
 
 // bundleOf returns a Secret with the given name and a new bundle.

@@ -35,9 +35,7 @@ func (c counted) Get(ctx context.Context, key client.ObjectKey, object client.Ob
 func TestSharedBundleIsDetectedAmongManyClusters(t *testing.T) {
 	const clusters = maxOpenBundles + 44
 
-	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
-	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
-
+	config := copying("mine")
 	d := newKeeperFixture(t, nil)
 	live := counted{d.client, map[string]int{}}
 	d.keeper.live = live

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // givenData returns TalosConfig w-1 and the bootstrap data Secret that it owns, as for a machine whose config has been rendered.
@@ -164,13 +165,7 @@ func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 				},
 			})
 
-			err := d.keeper.Stands(t.Context(), opened)
-			if test.want == "" {
-				d.Expect(err).NotTo(HaveOccurred())
-			} else {
-				d.Expect(err).To(MatchError(ContainSubstring(test.want)))
-			}
-
+			check.ErrorContains(t, d.keeper.Stands(t.Context(), opened), test.want)
 			d.Expect(reads).To(Equal(test.reads))
 		})
 	}

@@ -19,6 +19,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
+func (d *keeperFixture) talosconfig() *clientconfig.Config {
+	d.t.Helper()
+
+	config, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
+	d.Expect(err).NotTo(HaveOccurred())
+
+	return config
+}
+
 // With one reconcile a day for just over a year, the client certificate is renewed twice, and the renewal time is known in advance.
 func TestTalosconfigIsRenewedTwiceAYear(t *testing.T) {
 	d := newKeeperFixture(t, nil)
@@ -54,9 +63,7 @@ func TestTalosconfigStaysValidAfterClockJumps(t *testing.T) {
 
 		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
-		config, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
-		d.Expect(err).NotTo(HaveOccurred())
-
+		config := d.talosconfig()
 		pem, err := base64.StdEncoding.DecodeString(config.Contexts["c"].Crt)
 		d.Expect(err).NotTo(HaveOccurred())
 
@@ -121,9 +128,7 @@ func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
 	d.clock.SetTime(birth.AddDate(0, 0, -1))
 
 	for range 3 {
-		next, err := d.keep()
-		d.Expect(err).NotTo(HaveOccurred())
-		d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLifetime/2), 5*time.Minute))
+		d.Expect(d.keep()).To(BeTemporally("~", birth.Add(talosconfigLifetime/2), 5*time.Minute))
 	}
 
 	d.Expect(d.writes).To(Equal(5), "nothing is regenerated")
@@ -146,12 +151,7 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 	d := newKeeperFixture(t, nil, config)
 	d.bundle()
 
-	read := func() *clientconfig.Context {
-		parsed, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
-		d.Expect(err).NotTo(HaveOccurred())
-
-		return parsed.Contexts["c"]
-	}
+	read := func() *clientconfig.Context { return d.talosconfig().Contexts["c"] }
 	kept := func(writes int, endpoints ...string) {
 		t.Helper()
 
@@ -169,14 +169,12 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 		d.Expect(d.client.Update(t.Context(), config)).To(Succeed())
 	}
 	write := func(endpoints ...string) {
-		secret := d.secret("c-talosconfig")
-		parsed, err := clientconfig.FromBytes(secret.Data[secrets.TalosconfigKey])
-		d.Expect(err).NotTo(HaveOccurred())
-
+		parsed := d.talosconfig()
 		parsed.Contexts["c"].Endpoints = endpoints
-		secret.Data[secrets.TalosconfigKey], err = parsed.Bytes()
+
+		data, err := parsed.Bytes()
 		d.Expect(err).NotTo(HaveOccurred())
-		d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
+		d.change("c-talosconfig", func(secret *corev1.Secret) { secret.Data[secrets.TalosconfigKey] = data })
 	}
 
 	kept(5, "talos.example.com", "192.0.2.1:50001")
@@ -204,10 +202,7 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 
 	// A user-owned talosconfig is never modified, even if incomplete.
 	write()
-
-	secret := d.secret("c-talosconfig")
-	delete(secret.Annotations, secrets.IssuedCertificateAnnotation)
-	d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
+	d.change("c-talosconfig", func(secret *corev1.Secret) { delete(secret.Annotations, secrets.IssuedCertificateAnnotation) })
 	say("talos.example.com")
 	kept(0)
 }

@@ -76,9 +76,7 @@ func TestStaleCacheIsDetected(t *testing.T) {
 			g := NewWithT(t)
 			reader := NewReader(readerOf(t, interceptor.Funcs{}, test.cached...), readerOf(t, at(test.version), test.live...), nil)
 
-			got, err := reader.Behind(t.Context(), "ns")
-			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(got).To(Equal(test.want))
+			g.Expect(reader.Behind(t.Context(), "ns")).To(Equal(test.want))
 		})
 	}
 }

@@ -28,6 +28,15 @@ func Equal[T any](t testing.TB, want, got T, options ...cmp.Option) {
 	}
 }
 
+// EqualIn is Equal for the named case of a table.
+func EqualIn[T any](t testing.TB, name string, want, got T) {
+	t.Helper()
+
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", name, diff)
+	}
+}
+
 // Error fails the test unless err has exactly the text want. An empty text stands for no error.
 func Error(t testing.TB, err error, want string) {
 	t.Helper()

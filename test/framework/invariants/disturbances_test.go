@@ -30,6 +30,16 @@ func (c *cluster) leave(node *talossim.Node) {
 	c.Expect(talos.Close()).To(Succeed())
 }
 
+// remove has the first node remove another node's etcd member.
+func (c *cluster) remove(node *talossim.Node) {
+	c.t.Helper()
+
+	talos, err := c.of.Client(c.t.Context(), c.Nodes()[0], role.Admin)
+	c.Expect(err).NotTo(HaveOccurred())
+	c.Expect(talos.EtcdRemoveMemberByID(c.t.Context(), &machineapi.EtcdRemoveMemberByIDRequest{MemberId: node.EtcdMemberID()})).To(Succeed())
+	c.Expect(talos.Close()).To(Succeed())
+}
+
 // join adds a node and waits until it has joined.
 func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 	c.t.Helper()
@@ -78,11 +88,7 @@ func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3", "cp4", "cp5")
 			test.do(c, c.Nodes())
 
-			if test.fault == "" {
-				c.Expect(c.broken()).To(BeEmpty())
-			} else {
-				c.Expect(c.broken()).To(HaveKeyWithValue(invariants.Disturbances, ContainSubstring(test.fault)))
-			}
+			c.Expect(c.broken()).To(violating(invariants.Disturbances, test.fault))
 		})
 	}
 }
@@ -115,13 +121,7 @@ func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3")
 			scheme := management.NewScheme()
 			c.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
-
-			c.watch = invariants.Start(t.Context(), invariants.Options{
-				Client: fake.NewClientBuilder().WithScheme(scheme).WithObjects(test.of...).Build(), Namespace: "ns",
-				Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
-			})
-			t.Cleanup(c.watch.Stop)
-			c.Expect(c.watch.Check(t.Context())).To(Succeed())
+			c.rewatch(fake.NewClientBuilder().WithScheme(scheme).WithObjects(test.of...).Build())
 
 			for i, node := range c.Nodes()[1:] {
 				c.leave(node)
@@ -134,11 +134,7 @@ func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 				c.broken()
 			}
 
-			if test.fault == "" {
-				c.Expect(c.broken()).To(BeEmpty())
-			} else {
-				c.Expect(c.broken()).To(HaveKeyWithValue(invariants.Disturbances, ContainSubstring(test.fault)))
-			}
+			c.Expect(c.broken()).To(violating(invariants.Disturbances, test.fault))
 		})
 	}
 }

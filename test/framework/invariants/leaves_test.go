@@ -10,17 +10,13 @@ import (
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
-	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // leaving returns a deleting Machine at the stage given by the reason.
@@ -53,38 +49,21 @@ func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3")
-			watch := invariants.Start(t.Context(), invariants.Options{
-				Client:    fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(client.Object(test.machine)).Build(),
-				Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
-			})
-			t.Cleanup(watch.Stop)
-			c.Expect(watch.Check(t.Context())).To(Succeed())
+			c.rewatch(holding(test.machine).Build())
 
-			last := c.Nodes()[2]
-			asked := last
-
-			if test.remove {
-				asked = c.Nodes()[0]
-			}
-
-			talos, err := c.of.Client(t.Context(), asked, role.Admin)
-			c.Expect(err).NotTo(HaveOccurred())
-
-			if test.remove {
-				c.Expect(talos.EtcdRemoveMemberByID(t.Context(), &machineapi.EtcdRemoveMemberByIDRequest{MemberId: last.EtcdMemberID()})).To(Succeed())
+			if last := c.Nodes()[2]; test.remove {
+				c.remove(last)
 			} else {
-				c.Expect(talos.EtcdLeaveCluster(t.Context(), &machineapi.EtcdLeaveClusterRequest{})).To(Succeed())
+				c.leave(last)
 			}
 
-			c.Expect(talos.Close()).To(Succeed())
-
-			broken := brokenOf(t, watch.Check(t.Context()))
+			broken := c.broken()
 			if test.fault == "" {
 				c.Expect(broken).NotTo(HaveKey(invariants.Leaves))
-				c.Expect(watch.Left("cp3")).To(Equal(test.machine.Name == "cp3"))
+				c.Expect(c.watch.Left("cp3")).To(Equal(test.machine.Name == "cp3"))
 			} else {
 				c.Expect(broken).To(HaveKeyWithValue(invariants.Leaves, ContainSubstring(test.fault)))
-				c.Expect(watch.Left("cp3")).To(BeFalse())
+				c.Expect(c.watch.Left("cp3")).To(BeFalse())
 			}
 		})
 	}
@@ -93,27 +72,14 @@ func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 // An etcd member that never started may be removed even if its Machine is not being deleted.
 func TestMemberThatNeverStartedMayBeRemoved(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
-	watch := invariants.Start(t.Context(), invariants.Options{
-		Client:    fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(machineOf("TalosControlPlane", "cp4", nil)).Build(),
-		Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
-	})
-	t.Cleanup(watch.Stop)
+	c.rewatch(holding(machineOf("TalosControlPlane", "cp4", nil)).Build())
 
-	config, err := c.of.Config(machine.TypeControlPlane)
-	c.Expect(err).NotTo(HaveOccurred())
-	stuck, err := c.NewNode(talossim.NodeOptions{Name: "cp4"})
-	c.Expect(err).NotTo(HaveOccurred())
-	stuck.SetFaults(talossim.Faults{EtcdNeverStarts: true})
-	stuck.SetUserData(config)
-	c.Expect(stuck.PowerOn(t.Context())).To(Succeed())
+	stuck := c.startWithoutEtcd("cp4")
 	c.Eventually(stuck.EtcdMemberID).ShouldNot(BeZero())
-	c.Expect(watch.Check(t.Context())).To(Succeed())
+	c.Expect(c.watch.Check(t.Context())).To(Succeed())
 
-	talos, err := c.of.Client(t.Context(), c.Nodes()[0], role.Admin)
-	c.Expect(err).NotTo(HaveOccurred())
-	c.Expect(talos.EtcdRemoveMemberByID(t.Context(), &machineapi.EtcdRemoveMemberByIDRequest{MemberId: stuck.EtcdMemberID()})).To(Succeed())
-	c.Expect(talos.Close()).To(Succeed())
-	c.Expect(brokenOf(t, watch.Check(t.Context()))).NotTo(HaveKey(invariants.Leaves))
+	c.remove(stuck)
+	c.Expect(c.broken()).NotTo(HaveKey(invariants.Leaves))
 }
 
 // A manager may be killed at any moment, and its call to remove an etcd member must still be checked.
@@ -130,8 +96,7 @@ func TestMemberRemovalIsCheckedAfterTheCallerIsKilled(t *testing.T) {
 		}
 	})
 
-	reader := fake.NewClientBuilder().WithScheme(management.NewScheme()).
-		WithObjects(leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)).
+	reader := holding(leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)).
 		WithInterceptorFuncs(interceptor.Funcs{
 			Get: func(ctx context.Context, reader client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 				kill()
@@ -140,16 +105,12 @@ func TestMemberRemovalIsCheckedAfterTheCallerIsKilled(t *testing.T) {
 				return errors.Join(ctx.Err(), reader.Get(ctx, key, object, options...))
 			},
 		}).Build()
-	watch := invariants.Start(t.Context(), invariants.Options{
-		Client: reader, Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
-	})
-	t.Cleanup(watch.Stop)
-	c.Expect(watch.Check(t.Context())).To(Succeed())
+	c.rewatch(reader)
 
 	talos, err := c.of.Client(t.Context(), leaver, role.Admin)
 	c.Expect(err).NotTo(HaveOccurred())
 	c.Expect(talos.EtcdLeaveCluster(call, &machineapi.EtcdLeaveClusterRequest{})).NotTo(Succeed())
 	c.Expect(talos.Close()).To(Succeed())
-	c.Eventually(func() bool { return watch.Left("cp3") }).Should(BeTrue())
-	c.Expect(brokenOf(t, watch.Check(t.Context()))).NotTo(HaveKey(invariants.Leaves))
+	c.Eventually(func() bool { return c.watch.Left("cp3") }).Should(BeTrue())
+	c.Expect(c.broken()).NotTo(HaveKey(invariants.Leaves))
 }

@@ -50,13 +50,7 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 			})
 			defer watch.Stop()
 
-			broken := brokenOf(t, watch.Check(t.Context()))
-			if test.fault == "" {
-				g.Expect(broken).To(BeEmpty())
-			} else {
-				g.Expect(broken).To(HaveKeyWithValue(invariants.Nodes, ContainSubstring(test.fault)))
-			}
-
+			g.Expect(brokenOf(t, watch.Check(t.Context()))).To(violating(invariants.Nodes, test.fault))
 			g.Expect(watch.NodeDeletedBy("cp1")).To(Equal(test.by))
 		})
 	}

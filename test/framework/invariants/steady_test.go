@@ -7,8 +7,7 @@ import (
 	"testing"
 	"time"
 
-	. "github.com/onsi/gomega"
-
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
@@ -61,11 +60,7 @@ func TestRepeatedWritesFailTheSteadyStateCheck(t *testing.T) {
 				Namespace: "ns", Requests: map[string]invariants.RequestLog{"m": test.log}, Transcript: test.transcript,
 				For: 400 * time.Millisecond, Within: 2 * time.Second,
 			})
-			if test.fault == "" {
-				NewWithT(t).Expect(err).NotTo(HaveOccurred())
-			} else {
-				NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.fault)))
-			}
+			check.ErrorContains(t, err, test.fault)
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -56,11 +57,49 @@ func newCluster(t *testing.T, names ...string) *cluster {
 	c.bootstrap(0)
 	c.settle()
 
-	c.watch = invariants.Start(t.Context(), invariants.Options{Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps})
-	t.Cleanup(c.watch.Stop)
-	c.Expect(c.watch.Check(t.Context())).To(Succeed())
+	c.rewatch(nil)
 
 	return c
+}
+
+// rewatch starts a new Watch that reads the objects of namespace "ns" through a client, if there is one.
+func (c *cluster) rewatch(objects client.WithWatch) {
+	c.t.Helper()
+
+	c.watch = invariants.Start(c.t.Context(), invariants.Options{
+		Client: objects, Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
+	})
+	c.t.Cleanup(c.watch.Stop)
+	c.Expect(c.watch.Check(c.t.Context())).To(Succeed())
+}
+
+func holding(objects ...client.Object) *fake.ClientBuilder {
+	return fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(objects...)
+}
+
+// violating matches the violations of a Watch if they include the fault, or if there is neither.
+func violating(invariant invariants.Invariant, fault string) OmegaMatcher {
+	if fault == "" {
+		return BeEmpty()
+	}
+
+	return HaveKeyWithValue(invariant, ContainSubstring(fault))
+}
+
+// startWithoutEtcd adds a control-plane node whose etcd does not start by itself.
+func (c *cluster) startWithoutEtcd(name string) *talossim.Node {
+	c.t.Helper()
+
+	config, err := c.of.Config(machine.TypeControlPlane)
+	c.Expect(err).NotTo(HaveOccurred())
+
+	node, err := c.NewNode(talossim.NodeOptions{Name: name})
+	c.Expect(err).NotTo(HaveOccurred())
+	node.SetFaults(talossim.Faults{EtcdNeverStarts: true})
+	node.SetUserData(config)
+	c.Expect(node.PowerOn(c.t.Context())).To(Succeed())
+
+	return node
 }
 
 func (c *cluster) bootstrap(node int) {
@@ -175,10 +214,7 @@ func TestScaleDownViolatesNoInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {
-		talos, err := c.of.Client(t.Context(), node, role.Admin)
-		c.Expect(err).NotTo(HaveOccurred())
-		c.Expect(talos.EtcdLeaveCluster(t.Context(), &machineapi.EtcdLeaveClusterRequest{})).To(Succeed())
-		c.Expect(talos.Close()).To(Succeed())
+		c.leave(node)
 		c.Expect(node.Destroy()).To(Succeed())
 	}
 
@@ -199,15 +235,8 @@ func TestDestroyingTwoOfThreeEtcdMembersViolatesTheQuorumInvariant(t *testing.T)
 func TestSecondBootstrapIsDetected(t *testing.T) {
 	c := newCluster(t, "cp1")
 
-	config, err := c.of.Config(machine.TypeControlPlane)
-	c.Expect(err).NotTo(HaveOccurred())
-
-	other, err := c.NewNode(talossim.NodeOptions{Name: "cp2"})
-	c.Expect(err).NotTo(HaveOccurred())
 	// Keep the second node from joining before it is bootstrapped separately.
-	other.SetFaults(talossim.Faults{EtcdNeverStarts: true})
-	other.SetUserData(config)
-	c.Expect(other.PowerOn(t.Context())).To(Succeed())
+	c.startWithoutEtcd("cp2")
 	c.bootstrap(1)
 	c.Eventually(c.Bootstraps).Should(Equal(2), "the node has answered, and makes its cluster some moments later")
 
@@ -241,7 +270,7 @@ func TestHookAddedAfterMachineCreationViolatesAnInvariant(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			c := fake.NewClientBuilder().WithScheme(management.NewScheme()).Build()
+			c := holding().Build()
 			seen := make(chan struct{}, 1)
 			watch := invariants.Start(t.Context(), invariants.Options{
 				Client: &watchedClient{WithWatch: c, watched: seen}, Namespace: "ns",

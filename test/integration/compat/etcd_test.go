@@ -8,8 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -121,8 +119,6 @@ func TestIchorsListsOfKubernetesFlagsMatchTheComponentBinaries(t *testing.T) {
 
 		slices.Sort(flags)
 
-		if diff := cmp.Diff(slices.Compact(flags), known); diff != "" {
-			t.Errorf("%s: want -, known +:\n%s", name, diff)
-		}
+		check.EqualIn(t, name, slices.Compact(flags), known)
 	}
 }

@@ -81,9 +81,7 @@ func (w *world) lackPermissions(t *testing.T) {
 		}).Should(BeEmpty(), path)
 	}
 
-	requests, err := w.Requests(user)
-	w.Expect(err).NotTo(HaveOccurred())
-	w.Expect(requests).To(HaveEach(HaveField("Verb", BeElementOf("get", "list", "watch"))))
+	w.Expect(w.Requests(user)).To(HaveEach(HaveField("Verb", BeElementOf("get", "list", "watch"))))
 }
 
 // cable is a proxy to the test's API server that can be disconnected.

@@ -80,9 +80,8 @@ func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 			faults = append(faults, fault.Name)
 		}
 
-		if diff := cmp.Diff(test.want, got.Object) + cmp.Diff(test.faults, faults); diff != "" {
-			t.Errorf("%s: %s", name, diff)
-		}
+		check.EqualIn(t, name, test.want, got.Object)
+		check.EqualIn(t, name, test.faults, faults)
 	}
 }
 
