@@ -49,14 +49,10 @@ func TestCompletedAdoptionIsRecordedBeforeScalingResumes(t *testing.T) {
 	t.Parallel()
 
 	s := adopting()
-	if d := rollout.Plan(s); d.Action != (rollout.RecordAdoption{}) {
-		t.Errorf("got %+v", d)
-	}
+	plansAction(t, s, rollout.RecordAdoption{})
 
 	s.ControlPlane.Adopted, s.ControlPlane.Spec.Replicas = true, new(int32(5))
-	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanScalingUpReason {
-		t.Errorf("after the record: got %+v", d)
-	}
+	plansReason(t, s, controlplanev1.PlanScalingUpReason)
 }
 
 func TestNoMachineIsCreatedWhileOneHasAnotherOwner(t *testing.T) {

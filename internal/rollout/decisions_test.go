@@ -116,6 +116,22 @@ type decision struct {
 
 func wait(reason string) decision { return decision{rollout.Wait{}, reason} }
 
+func plansAction(t *testing.T, s rollout.Snapshot, want rollout.Action) {
+	t.Helper()
+
+	if d := rollout.Plan(s); d.Action != want {
+		t.Errorf("got %s, want %#v", line(d), want)
+	}
+}
+
+func plansReason(t *testing.T, s rollout.Snapshot, want string) {
+	t.Helper()
+
+	if d := rollout.Plan(s); d.Reason != want {
+		t.Errorf("got %s, want %s", line(d), want)
+	}
+}
+
 // planCase is a change to a steady control plane with the given replicas, and the expected decision.
 type planCase struct {
 	replicas int32
@@ -150,6 +166,12 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 // contract: orphans are adopted, and the hook is restored.
 func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T) {
 	t.Parallel()
+
+	orphaning := func(s *rollout.Snapshot) { s.ControlPlane.Orphaning = true }
+	withWorker := func(s *rollout.Snapshot) { s.Workers = []string{"w-1"} }
+	onlySecond := func(s *rollout.Snapshot) { s.Machines = s.Machines[1:2] }
+	recordsDiffer := func(s *rollout.Snapshot) { s.ControlPlane.Bootstrap.Record.Machine = "other" }
+
 	checkDecisions(t, map[string]planCase{
 		"steady state":                {3, unchanged, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
 		"no Cluster":                  {3, func(s *rollout.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
@@ -160,49 +182,30 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			3, with(atItsHook(1), withoutOwner(1)), decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
 		"the control plane is deleted, and its Machines are orphaned": {
-			3, func(s *rollout.Snapshot) { s.ControlPlane.Deleting, s.ControlPlane.Orphaning = true, true }, wait(controlplanev1.PlanDeletingReason),
+			3, with(controlPlaneDeleting, orphaning), wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane is deleted without its Machines, along with the workers that need it": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Deleting, s.ControlPlane.Orphaning, s.Workers = true, true, []string{"w-1"}
-				markDeleting(s, 1, stages[3])
-			},
+			3, with(controlPlaneDeleting, orphaning, withWorker, atItsHook(1)),
 			wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane was deleted without its Machines, and workers exist": {
-			1, func(s *rollout.Snapshot) {
-				s.ControlPlane.Deleting, s.Workers = true, []string{"w-1"}
-				s.Machines[0].Ours, s.Machines[0].Orphan = false, true
-			},
+			1, with(controlPlaneDeleting, withWorker, withoutOwner(0)),
 			decision{rollout.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the deleting control plane has no Machine, and workers exist": {
-			1, func(s *rollout.Snapshot) {
-				s.ControlPlane.Deleting, s.Workers, s.Machines = true, []string{"w-1"}, nil
-			},
+			1, with(controlPlaneDeleting, withWorker, noMachines),
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and its Cluster never had infrastructure": {
-			1, func(s *rollout.Snapshot) {
-				uninitialized(s)
-				s.ControlPlane.Deleting, s.Machines, s.Cluster.InfrastructureProvisioned = true, nil, false
-			},
+			1, with(uninitialized, controlPlaneDeleting, noMachines, noInfrastructure),
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine with the hook has lost its owner": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Deleting = true
-				s.Machines = s.Machines[1:2]
-				s.Machines[0].Ours, s.Machines[0].Orphan = false, true
-			},
+			3, with(controlPlaneDeleting, onlySecond, withoutOwner(0)),
 			decision{rollout.ReleaseHooks{Machines: []string{"cp02"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine has lost its owner and its hook": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Deleting = true
-				s.Machines = s.Machines[1:2]
-				s.Machines[0].Ours, s.Machines[0].Orphan, s.Machines[0].Hook = false, true, false
-			},
+			3, with(controlPlaneDeleting, onlySecond, withoutOwner(0), withoutHook(0)),
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"a Machine without the etcd hook": {
@@ -217,16 +220,13 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			decision{rollout.RecordBootstrap{Record: rollout.BootstrapRecord{Machine: "cp1", Done: true}}, controlplanev1.PlanRecordingReason},
 		},
 		"records that differ": {
-			3, func(s *rollout.Snapshot) { s.ControlPlane.Bootstrap.Record.Machine = "other" }, wait(controlplanev1.PlanBootstrapRecordInvalidReason),
+			3, recordsDiffer, wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"a record that cannot be read": {
 			3, func(s *rollout.Snapshot) { s.ControlPlane.Bootstrap = rollout.ParseBootstrapMark("{}", true) }, wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"records that differ, of a cluster that is initialized": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.Bootstrap.Record.Machine = "other"
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-			},
+			3, with(recordsDiffer, wantReplicas(5)),
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"records differ, and initialization is unknown": {
@@ -238,10 +238,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"only the control plane has the record, and the Secret is gone": {
-			3, func(s *rollout.Snapshot) {
-				s.ControlPlane.BundleBootstrap = rollout.BootstrapMark{}
-				s.ControlPlane.SecretsProblem = "no bundle"
-			},
+			3, with(noSecrets, func(s *rollout.Snapshot) { s.ControlPlane.BundleBootstrap = rollout.BootstrapMark{} }),
 			decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
 		"an address that is not recorded": {

@@ -111,9 +111,7 @@ func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 			s.ControlPlane.Spec.Rollout.Strategy = tc.strategy
 			s.Machines[0].Differences = []rollout.Difference{{Field: "version", Message: "another version", InPlace: true}}
 
-			if d := rollout.Plan(s); d.Reason != tc.reason {
-				t.Errorf("%s, want %s: %s", d.Reason, tc.reason, d.Message)
-			}
+			plansReason(t, s, tc.reason)
 		})
 	}
 }

@@ -105,7 +105,5 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 
 	s.Machines = nil
 
-	if d := rollout.Plan(s); d.Action != (rollout.ReleaseControlPlane{}) {
-		t.Errorf("without Machines: %T %s", d.Action, d.Message)
-	}
+	plansAction(t, s, rollout.ReleaseControlPlane{})
 }

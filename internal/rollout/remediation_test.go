@@ -120,9 +120,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 			}
 
 			s.ControlPlane.Remediation = &want.Record
-			if d = rollout.Plan(s); d.Action != (rollout.DeleteMachine{Machine: "cp01"}) {
-				t.Errorf("after the record: %+v", d)
-			}
+			plansAction(t, s, rollout.DeleteMachine{Machine: "cp01"})
 		})
 	}
 }
@@ -150,7 +148,5 @@ func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testin
 	// Once a remediation is recorded for cp02, the plan continues by deleting cp02, even if it would otherwise pick another Machine first.
 	s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
 
-	if d = rollout.Plan(s); d.Action != (rollout.DeleteMachine{Machine: "cp02"}) {
-		t.Error(line(d))
-	}
+	plansAction(t, s, rollout.DeleteMachine{Machine: "cp02"})
 }

@@ -225,15 +225,11 @@ func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing
 		t.Error("the Nodes are not read")
 	}
 
-	if d, want := rollout.Plan(s), (rollout.RemoveEtcdMember{Machine: "cp03", Member: 3, Through: "cp02"}); d.Action != want {
-		t.Errorf("with the Nodes: %#v: %s", d.Action, d.Message)
-	}
+	plansAction(t, s, rollout.RemoveEtcdMember{Machine: "cp03", Member: 3, Through: "cp02"})
 
 	s.Nodes = rollout.Nodes{}
 
-	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanEtcdUnaccountedReason {
-		t.Errorf("without the Nodes: %s: %s", d.Reason, d.Message)
-	}
+	plansReason(t, s, controlplanev1.PlanEtcdUnaccountedReason)
 }
 
 // Every etcd member's status lists the alarms of all members. Only the member that raised the alarm must count as unhealthy.
@@ -249,7 +245,5 @@ func TestEtcdAlarmReportedByAllMembersMarksOnlyItsOwnMemberUnhealthy(t *testing.
 
 	markDeleting(&s, 2, stages[3])
 
-	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanLeavingEtcdReason {
-		t.Errorf("its Machine is deleted: %s: %s", d.Reason, d.Message)
-	}
+	plansReason(t, s, controlplanev1.PlanLeavingEtcdReason)
 }

@@ -128,9 +128,7 @@ func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 					t.Fatalf("%d machines", len(s.Machines))
 				}
 
-				if d := rollout.Plan(s); d.Action != (rollout.Rest{}) {
-					t.Errorf("upgrading Ichor causes an action: %s", line(d))
-				}
+				plansAction(t, s, rollout.Rest{})
 
 				// The same machines are replaced or reported once the user changes the spec.
 				stored.controlPlane.Spec.TalosConfigSpec.Install.Disk = "/dev/nvme0n1"

@@ -31,10 +31,15 @@ func object(spec bootstrapv1.TalosStorageSpec) *bootstrapv1.TalosStorage {
 	return &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "s"}, Spec: spec}
 }
 
-func quantity(s string) *resource.Quantity {
-	q := resource.MustParse(s)
+func quantity(s string) *resource.Quantity { return new(resource.MustParse(s)) }
 
-	return &q
+func mustPrepare(t *testing.T, spec bootstrapv1.TalosStorageSpec, contract version.Contract) storage.Preparation {
+	t.Helper()
+
+	preparation, err := storage.Prepare(object(spec), contract)
+	check.NoError(t, err)
+
+	return preparation
 }
 
 const nvme = `disk.transport == "nvme" && !system_disk`
@@ -79,9 +84,7 @@ func TestGeneratedStorageConfigMatchesGoldenFiles(t *testing.T) {
 			t.Run(name+"/"+contract.String(), func(t *testing.T) {
 				t.Parallel()
 
-				preparation, err := storage.Prepare(object(spec), contract)
-				check.NoError(t, err)
-
+				preparation := mustPrepare(t, spec, contract)
 				got := describe(t, preparation)
 
 				golden.Compare(t, filepath.Join("testdata", name+"."+contract.String()+".yaml"), got)
@@ -123,9 +126,7 @@ func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 			t.Run(name+"/"+contract.String(), func(t *testing.T) {
 				t.Parallel()
 
-				preparation, err := storage.Prepare(object(spec), contract)
-				check.NoError(t, err)
-
+				preparation := mustPrepare(t, spec, contract)
 				patch, err := configpatcher.LoadPatch(encode(t, preparation))
 				check.NoError(t, err)
 
@@ -201,12 +202,8 @@ func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	slices.Reverse(reordered.NodeTags)
 	slices.Reverse(reordered.DiskTags)
 
-	one, err := storage.Prepare(object(spec), version.Newest())
-	check.NoError(t, err)
-
-	other, err := storage.Prepare(object(reordered), version.Newest())
-	check.NoError(t, err)
-
+	one := mustPrepare(t, spec, version.Newest())
+	other := mustPrepare(t, reordered, version.Newest())
 	check.Equal(t, describe(t, one), describe(t, other))
 }
 
@@ -216,9 +213,7 @@ func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
 	prepare := func(reserved *resource.Quantity) (annotation, warnings string) {
 		spec := bootstrapv1.TalosStorageSpec{Preset: bootstrapv1.StoragePresetLonghornV1, StorageReserved: reserved}
 
-		preparation, err := storage.Prepare(object(spec), version.Newest())
-		check.NoError(t, err)
-
+		preparation := mustPrepare(t, spec, version.Newest())
 		return preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation], strings.Join(preparation.Warnings, "; ")
 	}
 

@@ -16,40 +16,30 @@ import (
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
 	"copy the value to a separate Secret and reference that"
 
+func decoded[T any](t *testing.T, spec string) *T {
+	t.Helper()
+
+	object := new(T)
+	check.NoError(t, yaml.UnmarshalStrict([]byte("metadata: {name: x, namespace: default}\nspec: "+spec), object))
+
+	return object
+}
+
 // look decodes an object of the given kind and validates it.
 func look(t *testing.T, kind, spec string) validation.Report {
 	t.Helper()
 
-	read := func(into any) {
-		check.NoError(t, yaml.UnmarshalStrict([]byte("metadata: {name: x, namespace: default}\nspec: "+spec), into))
-	}
-
 	switch kind {
 	case "TalosConfig":
-		object := &bootstrapv1.TalosConfig{}
-		read(object)
-
-		return validation.TalosConfig(object)
+		return validation.TalosConfig(decoded[bootstrapv1.TalosConfig](t, spec))
 	case "TalosConfigTemplate":
-		object := &bootstrapv1.TalosConfigTemplate{}
-		read(object)
-
-		return validation.TalosConfigTemplate(object)
+		return validation.TalosConfigTemplate(decoded[bootstrapv1.TalosConfigTemplate](t, spec))
 	case "TalosClusterConfig":
-		object := &bootstrapv1.TalosClusterConfig{}
-		read(object)
-
-		return validation.TalosClusterConfig(object)
+		return validation.TalosClusterConfig(decoded[bootstrapv1.TalosClusterConfig](t, spec))
 	case "TalosConfigPatch":
-		object := &bootstrapv1.TalosConfigPatch{}
-		read(object)
-
-		return validation.TalosConfigPatch(object)
+		return validation.TalosConfigPatch(decoded[bootstrapv1.TalosConfigPatch](t, spec))
 	case "TalosStorage":
-		object := &bootstrapv1.TalosStorage{}
-		read(object)
-
-		return validation.TalosStorage(object)
+		return validation.TalosStorage(decoded[bootstrapv1.TalosStorage](t, spec))
 	default:
 		t.Fatalf("no kind %s", kind)
 

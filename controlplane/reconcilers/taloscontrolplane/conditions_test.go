@@ -202,7 +202,7 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 			(&Reconciler{}).setConditions(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Message: "it waits"})
 
 			got := conditions.Get(seen.controlPlane, test.condition)
-			if text := string(got.Status) + " " + got.Reason + ": " + got.Message; !strings.HasPrefix(text, test.want) || strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue {
+			if text := inWords(*got); !strings.HasPrefix(text, test.want) || strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue {
 				t.Errorf("%s\nwant %s", text, test.want)
 			}
 		})
@@ -349,8 +349,7 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := upToDate(test.machine, test.differences)
-			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
+			check.Equal(t, test.want, inWords(upToDate(test.machine, test.differences)))
 		})
 	}
 }

@@ -41,6 +41,8 @@ func healthyNode() talos.Node {
 	return node
 }
 
+func inWords(c metav1.Condition) string { return string(c.Status) + " " + c.Reason + ": " + c.Message }
+
 // contract: a control-plane Machine reports the health of its API server, controller manager, scheduler and etcd member.
 func TestMachineConditionsReportComponentHealth(t *testing.T) {
 	type messages map[string]string
@@ -127,7 +129,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 
 			got := messages{}
 			for _, c := range health("cp-1", node, members, false) {
-				got[c.Type] = string(c.Status) + " " + c.Reason + ": " + c.Message
+				got[c.Type] = inWords(c)
 			}
 
 			check.Equal(t, want, got)
@@ -171,14 +173,17 @@ func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 				t.Errorf("the list is trusted: %v", members.Agreement)
 			}
 
-			got := memberHealth("cp-1", node, members)
-			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
+			check.Equal(t, test.want, inWords(memberHealth("cp-1", node, members)))
 		})
 	}
 }
 
 // A problem with an optional Talos component is reported but is not a failure. A problem with one that Kubernetes needs is a failure.
 func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
+	nodeNotReady := func(n *talos.Node) {
+		n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: `node "cp-1" is not ready`}}
+	}
+
 	tests := map[string]struct {
 		change      func(*talos.Node)
 		othersReady bool
@@ -215,16 +220,12 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 			want: "False NotHealthy: Service etcd is not healthy",
 		},
 		"no Node is ready": {
-			change: func(n *talos.Node) {
-				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: `node "cp-1" is not ready`}}
-			},
+			change: nodeNotReady,
 			want: "True Healthy: No Node of the control plane is ready. " +
 				`Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig): node "cp-1" is not ready`,
 		},
 		"its Node is not ready, and that of another is": {
-			change: func(n *talos.Node) {
-				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: `node "cp-1" is not ready`}}
-			},
+			change:      nodeNotReady,
 			othersReady: true,
 			want:        `False NotHealthy: NodeReady: node "cp-1" is not ready`,
 		},
@@ -245,8 +246,7 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 			node := healthyNode()
 			test.change(&node)
 
-			got := talosHealth(node, test.othersReady)
-			check.Equal(t, test.want, string(got.Status)+" "+got.Reason+": "+got.Message)
+			check.Equal(t, test.want, inWords(talosHealth(node, test.othersReady)))
 		})
 	}
 }
@@ -298,9 +298,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 			snapshot: rollout.Snapshot{Now: begin.Add(after), Machines: []rollout.Machine{{Name: "cp-1", Ours: true}}},
 		})
 
-		c := conditions.Get(m.object, controlplanev1.MachineTalosHealthyCondition)
-
-		return string(c.Status) + " " + c.Reason + ": " + c.Message
+		return inWords(*conditions.Get(m.object, controlplanev1.MachineTalosHealthyCondition))
 	}
 
 	healthy, lost := "True Healthy: ", "Unknown ConnectionDown: Cannot query the nodes: "+why

@@ -164,7 +164,7 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 
 			if err == nil && writes > 0 {
 				writes--
-				check.NoError(l.t, l.store.Get(ctx, client.ObjectKeyFromObject(config), config))
+				check.NoError(t, l.store.Get(ctx, client.ObjectKeyFromObject(config), config))
 
 				before := config.DeepCopy()
 				config.Finalizers = append(config.Finalizers, "example.com/"+string(rune('a'+writes)))

@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -63,20 +64,13 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 		return writes.applied - before
 	}
 
-	if got, want := pass(), planes*machines*3; got != want {
-		t.Fatalf("%d objects are applied at first, want %d", got, want)
-	}
-
-	if got := pass(); got != 0 {
-		t.Errorf("%d unchanged objects are applied again", got)
-	}
+	check.EqualIn(t, "at first", planes*machines*3, pass())
+	check.EqualIn(t, "unchanged", 0, pass())
 
 	// A change to one control plane's template is applied only to its own objects.
 	fleet[7].controlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 
-	if got, want := pass(), machines*3; got != want {
-		t.Errorf("%d objects are applied after a change, want %d", got, want)
-	}
+	check.EqualIn(t, "after a change", machines*3, pass())
 
 	last := fleet[0].plane
 	if last.retainMachines(map[types.UID]bool{fleet[0].machines[1].object.UID: true}); len(last.applied) != 1 {

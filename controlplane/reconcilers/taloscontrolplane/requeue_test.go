@@ -61,15 +61,10 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 
 			check.Equal(t, want, got)
 
-			if delay := r.nextReconcile(other, ctrl.Result{}, failure).RequeueAfter; delay != retryDelay {
-				t.Errorf("another control plane waits for %s", delay)
-			}
+			check.EqualIn(t, "another control plane", retryDelay, r.nextReconcile(other, ctrl.Result{}, failure).RequeueAfter)
 
 			r.nextReconcile(key, test.result, nil)
-
-			if delay := r.nextReconcile(key, ctrl.Result{}, failure).RequeueAfter; delay != retryDelay {
-				t.Errorf("the first failure after a success is retried only after %s", delay)
-			}
+			check.EqualIn(t, "the first failure after a success", retryDelay, r.nextReconcile(key, ctrl.Result{}, failure).RequeueAfter)
 		})
 	}
 }
