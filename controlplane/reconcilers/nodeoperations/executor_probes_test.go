@@ -80,7 +80,7 @@ func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
 		var slow []string
 
 		for name := range original {
-			probeFuncs[name] = func(_ *prober, ctx context.Context) (health.Check, error) { //nolint:revive // It is the signature of a method.
+			probeFuncs[name] = func(_ *prober, ctx context.Context) (health.Check, error) {
 				if deadline, _ := ctx.Deadline(); time.Until(deadline) == outboundProbeTimeout {
 					slow = append(slow, name)
 				}
