@@ -84,7 +84,11 @@ func PreferVirtual() { virtualPreferred = true }
 func Select(t *testing.T) {
 	t.Helper()
 
-	if _, onReal := onRealServers.Load(topLevel(t)); virtualPreferred && !onReal && !*allReal {
+	if Virtual || !virtualPreferred || *allReal {
+		return
+	}
+
+	if _, onReal := onRealServers.Load(topLevel(t)); !onReal {
 		t.Skip("runs in virtual time: run make test-virtual, or pass -real")
 	}
 }
