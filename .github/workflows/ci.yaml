@@ -20,6 +20,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # for Chromium's sandbox
+      - run: go install github.com/rclone/rclone@v1.73.3
       - run: .ci/run
 
   long:
@@ -36,7 +37,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: sudo apt-get update && sudo apt-get install -y rclone
+      - run: go install github.com/rclone/rclone@v1.73.3
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # for Chromium's sandbox
       - run: make "$TARGET"
         env:
