@@ -3,12 +3,17 @@
 package storage_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 const outdated = "unknown LonghornManagerDown"
@@ -87,6 +92,31 @@ func TestRepairDoesNotWaitForManagersThatTheChangeMayHaveStopped(t *testing.T) {
 		"another replica":  {given{data("a b"), attached("c"), ownedBy("c"), allManagersDown}, "ok", ""},
 		"the last replica": {given{data("a"), attached("c"), ownedBy("c"), allManagersDown}, "blocked NoHealthyReplicaElsewhere", "last healthy replica"},
 	})
+}
+
+func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
+	unreadable := storage.Unreadable(errors.New("connection refused"))
+
+	for name, test := range map[string]struct {
+		state                 *storage.State
+		controlPlane, blocked bool
+	}{
+		"another replica":                  {given{data("a b"), attached("c")}.build().state(), false, false},
+		"the last replica":                 {given{data("a"), attached("c")}.build().state(), false, true},
+		"the last, on the control plane":   {given{data("a"), attached("c")}.build().state(), true, true},
+		"unreadable":                       {unreadable, false, true},
+		"unreadable, on the control plane": {unreadable, true, false},
+	} {
+		disruption := safety.Disruption{
+			Machine: "cp0", ControlPlane: test.controlPlane, Etcd: nodeopstest.Etcd("-"),
+			Work:    &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
+			Storage: test.state, Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
+		}
+
+		if got := disruption.Check(); (got.Reason == controlplanev1.StorageUnsafeReason) != test.blocked || got.Blocks() != test.blocked {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
 }
 
 func TestOverviewShowsNothingAsHealthyWithoutManagers(t *testing.T) {
