@@ -78,6 +78,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.Expect(string(worker.Config())).NotTo(ContainSubstring("vm.swappiness"))
 
 	l.resumesAChangeThatTalosHasUndone()
+	l.upgradesKubernetes()
 
 	l.Expect(l.succeeds("diff", "--dir", folder)).To(And(ContainSubstring("up is not running"), ContainSubstring("0 of 4 change")))
 	l.succeeds("validate", "--dir", folder)
@@ -87,6 +88,13 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.succeeds("delete-cluster", "--dir", folder, "--yes")
 	l.Expect(l.up(0, "--yes")).To(ContainSubstring("The Cluster is deleted"))
 	l.Expect(l.calls("Reset")).To(BeZero(), "the hosts are retained")
+}
+
+func (l *lab) upgradesKubernetes() {
+	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
+	l.up(0, "--yes")
+	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
+	l.Expect(l.calls("Reset")).To(BeZero(), "the worker is updated in place")
 }
 
 // losesItsNetwork cuts the workstation off for longer than any node may be unreachable after a change.

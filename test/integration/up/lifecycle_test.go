@@ -23,7 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -41,10 +40,6 @@ func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
 	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))
 
 	l.upgradesAlthoughKilled()
-
-	if tier.Long() {
-		l.upgradesKubernetes()
-	}
 
 	watch := l.startUp("--watch")
 	l.Eventually(watch.output).Should(gbytes.Say("All nodes are up to date"))
@@ -74,13 +69,6 @@ func (l *lab) upgradesAlthoughKilled() {
 	}
 
 	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Spec.Unschedulable", false)))
-}
-
-func (l *lab) upgradesKubernetes() {
-	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
-	l.up(0, "--yes")
-	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
-	l.Expect(l.calls("Reset")).To(BeZero(), "the worker is updated in place")
 }
 
 // killAt runs `clusterctl ichor up`, and kills it when one of the nodes receives the given call.
