@@ -273,7 +273,7 @@ test-race-operations: test-tools ## Run node operations with the race detector
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1
-test-long: test-tools ## Run all tests, including chaos, many-seed and full-fidelity tests
+test-long: test-tools ## Run the tests of the real clock with more seeds, larger sizes and longer chaos
 	$(GO_TEST) -p 1 -count=1 -timeout 0 $$(go list ./... | grep -v '/test/stress$$') $(TESTFLAGS)
 	$(GO_TEST_VIRTUAL) -count=1 -timeout 0 ./test/integration/controlplane -run BootstrappedOnceUnderRandomFaults -seeds $(LIVES) $(TESTFLAGS)
 	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)

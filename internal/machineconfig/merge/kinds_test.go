@@ -213,9 +213,9 @@ func enumNames(t reflect.Type) []string {
 	var names []string
 
 	// Try the small integers, plus 0x8100 and 0x88a8, which are the IEEE numbers of the VLAN protocols.
-	numbers := make([]int, 64)
-	for i := range numbers {
-		numbers[i] = i
+	var numbers []int
+	for i := range 64 {
+		numbers = append(numbers, i)
 	}
 
 	for _, i := range append(numbers, 0x8100, 0x88a8) {
