@@ -160,6 +160,21 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	})
 }
 
+func TestOnlyAWorkerStopsAtAKubernetesVersionOnTheWay(t *testing.T) {
+	onPath := func(o *operation) {
+		o.path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path()
+	}
+
+	variants[string]{
+		"worker":         {onPath, "v1.35.4"},
+		"control plane":  {all(onPath, onControlPlane), "v1.36.1"},
+		"without a path": {nil, "v1.36.1"},
+	}.check(t, func(o *operation) {
+		o.machine.Spec.Version, o.Node.Version = "v1.36.1", "v1.14.1"
+		o.Node.Active = []byte("version: v1alpha1\nmachine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:v1.35.4'}}")
+	}, (*operation).ownKubernetesVersion)
+}
+
 func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 	meanwhile := func(change func(*clusterv1.Machine)) func(*operation) {
 		return func(o *operation) {

@@ -96,6 +96,11 @@ var operationStories = map[string]bubble.Story{
 		}, "Machine w2 is unhealthy")
 		c.StaysPut()
 		c.Insist()
+		c.Converge()
+
+		c.Node("w2").SetFaults(bubble.NotReady)
+		c.Reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2")
+		c.Repair()
 	}),
 }
 

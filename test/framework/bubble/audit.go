@@ -32,7 +32,11 @@ type audit struct {
 	*Cluster
 
 	// byHand is true during a call of the user.
-	byHand atomic.Bool
+	byHand     atomic.Bool
+	lastByHand time.Time
+
+	// verified holds, for each Machine, a digest of the last state in which its node was found to be up to date.
+	verified map[string]string
 
 	mu          sync.Mutex
 	lines       map[string][]string
@@ -46,7 +50,7 @@ type audit struct {
 }
 
 func newAudit(c *Cluster) *audit {
-	return &audit{Cluster: c, lines: map[string][]string{}, done: map[string]map[string]int{}}
+	return &audit{Cluster: c, lines: map[string][]string{}, done: map[string]map[string]int{}, verified: map[string]string{}}
 }
 
 func (a *audit) Never(violated bool, format string, args ...any) {
@@ -97,6 +101,7 @@ func (a *audit) has(machine, what string) bool { return a.Add(machine, what, 0) 
 // Eventf implements events.EventRecorder.
 func (a *audit) Eventf(regarding, _ runtime.Object, eventType, reason, _, note string, args ...any) {
 	message := fmt.Sprintf(note, args...)
+	a.checkNoSecret("event "+reason, message)
 
 	switch machine, ofMachine := regarding.(*clusterv1.Machine); {
 	case !ofMachine:
@@ -161,6 +166,9 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	a.Never(a.Add(name, call, 1) > 1 && call == "Rollback", "a second rollback on %s boots the failed image again", name)
 	a.Never(record.Work.Urgent() && (call == "MoveVIP" || call == "Pull"), "urgent work on %s calls %s", name, call)
 
+	urgentAndDisruptive := record.Work.Urgent() && !record.Work.Light() && strings.HasPrefix(call, "Apply")
+	a.Never(urgentAndDisruptive && metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, name)
+
 	switch {
 	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
 		a.checkReboot(node, machine, call)
@@ -168,10 +176,22 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 		a.checkControlPlaneSurvives(node, call, true)
 	case call == "Apply TRY" && !record.Work.Light():
 		a.checkTry(node, &record.Work)
+	case call == "Apply NO_REBOOT" && record.Step == nodeops.StepTry:
+		a.Never(a.has(name, servedBeforeTry) && !node.ServesAPI() && !a.insists(), "a harmful config is confirmed on %s", name)
 	}
 }
 
+const servedBeforeTry = "served before the try"
+
+func (a *audit) insists() bool {
+	return metav1.HasAnnotation(Get(a.Cluster, ClusterName, &controlplanev1.TalosControlPlane{}).ObjectMeta, controlplanev1.InsistAnnotation)
+}
+
 func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
+	if node.ServesAPI() {
+		a.Add(node.Name(), servedBeforeTry, 1)
+	}
+
 	keepsVIP := node.HoldsVIP() && node.ServesAPI() && !work.GoesBack() && !a.has(node.Name(), "MoveVIP")
 
 	a.Never(keepsVIP, "a try on %s while it holds the virtual IP", node.Name())
@@ -214,6 +234,12 @@ func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 	name, before, after := machine.Name, stateOf(old), stateOf(machine)
 	from, to := before.Record.Step, after.Record.Step
 
+	movesWorkloads := to == nodeops.StepDrain || to == nodeops.StepEvict
+	a.Never(after.Record.Work.Urgent() && movesWorkloads, "urgent work on %s reaches step %s", name, to)
+
+	awaitsHook := after.Record.Hooks.BeforeDrain.IsDefined() && !a.has(name, Succeeded(nodeops.HookBeforeDrain))
+	a.Never(awaitsHook && movesWorkloads, "step %s on %s before its first hook has succeeded", to, name)
+
 	switch {
 	case from == to:
 		if after.Record.Stuck && !before.Record.Stuck {
@@ -222,7 +248,7 @@ func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 
 		return
 	case !before.Running():
-		a.checkStart(name, &after.Record)
+		a.checkStart(name, &before, &after.Record)
 
 		return
 	case after.Running():
@@ -235,22 +261,32 @@ func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 	a.Never(!endedByUser && !slices.Contains(steps.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
 }
 
-func (a *audit) checkStart(name string, record *nodeops.Record) {
+func (a *audit) checkStart(name string, before *nodeops.State, record *nodeops.Record) {
 	a.Log(name, fmt.Sprintf("%s, to %s", record.Step, record.Work.Summary))
 	a.Never(!slices.Contains(steps.First, record.Step), "an operation on %s starts at %s", name, record.Step)
+
+	work := &record.Work
+	hasFailed := before.Failure.Kind == work.Kind && before.Failure.Goal == work.Goal
+	mayRetry := work.TakesBack() || work.Urgent() || work.Reverts() || a.insists()
+	a.Never(hasFailed && !mayRetry, "%s retries work that has failed", name)
+
+	installs := a.Installs(name)
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
 	a.started = append(a.started, name)
-	delete(a.done, name)
+	a.done[name] = map[string]int{earlierInstalls: installs}
 }
+
+const earlierInstalls = "installs before the operation"
 
 func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 	name := machine.Name
 	givenUp := before.Abort && before.Record.Stuck && before.Record.Step == nodeops.StepAfterHook
 	unpaired := a.has(name, string(nodeops.HookBeforeDrain)) && !a.has(name, Succeeded(nodeops.HookAfterReboot))
 
+	a.Never(a.Add(name, earlierInstalls, 0)+1 < a.Installs(name), "a second install on %s deletes its rollback image", name)
 	a.Never(unpaired && !givenUp, "the operation on %s ends without its second hook", name)
 	a.Never(metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.AfterRebootHookAnnotation), "the operation on %s leaves its deletion hook behind", name)
 	a.Never(!before.Abort && machine.DeletionTimestamp.IsZero() && a.Cordoned(name), "the operation on %s leaves it cordoned", name)
@@ -258,9 +294,13 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 
 // checkCluster verifies the invariants that span Machines.
 func (a *audit) checkCluster() {
-	disrupted := map[bool]int{}
+	machines := a.Machines()
+	disrupted, rebooting := map[bool]int{}, map[bool]int{}
 
-	for _, machine := range a.Machines() {
+	a.checkPlan(machines)
+	a.checkLease()
+
+	for _, machine := range machines {
 		record := stateOf(&machine).Record
 		if record.ID == "" {
 			continue
@@ -270,11 +310,31 @@ func (a *audit) checkCluster() {
 			disrupted[util.IsControlPlaneMachine(&machine)]++
 		}
 
+		if record.Step == nodeops.StepReboot && !record.Stuck && a.Node(machine.Name).State() != talossim.NodeReady {
+			rebooting[util.IsControlPlaneMachine(&machine)]++
+		}
+
 		waits := time.Since(record.Since) > longestStep && time.Since(record.Progress.Time) > longestStep
 		a.Never(waits && !record.Stuck, "step %s on %s waits without becoming stuck", record.Step, machine.Name)
 	}
 
 	a.Never(disrupted[true] > 1, "two control-plane nodes are disrupted at once")
 	a.Never(disrupted[false] > 1, "two workers are disrupted at once")
+	a.Never(rebooting[true] > 1, "two control-plane nodes reboot at once")
+	a.Never(rebooting[false] > 1, "two workers reboot at once")
 }
+
+func (a *audit) checkLease() {
+	holders := 0
+
+	for _, entry := range a.lease().Entries {
+		if entry.ControlPlane && !strings.HasPrefix(entry.Operation, "revert-") {
+			holders++
+		}
+	}
+
+	a.Never(holders > 1, "two control-plane Machines hold the lease")
+}
+
+// Succeeded names the success of a hook's Job for Add.
 func Succeeded(hook nodeops.Hook) string { return string(hook) + " succeeded" }

@@ -130,8 +130,14 @@ func (c *Cluster) StartManager() {
 	caches := &informers{api: c.API, ctx: ctx}
 	api := interceptor.NewClient(c.API, interceptor.Funcs{
 		Patch: c.patchFromManager,
+		Create: func(ctx context.Context, api client.WithWatch, object client.Object, options ...client.CreateOption) error {
+			c.Audit.checkWrite(object)
+
+			return api.Create(ctx, object, options...)
+		},
 		Update: func(ctx context.Context, api client.WithWatch, object client.Object, options ...client.UpdateOption) error {
 			c.writes.Add(1)
+			c.Audit.checkWrite(object)
 
 			return api.Update(ctx, object, options...)
 		},
@@ -196,6 +202,7 @@ func (c *Cluster) RestartManagerWith(options func(*nodeoperations.Reconciler)) {
 // patchFromManager audits the manager's changes to Machines, and holds it at the breakpoint.
 func (c *Cluster) patchFromManager(ctx context.Context, api client.WithWatch, object client.Object, patch client.Patch, options ...client.PatchOption) error {
 	c.writes.Add(1)
+	c.Audit.checkWrite(object)
 
 	machine, isMachine := object.(*clusterv1.Machine)
 	before := &clusterv1.Machine{}

@@ -189,7 +189,13 @@ func (c *Cluster) CreateMachine(name, talosVersion string) *talossim.Node {
 
 // Boot renders a node's config, and powers it on.
 func (c *Cluster) Boot(node *talossim.Node) {
-	machine, reader := c.Machine(node.Name()), inputs.NewReader(c.API, c.API, c.API)
+	node.SetUserData(nodeopstest.Must(machineconfig.Render(c.inputOf(c.Machine(node.Name())))).Bytes)
+	Must(node.PowerOn(c.Ctx))
+}
+
+// inputOf reads what a Machine's config is rendered from.
+func (c *Cluster) inputOf(machine *clusterv1.Machine) machineconfig.Input {
+	reader := inputs.NewReader(c.API, c.API, c.API)
 	seen := nodeopstest.Must(reader.Observe(c.Ctx, inputs.Subject{
 		TalosConfig: Get(c, machine.Name, &bootstrapv1.TalosConfig{}), Cluster: Get(c, ClusterName, &clusterv1.Cluster{}),
 		Owner: machine, Machine: machineconfig.NewMachine(machine),
@@ -198,8 +204,7 @@ func (c *Cluster) Boot(node *talossim.Node) {
 	input := nodeopstest.Must(seen.Resolve(reader.Live(c.Ctx, c.Namespace)))
 	input.Bundle, input.Contract = Bundle(), nodeopstest.Must(seen.Contract(""))
 
-	node.SetUserData(nodeopstest.Must(machineconfig.Render(input)).Bytes)
-	Must(node.PowerOn(c.Ctx))
+	return input
 }
 
 // syncMachines copies the state of the Nodes to their Machines, and removes deleted Machines that no hook holds.

@@ -7,13 +7,10 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"testing"
 
-	gocmp "github.com/google/go-cmp/cmp"
-
-	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/golden"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
@@ -26,8 +23,6 @@ type Story struct {
 // Story returns a story that starts with a cluster of this shape.
 func (s Shape) Story(run func(*Cluster)) Story { return Story{s, run} }
 
-var update = flag.Bool("update", false, "rewrite the golden files")
-
 // Tell runs the stories in parallel.
 func Tell(t *testing.T, stories map[string]Story) {
 	t.Helper()
@@ -38,15 +33,7 @@ func Tell(t *testing.T, stories map[string]Story) {
 			s.shape.Run(t, func(c *Cluster) {
 				s.run(c)
 				c.Converge()
-
-				got, file := c.Audit.Transcript(), filepath.Join("testdata", name+".golden")
-				if *update {
-					Must(os.WriteFile(file, []byte(got), 0o600))
-				}
-
-				if diff := gocmp.Diff(string(nodeopstest.Must(os.ReadFile(file))), got); diff != "" {
-					c.T.Errorf("%s differs; -update rewrites it:\n%s", file, diff)
-				}
+				golden.Compare(c.T, filepath.Join("testdata", name+".golden"), c.Audit.Transcript())
 			})
 		})
 	}

@@ -153,6 +153,8 @@ func (c *Cluster) Repair() {
 
 // Talosctl calls a node as an administrator.
 func (c *Cluster) Talosctl(name string, call func(machineapi.MachineServiceClient) error) {
+	c.Audit.lastByHand = time.Now()
+
 	c.Audit.byHand.Store(true)
 	defer c.Audit.byHand.Store(false)
 

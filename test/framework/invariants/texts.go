@@ -129,3 +129,17 @@ func (f finder) find(content string) []string {
 
 	return found
 }
+
+// Finder returns a function that lists the origins of the secret values in a text.
+func (t Texts) Finder() func(content string) []string {
+	index := t.finder()
+
+	return func(content string) []string {
+		var origins []string
+		for _, text := range index.find(content) {
+			origins = append(origins, t[text])
+		}
+
+		return origins
+	}
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bubble
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+// This file has the invariants of what the manager reports.
+
+// noticeTime bounds how long the manager may take to see a change on a node, which it polls.
+const noticeTime = healthInterval + Tick
+
+// checkPlan verifies that the plan never falsely reports that all nodes are up to date.
+func (a *audit) checkPlan(machines []clusterv1.Machine) {
+	plan := a.Plan()
+	a.checkNoSecret("the plan", plan) // its rows are stored compressed
+
+	mayBeStale := a.stopManager == nil || time.Since(a.lastByHand) < noticeTime
+	if mayBeStale || plan.Reason != controlplanev1.PlanUpToDateReason {
+		return
+	}
+
+	for _, machine := range machines {
+		if !machine.DeletionTimestamp.IsZero() {
+			continue
+		}
+
+		// A node that is off has no version.
+		if a.Node(machine.Name).Version() != "" {
+			lacks := a.lacks(&machine)
+			a.Never(lacks != "", "the plan reports that all nodes are up to date, but %s lacks %s", machine.Name, lacks)
+		}
+
+		ready := conditions.Get(&machine, clusterv1.MachineNodeReadyCondition)
+		notReady := ready != nil && ready.Status != metav1.ConditionTrue && time.Since(ready.LastTransitionTime.Time) > noticeTime
+		a.Never(notReady && plan.Message == "All nodes are up to date", "the plan hides that %s is not ready", machine.Name)
+	}
+}
+
+// lacks names what a Machine's node should have and does not, or returns the empty string.
+func (a *audit) lacks(machine *clusterv1.Machine) string {
+	node, input := a.Node(machine.Name), a.inputOf(machine)
+
+	if target := nodeopstest.Must(machineconfig.TalosFor(input.ClusterConfig, machine.Labels)).Version; target != node.Version() {
+		return "Talos " + target
+	}
+
+	input.Talos = nodeopstest.Must(version.ParseTalos(node.Version()))
+	stored := string(node.Config())
+	active := cmp.Or(string(node.ActiveConfig()), stored) // a booting node has none
+
+	// Rendering at each tick would cost too much CPU time.
+	state := nodeops.Digest(nodeopstest.Must(machineconfig.Fingerprint(input)), node.Version(), stored, active)
+	if a.verified[machine.Name] == state {
+		return ""
+	}
+
+	desired := nodeopstest.Must(configchange.Parse(nodeopstest.Must(machineconfig.Render(input)).Bytes))
+
+	for _, config := range []string{stored, active} {
+		changes := configchange.Diff(nodeopstest.Must(configchange.Parse([]byte(config))), desired, input.Talos, configchange.Node{})
+		if changes = changes.WithoutTalosCAs().Effective(); len(changes) > 0 {
+			return fmt.Sprint("the config at ", changes.Paths())
+		}
+	}
+
+	a.verified[machine.Name] = state
+
+	return ""
+}
+
+// secretsIn returns the origins of the bundle's secret values that a text contains.
+var secretsIn = sync.OnceValue(func() func(string) []string {
+	texts := invariants.Texts{}
+	Must(texts.AddSecret(&corev1.Secret{Data: map[string][]byte{secrets.BundleKey: nodeopstest.Must(secrets.Encode(Bundle()))}}))
+
+	return texts.Finder()
+})
+
+// checkNoSecret verifies that something that the manager publishes has no value of the secrets bundle.
+func (a *audit) checkNoSecret(place string, content any) {
+	origins := secretsIn()(fmt.Sprint(content))
+	a.Never(len(origins) > 0, "%s has the secret values of %v", place, origins)
+}
+
+// checkWrite searches the annotations of an object, and the data of the ConfigMaps that hold the plan and the lease.
+func (a *audit) checkWrite(object metav1.Object) {
+	a.checkNoSecret("an annotation of "+object.GetName(), object.GetAnnotations())
+
+	if configMap, ok := object.(*corev1.ConfigMap); ok {
+		a.checkNoSecret("ConfigMap "+configMap.Name, configMap.Data)
+	}
+}
