@@ -7,6 +7,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,11 +22,7 @@ import (
 // Bootstrap bootstraps etcd on the first control-plane node, as an administrator does with talosctl.
 func (s *Scenario) Bootstrap(machines []clusterv1.Machine) {
 	s.t.Helper()
-
-	c, err := stage.Talos(s.Ctx, s.Client, s.Key(Cluster), Address(ControlPlanes(machines)[0]))
-	s.Expect(err).NotTo(HaveOccurred())
-	s.Expect(c.Bootstrap(s.Ctx, &machineapi.BootstrapRequest{})).To(Succeed())
-	s.Expect(c.Close()).To(Succeed())
+	s.Talosctl(Address(ControlPlanes(machines)[0]), func(c *talosclient.Client) error { return c.Bootstrap(s.Ctx, &machineapi.BootstrapRequest{}) })
 }
 
 // WriteKubeconfig creates the kubeconfig Secret that Cluster API needs for a cluster without a control-plane provider. It

@@ -3,6 +3,8 @@
 package scenario
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -138,4 +140,24 @@ func Describe(object client.Object) string {
 	}
 
 	return text.String()
+}
+
+// explainFailure logs the state of the control planes and Machines if the test has failed.
+func (s *Scenario) explainFailure() {
+	if !s.t.Failed() {
+		return
+	}
+
+	ctx, controlPlanes, machines := context.WithoutCancel(s.Ctx), &controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{}
+	if err := errors.Join(s.Client.List(ctx, controlPlanes, client.InNamespace(s.Namespace)), s.Client.List(ctx, machines, client.InNamespace(s.Namespace))); err != nil {
+		s.t.Log(err)
+	}
+
+	for _, tcp := range controlPlanes.Items {
+		s.t.Logf("plan: %+v%s", tcp.Status.Plan, Describe(&tcp))
+	}
+
+	for _, machine := range machines.Items {
+		s.t.Logf("Machine %s %v%s", machine.Name, machine.Annotations, Describe(&machine))
+	}
 }

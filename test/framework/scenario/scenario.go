@@ -80,6 +80,7 @@ func (s *Suite) New(t *testing.T) *Scenario {
 		AuditLogs: c.auditLogs, Search: s.search,
 	})
 	t.Cleanup(c.Watch.Stop)
+	t.Cleanup(c.explainFailure)
 
 	return c
 }
@@ -181,9 +182,7 @@ func (s *Scenario) Patch(object client.Object, name string, change func()) {
 // Delete deletes an object, and waits until it is gone.
 func (s *Scenario) Delete(object client.Object, name string) {
 	s.t.Helper()
-	object.SetNamespace(s.Namespace)
-	object.SetName(name)
-	s.Expect(s.Client.Delete(s.Ctx, object)).To(Succeed())
+	s.StartDeletion(object, name)
 	s.Gone(object, name)
 }
 

@@ -22,8 +22,7 @@ import (
 
 // As on Metal3, a machine is provisioned only once its Node exists, and there is no spare host.
 func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	metal := builder.Sim{
 		Fidelity: infrav1.FidelityFull, Hosts: 5,
@@ -74,10 +73,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 }
 
 func TestPendingKubeletCSRIsReported(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
 	name := s.settled(1)[0].Name
 	s.Node(name).SetFaults(talossim.Faults{KubeletCSRPending: true})
 	s.AwaitCondition(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")

@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -29,10 +30,7 @@ import (
 func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	tier.OnlyReal(t)
 
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityLight, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 
 	tcp := s.ControlPlane()
@@ -61,8 +59,7 @@ func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 		s.Expect(managersOf(object)).To(ContainElements("ichor-controlplane", "ichor-controlplane-metadata"))
 	}
 
-	infrastructure := &infrav1.SimMachine{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(machine.Name), infrastructure)).To(Succeed())
+	infrastructure := play.Get(s, machine.Name, &infrav1.SimMachine{})
 	s.Expect(infrastructure.Annotations).To(And(HaveKeyWithValue(clusterv1.TemplateClonedFromNameAnnotation, "cp"),
 		HaveKeyWithValue(clusterv1.TemplateClonedFromGroupKindAnnotation, "SimMachineTemplate.infrastructure.ichor.maesh.dev")))
 
@@ -124,8 +121,7 @@ func (s *scenario) reported() {
 		g.Expect([]any{mirrored.Status, mirrored.Reason, mirrored.Message}).To(Equal([]any{own.Status, own.Reason, own.Message}))
 	}).Should(Succeed())
 
-	kubeconfig := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key("c-kubeconfig"), kubeconfig)).To(Succeed())
+	kubeconfig := play.Get(s, "c-kubeconfig", &corev1.Secret{})
 	s.Expect(kubeconfig.Type).To(Equal(clusterv1.ClusterSecretType))
 	s.Expect(metav1.IsControlledBy(kubeconfig, tcp)).To(BeTrue())
 }
@@ -134,8 +130,7 @@ func (s *scenario) reported() {
 func (s *scenario) templateOwned() {
 	s.t.Helper()
 
-	template := &infrav1.SimMachineTemplate{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key("cp"), template)).To(Succeed())
+	template := play.Get(s, "cp", &infrav1.SimMachineTemplate{})
 	s.Expect(template.OwnerReferences).To(HaveLen(1))
 	s.Expect(template.OwnerReferences[0].Kind).To(Equal("Cluster"))
 	s.Expect(ptr.Deref(template.OwnerReferences[0].Controller, false)).To(BeFalse())

@@ -16,7 +16,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 // deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. It checks that the Machine's etcd member and all other
@@ -64,9 +63,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 func (s *scenario) guard(node string) (release func()) {
 	s.t.Helper()
 
-	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key("c"))
-	s.Expect(err).NotTo(HaveOccurred())
-
+	kubernetes := s.Workload()
 	labels := map[string]string{"app": "guarded"}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "guarded", Labels: labels},

@@ -20,8 +20,7 @@ import (
 // Talos chooses the hostnames, and the platform reports a shared address for every node. The control plane still comes up, replaces the
 // etcd leader's machine, and is deleted.
 func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	machines := infrav1.SimMachineSpec{Platform: infrav1.PlatformMetal, Faults: infrav1.Faults{VirtualAddress: virtual}}
 	s.Create(builder.Cluster(play.Cluster).On(builder.Sim{Fidelity: infrav1.FidelityFull}).ControlPlane(replaced(machines, 3).With(func(tcp *controlplanev1.TalosControlPlane) {
@@ -36,7 +35,6 @@ func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testin
 
 	leader := s.leader(all)
 	s.Delete(&clusterv1.Machine{}, leader)
-	s.Gone(&clusterv1.Machine{}, leader)
 	s.settled(3)
 	s.DeleteCluster()
 }
@@ -59,10 +57,7 @@ func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
 
 	for name, trouble := range troubles {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := newScenario(t)
-			s.Create(clusterOf(infrav1.FidelityInMemory, 3))
+			s := parallel(t, clusterOf(infrav1.FidelityInMemory, 3))
 
 			there := names(s.settled(3))
 			s.faults(there[1], trouble.faults)
@@ -103,10 +98,7 @@ func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
 func TestConflictingClusterConfigsAreReported(t *testing.T) {
 	const conflict = "TalosClusterConfigs a, c both target Cluster c"
 
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
 	machine := s.settled(1)[0].Name
 
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "a"}}

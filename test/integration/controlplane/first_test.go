@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -18,10 +17,7 @@ import (
 // The first machine never boots. Before the cluster is initialized, switching to a working template does not replace that machine. Once the
 // user requests remediation, the machine is replaced and etcd is bootstrapped on the new one.
 func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOn(infrav1.FidelityLight, neverBoots, 1))
+	s := parallel(t, clusterOn(infrav1.FidelityLight, neverBoots, 1))
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.ControlPlaneMachines()).To(HaveLen(1))
 		g.Expect(s.ControlPlane().Status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForMachineReason))
@@ -29,17 +25,14 @@ func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 
 	first := s.ControlPlaneMachines()[0].Name
 
-	s.Create(builder.These{builder.Sim{}.Template("better")})
-	s.change(func(tcp *controlplanev1.TalosControlPlane) {
-		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "better"
-	})
+	s.template("better", infrav1.SimMachineSpec{})
 	s.Steady()
 	s.Expect(names(s.ControlPlaneMachines())).To(ConsistOf(first))
 
 	s.Create(builder.HealthCheck(play.Cluster, "cp"))
 
 	machine := &clusterv1.Machine{}
-	s.Patch(machine, first, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.RemediateMachineAnnotation, "") })
+	s.Annotate(machine, first, clusterv1.RemediateMachineAnnotation, "")
 	s.Gone(machine, first)
 	s.bootstrappedOnce()
 

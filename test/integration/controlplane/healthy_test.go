@@ -21,8 +21,7 @@ import (
 func TestNewClusterIsHealthyInClusterctlDescribe(t *testing.T) {
 	tier.OnlyReal(t)
 
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	s.Step("create the cluster", func() {
 		s.Create(

@@ -9,9 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -65,10 +63,7 @@ func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 //
 // contract: a node that has not joined etcd does not join after its Machine's hook is removed.
 func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	first := s.settled(1)[0].Name
 
 	// Machines of this template do not join until their time is synchronized.
@@ -96,7 +91,6 @@ func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
 		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp"
 	})
 	s.Delete(&clusterv1.Machine{}, coming)
-	s.Gone(&clusterv1.Machine{}, coming)
 	s.Expect(node.CallCount("Shutdown")).To(Equal(1))
 	s.Expect(node.EtcdMemberID()).To(BeZero())
 
@@ -109,12 +103,8 @@ func (s *scenario) goesAlone(name string, member uint64) {
 	s.t.Helper()
 
 	machine := &clusterv1.Machine{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
-
-	before := machine.DeepCopy()
-	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeNodeDrainingAnnotation, "")
-	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
-	s.Expect(s.Client.Patch(s.Ctx, machine, client.MergeFrom(before))).To(Succeed())
+	s.Annotate(machine, name, clusterv1.ExcludeNodeDrainingAnnotation, "")
+	s.Annotate(machine, name, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
 	s.Expect(s.Client.Delete(s.Ctx, machine)).To(Succeed())
 
 	first := s.Node(s.first())

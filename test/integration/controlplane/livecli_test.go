@@ -18,9 +18,7 @@ import (
 func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) {
 	tier.OnlyReal(t)
 
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.Create(builder.Patch("c", "maps", builder.Sysctl("vm.max_map_count", "262144")), clusterOf(infrav1.FidelityLight, 1), builder.Workers("c", "workers", 0))
 	s.comesUp()
 

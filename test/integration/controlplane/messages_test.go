@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -128,8 +129,7 @@ func (s *scenario) allMessages(plan bool) string {
 
 // anonymizer replaces names, addresses and member IDs with stable ones.
 func (s *scenario) anonymizer() *strings.Replacer {
-	cluster := &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
+	cluster := play.Get(s, "c", &clusterv1.Cluster{})
 
 	first, pairs := s.first(), []string{cluster.Spec.ControlPlaneEndpoint.String(), "ENDPOINT"}
 

@@ -111,7 +111,7 @@ func (s *scenario) moveOncePaused(target *stage.Stage) {
 	s.t.Helper()
 
 	infrastructure := &infrav1.SimCluster{}
-	s.Patch(infrastructure, "c", func() { metav1.SetMetaDataAnnotation(&infrastructure.ObjectMeta, clusterctlv1.BlockMoveAnnotation, "") })
+	s.Annotate(infrastructure, "c", clusterctlv1.BlockMoveAnnotation, "")
 
 	ended := s.startMove(target)
 

@@ -7,19 +7,18 @@ import (
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // The control plane reports a powered-off machine and an etcd alarm, recovers from each, and can then scale down.
 func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	cp := &controlplanev1.TalosControlPlane{}
 
@@ -49,11 +48,11 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 		s.Plans(controlplanev1.PlanMachineUnhealthyReason, "NOSPACE")
 	})
 	s.Step("disarm the alarm", func() {
-		c, err := stage.Talos(s.Ctx, s.Client, s.Key(play.Cluster), s.Node(machines[0]).Address())
-		s.Expect(err).NotTo(HaveOccurred())
-		_, err = c.EtcdAlarmDisarm(s.Ctx)
-		s.Expect(err).NotTo(HaveOccurred())
-		s.Expect(c.Close()).To(Succeed())
+		s.Talosctl(s.Node(machines[0]).Address(), func(c *talosclient.Client) error {
+			_, err := c.EtcdAlarmDisarm(s.Ctx)
+
+			return err
+		})
 		s.Settled(3)
 	})
 	s.Step("scale down", func() {

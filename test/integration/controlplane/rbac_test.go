@@ -31,9 +31,7 @@ const refuse = "test.ichor.maesh.dev/no-machines"
 func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	tier.OnlyReal(t)
 
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.refuseMachines(true)
 	// Set the config contract, so that the webhook uses its permission to read TalosConfigPatches when the control plane is created.
 	tcp := replaced(infrav1.SimMachineSpec{}, 1).With(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.TalosConfigSpec.ConfigContract = "v1.14" })
@@ -144,8 +142,7 @@ func (s *scenario) refuseMachines(on bool) {
 func (s *scenario) acceptOwnAuthority() {
 	s.t.Helper()
 
-	authority := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(secret.Name("c", secret.ClusterCA)), authority)).To(Succeed())
+	authority := play.Get(s, secret.Name("c", secret.ClusterCA), &corev1.Secret{})
 	s.Expect(s.Client.Create(s.Ctx, &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "accepted"},
 		Data:       map[string][]byte{"talos.crt": authority.Data[secret.TLSCrtDataName]},

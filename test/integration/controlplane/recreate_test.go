@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -19,16 +18,14 @@ import (
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	cluster := clusterOf(infrav1.FidelityInMemory, 1)
 	s.Create(cluster)
 
 	first := s.settled(1)[0].Name
 	tcp := s.ControlPlane()
-	s.Expect(s.Client.Delete(s.Ctx, tcp)).To(Succeed())
-	s.Eventually(func() bool { return apierrors.IsNotFound(s.Client.Get(s.Ctx, s.Key("cp"), tcp)) }).Should(BeTrue())
+	s.Delete(tcp, "cp")
 	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
 	s.Watch.Pause(invariants.Bootstrap) // never resumed: a second bootstrap is expected
@@ -41,9 +38,7 @@ func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) 
 	s.Steady()
 	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
-	s.change(func(tcp *controlplanev1.TalosControlPlane) {
-		metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.EtcdLostAnnotation, first)
-	})
+	s.Annotate(again, "cp", controlplanev1.EtcdLostAnnotation, first)
 
 	s.Expect(s.Settled(1)[0].Name).NotTo(Equal(first))
 	s.Expect(s.Bootstraps()).To(Equal(2), "number of etcd clusters created")

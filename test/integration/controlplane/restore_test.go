@@ -12,14 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -29,23 +27,17 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 
 	const slowHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/slow"
 
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 3))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 
 	old, file := names(s.settled(3)), filepath.Join(t.TempDir(), "snapshot")
 	etcd := func(exit int, args ...string) string {
-		streams, _, out, messages := genericiooptions.NewTestIOStreams()
-		args = slices.Concat([]string{"clusterctl-ichor", "etcd"}, args, []string{file, "--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})
-		s.Expect(cli.Main(args, "test", streams)).To(Equal(exit), "%s%s", out, messages)
+		output, got := s.Ichor(slices.Concat([]string{"etcd"}, args, []string{file})...)
+		s.Expect(got).To(Equal(exit), "%s", output)
 
-		return out.String() + messages.String()
+		return output
 	}
 
-	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key("c"))
-	s.Expect(err).NotTo(HaveOccurred())
-
+	kubernetes := s.Workload()
 	before := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "before"}}
 	after := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "after"}}
 

@@ -48,8 +48,7 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newScenario(t)
-			t.Parallel()
+			s := parallel(t)
 
 			control := replaced(infrav1.SimMachineSpec{}, 3).With(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Version = earlier })
 			s.Create(builder.Cluster("c").On(builder.Sim{Fidelity: test.fidelity}).ControlPlane(control))

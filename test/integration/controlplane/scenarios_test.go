@@ -23,10 +23,7 @@ import (
 //
 // contract: status that a move loses is rebuilt, and the kubeconfig is repaired.
 func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	first := s.settled(1)
 	s.quiet()
 
@@ -47,10 +44,7 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 //
 // contract: a user's deletion waits at the hook until the member has left; an unhealthy machine is remediated.
 func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 3))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 
 	all := s.settled(3)
 	leader := s.leader(all)
@@ -75,10 +69,7 @@ func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 
 // The rollouts are triggered by a new Kubernetes version and then by a new infrastructure template.
 func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 3))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 	before := names(s.settled(3))
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Version = "v1.36.2" })
@@ -106,10 +97,7 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
 	tier.OnlyReal(t)
 
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	s.settled(1)
 
 	for _, n := range []int32{3, 5, 3, 1} {
@@ -125,10 +113,7 @@ func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
 //
 // contract: metadata, timeouts, taints and readiness gates are added to and removed from machines in place.
 func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityLight, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
@@ -195,8 +180,7 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newScenario(t)
-			t.Parallel()
+			s := parallel(t)
 
 			cluster, reason := clusterOn(infrav1.FidelityLight, test.machines, 1), controlplanev1.PlanWaitingForMachineReason
 			if test.noTemplate {
@@ -234,10 +218,7 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 
 // contract: nothing is done while the Cluster is paused.
 func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityLight, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 
 	cluster := &clusterv1.Cluster{}
@@ -271,10 +252,7 @@ func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
 //
 // contract: etcd is bootstrapped once, even if the response is lost.
 func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityLight, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.Eventually(func(g Gomega) { g.Expect(s.ControlPlaneMachines()).To(HaveLen(1)) }).Should(Succeed())
 
 	name := s.ControlPlaneMachines()[0].Name

@@ -19,10 +19,7 @@ import (
 // before its etcd member leaves. The test then switches to rolling updates with spec.rollout.after in the future, which replaces the
 // Machine again.
 func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityFull, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	first := s.settled(1)[0].Name
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
@@ -57,10 +54,7 @@ func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 
 // After its Cluster was force-deleted, the control plane's deletion proceeds as far as Cluster API allows.
 func TestMissingClusterIsReportedDuringDeletion(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityLight, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 
 	lost := s.tearOutCluster()

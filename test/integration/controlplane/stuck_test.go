@@ -241,8 +241,7 @@ func (s *scenario) initialized() {
 func (s *scenario) link(name string) {
 	s.t.Helper()
 
-	machine := &clusterv1.Machine{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(name), machine)).To(Succeed())
+	machine := play.Get(s, name, &clusterv1.Machine{})
 
 	before := machine.DeepCopy()
 	machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: name}
@@ -265,7 +264,5 @@ func (s *scenario) hasVote(name string) {
 // goes starts deleting the cluster, without waiting.
 func (s *scenario) goes() {
 	s.t.Helper()
-
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "c"}}
-	s.Expect(s.Client.Delete(s.Ctx, cluster)).To(Succeed())
+	s.StartDeletion(&clusterv1.Cluster{}, play.Cluster)
 }

@@ -74,8 +74,7 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			s := newScenario(t)
-			t.Parallel()
+			s := parallel(t)
 
 			variables := maps.Clone(templateVariables[filepath.Base(file)])
 			if _, asked := variables[endpointHost]; asked {
@@ -148,9 +147,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 
 // The test sets the ClusterClass variables for the install disk, config contract, hostname, patches and rollout strategy.
 func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.class("Light", nil)
 	s.Create(builder.PoolPatch("control-planes", builder.Sysctl("vm.max_map_count", "262144")))
 
@@ -329,8 +326,5 @@ func (s *scenario) comesUp() {
 func (s *scenario) configOf(machine string) string {
 	s.t.Helper()
 
-	secret := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(machine), secret)).To(Succeed())
-
-	return string(secret.Data["value"])
+	return string(play.Get(s, machine, &corev1.Secret{}).Data["value"])
 }

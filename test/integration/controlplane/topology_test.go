@@ -42,9 +42,7 @@ var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
 func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.class("Light", nil)
 	s.Create(ofClass(ladder[0], "v1.14.0"))
 	s.awaitControlPlane()
@@ -56,8 +54,7 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 	s.Expect(tcp.Spec.Rollout.Strategy.Type).To(Equal(controlplanev1.RollingUpdateRollout), "a variable of the class")
 	s.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceMachineName), "the template in the class")
 
-	machine := &infrav1.SimMachine{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(s.ControlPlaneMachines()[0].Name), machine)).To(Succeed())
+	machine := play.Get(s, s.ControlPlaneMachines()[0].Name, &infrav1.SimMachine{})
 	s.Expect(machine.Spec.Image).To(HaveSuffix(":v1.14.0"), "the Talos that the topology says")
 
 	s.untouched()
@@ -82,9 +79,7 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 //
 // contract: a chained upgrade passes through each version, and status.versions signals when the next version and the workers can proceed.
 func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.class("Full", func(class *clusterv1.ClusterClass) { class.Spec.KubernetesVersions = ladder })
 	s.Create(ofClass(ladder[0], "v1.14.1"))
 	s.awaitControlPlane()
@@ -169,8 +164,7 @@ func (s *scenario) changeClass(change func(*clusterv1.ClusterClass)) {
 func (s *scenario) topology(change func(*clusterv1.Topology)) error {
 	s.t.Helper()
 
-	cluster := &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
+	cluster := play.Get(s, "c", &clusterv1.Cluster{})
 	before := cluster.DeepCopy()
 	change(&cluster.Spec.Topology)
 

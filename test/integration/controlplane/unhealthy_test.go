@@ -35,10 +35,7 @@ const guestService = "ext-qemu-guest-agent is waiting"
 //
 // contract: a cluster without a network plugin gets all of its machines.
 func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Faults: infrav1.Faults{NodeNotReady: true}}, 1))
+	s := parallel(t, clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Faults: infrav1.Faults{NodeNotReady: true}}, 1))
 	s.upToDate(1)
 	s.change(replicas(3))
 
@@ -64,10 +61,7 @@ func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
 //
 // contract: a Talos problem stops a rollout at its first machine, but does not block the correction.
 func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Image: guestImage}, 3))
+	s := parallel(t, clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Image: guestImage}, 3))
 
 	old := names(s.settled(3))
 	for _, name := range old {
@@ -96,10 +90,7 @@ func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 // While one of three Nodes is not ready, a scale-up creates no machine. After a template change, the unready Node's machine is replaced
 // before the others.
 func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityInMemory, 3))
+	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 3))
 
 	old := names(s.settled(3))
 	s.faults(old[1], infrav1.Faults{NodeNotReady: true})
@@ -123,10 +114,7 @@ func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 // The only machine never finishes booting, and the user deletes it. A replacement is created before the old machine leaves etcd, although
 // Talos is unhealthy on both.
 func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Image: guestImage, Faults: infrav1.Faults{ServiceWaits: "qemu-guest-agent"}}, 1))
+	s := parallel(t, clusterOn(infrav1.FidelityInMemory, infrav1.SimMachineSpec{Image: guestImage, Faults: infrav1.Faults{ServiceWaits: "qemu-guest-agent"}}, 1))
 	s.Plans(controlplanev1.PlanMachineUnhealthyReason, "TalosHealthy", guestService)
 
 	first := s.ControlPlaneMachines()[0].Name
@@ -215,10 +203,7 @@ func (s *scenario) held(all []string) {
 
 // The Machine's conditions stay unchanged for the grace period, but status.plan reports the outage at once.
 func TestPlanReportsAPoweredOffMachineImmediately(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
 	name := s.settled(1)[0].Name
 
 	s.Watch.Pause(invariants.Quorum)

@@ -32,8 +32,7 @@ func mapCountPatch() *builder.PatchBuilder {
 // contract: the objects that Cluster API clones from a template yield bootstrap data, and are deleted with their Machines.
 // contract: a TalosConfig's Ready condition becomes its Machine's BootstrapConfigReady.
 func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
+	s := parallel(t)
 
 	// Pause the invariant that limits disrupted Machines, because Cluster API deletes several workers at once.
 	s.Watch.Pause(invariants.Disturbances)
@@ -83,9 +82,7 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 // contract: a MachinePool has one TalosConfig for all instances, with its template's version, and Cluster API passes on its data.
 // contract: a MachinePool's Secret is updated in place when an input changes, so new instances boot with the current inputs.
 func TestMachinePoolBootsFromOneConfig(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.Watch.Pause(invariants.Disturbances)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 
@@ -121,9 +118,7 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 // contract: a TalosConfigTemplate works in a ClusterClass: the topology controller's dry runs are accepted, and only a change creates a new
 // template.
 func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
-	s := newScenario(t)
-	t.Parallel()
-
+	s := parallel(t)
 	s.class("InMemory", nil)
 	s.Create(ofClass(builder.KubernetesVersion, builder.TalosVersion), mapCountPatch())
 	s.awaitControlPlane()
@@ -208,8 +203,7 @@ func (s *scenario) dataSecrets(g Gomega) map[string]string {
 func (s *scenario) machineToken() string {
 	s.t.Helper()
 
-	secret := &corev1.Secret{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(secrets.BundleName("c")), secret)).To(Succeed())
+	secret := play.Get(s, secrets.BundleName("c"), &corev1.Secret{})
 
 	bundle, _, err := secrets.FromSecret(secret, nil)
 	s.Expect(err).NotTo(HaveOccurred())

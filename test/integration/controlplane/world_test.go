@@ -3,7 +3,6 @@
 package controlplane_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -34,11 +33,16 @@ func newScenario(t *testing.T) *scenario {
 	s := &scenario{Scenario: suite.New(t), t: t}
 	s.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 
-	t.Cleanup(func() {
-		if t.Failed() {
-			s.explain()
-		}
-	})
+	return s
+}
+
+// parallel starts a scenario with the objects of builders, and marks the test as parallel.
+func parallel(t *testing.T, builders ...builder.Builder) *scenario {
+	t.Helper()
+
+	s := newScenario(t)
+	t.Parallel()
+	s.Create(builders...)
 
 	return s
 }
@@ -137,23 +141,6 @@ func (s *scenario) tearOutCluster() *clusterv1.Cluster {
 	}).Should(BeTrue())
 
 	return cluster
-}
-
-// explain prints the state of everything, after a failure.
-func (s *scenario) explain() {
-	ctx := context.WithoutCancel(s.Ctx)
-
-	tcp := &controlplanev1.TalosControlPlane{}
-	if err := s.Client.Get(ctx, s.Key("cp"), tcp); err == nil {
-		s.t.Logf("plan: %+v%s", tcp.Status.Plan, play.Describe(tcp))
-	}
-
-	list := &clusterv1.MachineList{}
-	if err := s.Client.List(ctx, list, client.InNamespace(s.Namespace)); err == nil {
-		for i := range list.Items {
-			s.t.Logf("Machine %s %v%s", list.Items[i].Name, list.Items[i].Annotations, play.Describe(&list.Items[i]))
-		}
-	}
 }
 
 // clusterOf returns a Cluster with machines of the given fidelity and a TalosControlPlane that rolls out changes by replacement.

@@ -12,7 +12,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -46,12 +45,12 @@ func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 			client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":`+served+`}]`))))
 	}
 
-	e.stallRebuilds(true)
+	e.longhorn.StallRebuilds(true)
 
 	e.Step("unreadable Longhorn blocks", func() {
 		serveEngines("false")
 		e.storageStatus("StorageSafe", "Unknown LonghornUnreadable")
-		e.startDeletion("w1")
+		e.StartDeletion(&clusterv1.Machine{}, "w1")
 		e.evacuation("w1", "Unknown StorageUnknown: Cannot read Longhorn.*Engine.longhorn.io")
 		e.untouched("w1")
 		serveEngines("true")
@@ -59,7 +58,7 @@ func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 	})
 
 	e.Step("a second deletion queues", func() {
-		e.startDeletion("w2")
+		e.StartDeletion(&clusterv1.Machine{}, "w2")
 		e.evacuation("w2", "False WaitingForDisruptionLease: .*held by w1 .position 1")
 		e.untouched("w2")
 	})
@@ -78,7 +77,7 @@ func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 		})
 		e.condition(machine, "w2", "Deleting", "True WaitingForPreTerminateHook")
 		e.must(e.longhorn.SetSetting(e.Ctx, model.SettingConcurrentRebuildPerNode, "5"))
-		e.stallRebuilds(false)
+		e.longhorn.StallRebuilds(false)
 		e.gone("w1", "w2")
 	})
 
@@ -94,7 +93,7 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	}
 
 	e.must(e.StopControlPlane())
-	e.startDeletion("w1")
+	e.StartDeletion(&clusterv1.Machine{}, "w1")
 
 	// Each manager is killed at its first write to the disruption lease or to the Machine: in turns before the write and before its reply.
 	var kills atomic.Int32
@@ -132,7 +131,7 @@ func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T)
 	cp, w := e.joined(4)
 	e.installLonghorn(true, w...)
 	e.must(e.longhorn.Create(e.Ctx, volume("data", "w1", "w2").AttachedTo(cp[0])))
-	e.stallRebuilds(true)
+	e.longhorn.StallRebuilds(true)
 
 	// The upgrade of w2 holds the disruption lease until its replica is rebuilt.
 	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
@@ -144,11 +143,11 @@ func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T)
 	})
 	e.Eventually(e.lease).Should(HaveKey("w2"))
 
-	e.startDeletion("w1")
+	e.StartDeletion(&clusterv1.Machine{}, "w1")
 	e.evacuation("w1", "False WaitingForDisruptionLease: .*held by w2")
 	e.untouched("w1")
 
-	e.stallRebuilds(false)
+	e.longhorn.StallRebuilds(false)
 	e.Eventually(func() error {
 		e.Expect(len(e.lease())).To(BeNumerically("<=", 1))
 		_, err := e.machine("w1")
@@ -176,15 +175,16 @@ func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testin
 
 	e.Step("uninstall-hooks releases Machines without a manager", func() {
 		uninstall := func(flags ...string) int {
-			return cli.Main(append([]string{"clusterctl-ichor", "uninstall-hooks", "--kubeconfig", e.KubeconfigPath(), "-n", e.Namespace}, flags...),
-				"test", genericiooptions.NewTestIOStreamsDiscard())
+			_, exit := e.Ichor(append([]string{"uninstall-hooks"}, flags...)...)
+
+			return exit
 		}
 
 		e.must(e.StopControlPlane())
 		e.Expect([]int{uninstall("--dry-run"), uninstall("--cluster", "other")}).To(HaveEach(cli.ExitFine))
 		e.Expect(e.machine("w3")).To(hooked)
 
-		e.startDeletion("w2")
+		e.StartDeletion(&clusterv1.Machine{}, "w2")
 		e.Expect(uninstall()).To(Equal(cli.ExitFindings))
 		e.Expect(e.machine("w2")).To(hooked)
 		e.Expect(uninstall("--include-deleting")).To(Equal(cli.ExitFine))

@@ -3,7 +3,6 @@
 package evacuation_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -12,8 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -42,22 +39,12 @@ func TestMain(m *testing.M) {
 type env struct {
 	*scenario.Scenario
 
-	longhorn *longhornsim.Sim
+	longhorn *scenario.Longhorn
 }
 
 func newEnv(t *testing.T) *env {
 	e := &env{Scenario: suite.New(t)}
 	e.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
-
-	t.Cleanup(func() {
-		machines := &clusterv1.MachineList{}
-		if t.Failed() && e.Client.List(context.Background(), machines, client.InNamespace(e.Namespace)) == nil {
-			for _, m := range machines.Items {
-				t.Logf("Machine %s: %s; %s", m.Name, conditions.GetMessage(&m, clusterv1.MachineDeletingCondition),
-					conditions.GetMessage(&m, controlplanev1.MachineStorageEvacuatedCondition))
-			}
-		}
-	})
 
 	return e
 }
@@ -115,47 +102,23 @@ func (e *env) joined(count int) (controlPlanes, workers []string) {
 // installLonghorn starts the simulated Longhorn and waits until each of the nodes has a Longhorn disk. If labeled is true, Longhorn creates
 // disks only on the nodes that a TalosStorage has labeled.
 func (e *env) installLonghorn(labeled bool, nodes ...string) {
-	config, err := stage.KubernetesConfig(e.Ctx, e.Client, e.Key(cluster))
-	e.must(err)
-
-	options := longhornsim.Options{Config: config, Machines: e.World(), Pace: model.Pace{RebuildBytes: 1 << 30}}
+	var settings map[string]string
 	if labeled {
-		options.Settings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+		settings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
 	}
 
-	// Retry, because the endpoint of a cluster that has just started can still drop connections.
-	e.Eventually(func() (err error) {
-		e.longhorn, err = longhornsim.Start(e.Ctx, options)
-
-		return err
-	}).Should(Succeed())
+	e.longhorn = e.StartLonghorn(settings, nodes...)
 
 	for _, name := range nodes {
-		e.Eventually(e.longhornNode).WithArguments(name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
 		e.Eventually(e.machine).WithArguments(name).Should(HaveField("Annotations", And(
 			HaveKey(controlplanev1.StoragePreDrainHookAnnotation), HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))))
 	}
-}
-
-func (e *env) longhornNode(name string) (*lh.Node, error) {
-	node := &lh.Node{}
-
-	return node, e.longhorn.Client().Get(e.Ctx, client.ObjectKey{Namespace: e.longhorn.Namespace(), Name: name}, node)
 }
 
 func (e *env) machine(name string) (*clusterv1.Machine, error) {
 	machine := &clusterv1.Machine{}
 
 	return machine, e.Client.Get(e.Ctx, e.Key(name), machine)
-}
-
-func (e *env) annotate(name, key, value string) {
-	machine := &clusterv1.Machine{}
-	e.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, key, value) })
-}
-
-func (e *env) startDeletion(name string) {
-	e.must(e.Client.Delete(e.Ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, Name: name}}))
 }
 
 func (e *env) gone(names ...string) {
@@ -191,12 +154,8 @@ func (e *env) lease() map[string]disruption.Entry {
 // untouched checks that Ichor holds no disruption lease for the node and has not modified its Longhorn node.
 func (e *env) untouched(name string) {
 	e.Eventually(e.lease).ShouldNot(HaveKey(name))
-	e.Expect(e.longhornNode(name)).To(And(
+	e.Expect(e.longhorn.Node(name)).To(And(
 		HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false), HaveField("Annotations", BeEmpty())))
-}
-
-func (e *env) stallRebuilds(stall bool) {
-	e.must(e.longhorn.SetFaults(e.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall }))
 }
 
 func (e *env) deleteVolume(name string) {

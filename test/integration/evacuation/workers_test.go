@@ -57,7 +57,7 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	e.Step("an infeasible evacuation changes nothing", func() {
 		md := &clusterv1.MachineDeployment{}
 
-		e.annotate(w[0], clusterv1.DeleteMachineAnnotation, "")
+		e.Annotate(&clusterv1.Machine{}, w[0], clusterv1.DeleteMachineAnnotation, "")
 		e.Patch(md, "md", func() { md.Spec.Replicas = new(int32(3)) })
 		e.evacuation(w[0], "False EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
 		e.untouched(w[0])
@@ -70,7 +70,7 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 		e.deleteVolume("local")
 		e.gone(w[0])
 		e.Eventually(func() error {
-			_, err := e.longhornNode(w[0])
+			_, err := e.longhorn.Node(w[0])
 
 			return err
 		}).Should(MatchError(ContainSubstring("not found")))
@@ -152,7 +152,7 @@ func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 	e.Create(check)
 
 	e.Step("a reachable node is evacuated", func() {
-		e.annotate(w[0], clusterv1.RemediateMachineAnnotation, "")
+		e.Annotate(&clusterv1.Machine{}, w[0], clusterv1.RemediateMachineAnnotation, "")
 		e.gone(w[0])
 		e.joined(5)
 	})
@@ -165,9 +165,9 @@ func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 		e.Power(w[1], "Off")
 		e.must(e.longhorn.SetReady(e.Ctx, w[1], corev1.ConditionUnknown))
 		e.evacuation(w[1], "False EvacuationBlocked: 1 volume blocks .*claim default/lost-cache .*accept-data-loss")
-		e.annotate(w[1], bootstrapv1.AcceptDataLossAnnotation, "lost-cache")
+		e.Annotate(&clusterv1.Machine{}, w[1], bootstrapv1.AcceptDataLossAnnotation, "lost-cache")
 		e.gone(w[1])
-		e.Expect(e.longhornNode(w[1])).To(HaveField("Spec.AllowScheduling", false))
+		e.Expect(e.longhorn.Node(w[1])).To(HaveField("Spec.AllowScheduling", false))
 	})
 
 	e.finish()
@@ -194,7 +194,7 @@ func TestNodeDrainedBeforeDeletionIsEvacuated(t *testing.T) {
 		e.Eventually(func() error { return e.longhorn.Client().Get(e.Ctx, key, &corev1.Pod{}) }).ShouldNot(Succeed())
 	}
 
-	e.startDeletion("w2")
+	e.StartDeletion(&clusterv1.Machine{}, "w2")
 	e.evacuation("w2", "False EvacuationBlocked: .*claim default/single .*uncordon node w2")
 	e.Delete(&clusterv1.Machine{}, "w1")
 	e.must(e.longhorn.Cordon(e.Ctx, "w2", false))

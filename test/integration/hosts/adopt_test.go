@@ -320,10 +320,9 @@ func (r *running) manageItself() {
 }
 
 func (r *running) removesAdoptedWorker() {
-	longhorn := r.startLonghorn(nil)
+	longhorn := r.StartLonghorn(nil, firstWorker, secondWorker)
 	defer func() { r.Expect(longhorn.Stop()).To(Succeed()) }()
 
-	r.awaitLonghornDisks(longhorn)
 	r.Expect(longhorn.Create(r.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(firstWorker))).To(Succeed())
 	r.Eventually(func(g Gomega) {
 		machine := &clusterv1.Machine{}

@@ -92,51 +92,13 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	l.Step("move into itself", l.movesIntoItself)
 }
 
-func (l *lab) workload() client.Client {
-	workload, err := stage.Kubernetes(l.Ctx, l.Client, l.Key(cluster))
-	l.Expect(err).NotTo(HaveOccurred())
-
-	return workload
-}
-
-func (l *lab) startLonghorn(settings map[string]string) (longhorn *longhornsim.Sim) {
-	config, err := stage.KubernetesConfig(l.Ctx, l.Client, l.Key(cluster))
-	l.Expect(err).NotTo(HaveOccurred())
-
-	l.Eventually(func() (err error) {
-		longhorn, err = longhornsim.Start(l.Ctx, longhornsim.Options{
-			Config: config, Machines: l.World(), Pace: model.Pace{RebuildBytes: 1 << 30},
-			Settings: settings,
-		})
-
-		return err
-	}).Should(Succeed())
-
-	return longhorn
-}
-
-func (l *lab) awaitLonghornDisks(longhorn *longhornsim.Sim) {
-	for _, name := range []string{firstWorker, secondWorker} {
-		l.Eventually(func(g Gomega) {
-			state, err := longhorn.State(l.Ctx)
-			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(state.Nodes).To(HaveKeyWithValue(name, HaveField("Status.DiskStatus", HaveLen(1))))
-		}).Should(Succeed())
-	}
-}
-
 func (l *lab) removesAndReusesLonghornWorker() {
-	longhorn, worker := l.startLonghorn(map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}), l.nodes[firstWorker]
+	longhorn, worker := l.StartLonghorn(map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}, firstWorker, secondWorker), l.nodes[firstWorker]
 	defer func() { l.Expect(longhorn.Stop()).To(Succeed()) }()
 
-	stallRebuilds := func(stall bool) {
-		l.Expect(longhorn.SetFaults(l.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
-	}
-
 	l.Step("the reset of a Longhorn worker waits for its evacuation", func() {
-		l.awaitLonghornDisks(longhorn)
 		l.Expect(longhorn.Create(l.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(firstWorker))).To(Succeed())
-		stallRebuilds(true)
+		longhorn.StallRebuilds(true)
 
 		object := &bootstrapv1.TalosStorage{}
 		l.Patch(object, firstWorker, func() { object.Spec.Delete.Strategy = bootstrapv1.StorageStrategyEvict })
@@ -145,7 +107,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 		l.AwaitCondition(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, metav1.ConditionFalse)
 		l.Consistently(worker.CallCount, scenario.Quiet).WithArguments("Reset").Should(BeZero())
 
-		stallRebuilds(false)
+		longhorn.StallRebuilds(false)
 		l.HostIs(firstWorker, available, infrastructurev1.AvailableReason)
 		l.UpToDate(4)
 
@@ -167,7 +129,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 }
 
 func (l *lab) relinksNode() {
-	workload, node := l.workload(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: secondWorker}}
+	workload, node := l.Workload(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: secondWorker}}
 
 	l.Expect(workload.Delete(l.Ctx, node)).To(Succeed())
 	l.Expect(l.nodes[secondWorker].Crash(l.Ctx)).To(Succeed())
@@ -308,7 +270,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 		for name := range l.nodes {
 			l.Eventually(func() (map[string]string, error) {
 				node := &corev1.Node{}
-				err := l.workload().Get(l.Ctx, client.ObjectKey{Name: name}, node)
+				err := l.Workload().Get(l.Ctx, client.ObjectKey{Name: name}, node)
 
 				return node.Labels, err
 			}).Should(HaveKey("extensions.talos.dev/iscsi-tools"))

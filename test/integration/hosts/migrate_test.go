@@ -147,8 +147,7 @@ func (o *old) undisturbed() {
 	o.Expect(o.machineUIDs()).To(Equal(o.machines))
 
 	for name := range o.machines {
-		machine := &clusterv1.Machine{}
-		o.Expect(o.Client.Get(o.Ctx, o.Key(name), machine)).To(Succeed())
+		machine := scenario.Get(o, name, &clusterv1.Machine{})
 
 		node := o.Node(machine.Spec.InfrastructureRef.Name)
 		o.Expect(node.Boots()).To(Equal(1))

@@ -69,7 +69,7 @@ type sequence struct {
 	*rand.Rand
 
 	managers []*scenario.Victim
-	longhorn *longhornsim.Sim
+	longhorn *scenario.Longhorn
 
 	controlPlanes, workers int
 	talos                  string
@@ -174,9 +174,8 @@ func (s *sequence) createCluster() {
 	})
 
 	if withLonghorn {
-		s.longhorn = s.startLonghorn(nil)
+		s.longhorn = s.StartLonghorn(nil, firstWorker, secondWorker)
 		s.T.Cleanup(func() { _ = s.longhorn.Stop() })
-		s.awaitLonghornDisks(s.longhorn)
 		s.Expect(s.longhorn.Create(s.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(firstWorker, secondWorker))).To(Succeed())
 	}
 }
@@ -257,7 +256,7 @@ func (s *sequence) verify() {
 	s.Steady()
 
 	nodes := &corev1.NodeList{}
-	s.Expect(s.workload().List(s.Ctx, nodes)).To(Succeed())
+	s.Expect(s.Workload().List(s.Ctx, nodes)).To(Succeed())
 	s.Expect(nodes.Items).To(HaveLen(s.controlPlanes + s.workers))
 	s.Expect(nodes.Items).To(HaveEach(HaveField("Spec.Unschedulable", false)))
 

@@ -132,8 +132,7 @@ func bareCluster() *builder.ClusterBuilder {
 // keepHostsPoweredOn lets the hosts outlive a bareCluster, as real hosts do. Deleting a SimCluster powers off all machines on its network,
 // unless it is marked as moved.
 func (l *lab) keepHostsPoweredOn() {
-	network := &infrav1.SimCluster{}
-	l.Patch(network, cluster, func() { metav1.SetMetaDataAnnotation(&network.ObjectMeta, clusterctlv1.DeleteForMoveAnnotation, "") })
+	l.Annotate(&infrav1.SimCluster{}, cluster, clusterctlv1.DeleteForMoveAnnotation, "")
 }
 
 func machineOn(hosts builder.Hosts, name string) *builder.MachineBuilder {
@@ -154,7 +153,7 @@ func (l *lab) scaleWorkers(replicas int32) {
 func (l *lab) removeWorker(host string, replicas int32) string {
 	name, machine := l.MachineOn(host), &clusterv1.Machine{}
 
-	l.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.DeleteMachineAnnotation, "") })
+	l.Annotate(machine, name, clusterv1.DeleteMachineAnnotation, "")
 	l.scaleWorkers(replicas)
 
 	return name

@@ -32,15 +32,11 @@ import (
 )
 
 func (c *cluster) requestCARotation() {
-	tcp := c.ControlPlane()
-	c.Patch(tcp, tcp.Name, func() { metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.RotateTalosCAAnnotation, "first") })
+	c.Annotate(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.RotateTalosCAAnnotation, "first")
 }
 
 func (c *cluster) bundleSecret() *corev1.Secret {
-	secret := &corev1.Secret{}
-	c.Expect(c.Client.Get(c.Ctx, c.Key(secrets.BundleName(scenario.Cluster)), secret)).To(Succeed())
-
-	return secret
+	return scenario.Get(c, secrets.BundleName(scenario.Cluster), &corev1.Secret{})
 }
 
 func (c *cluster) caPhase() secrets.CAPhase {

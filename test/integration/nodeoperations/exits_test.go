@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -42,9 +41,7 @@ func TestWorkerThatIsLostDuringAnUpgradePathCanBeReplaced(t *testing.T) {
 	})
 
 	c.Step("deleting the Machine is not enough", func() {
-		c.edit(lost, func(meta *metav1.ObjectMeta) {
-			metav1.SetMetaDataAnnotation(meta, clusterv1.ExcludeNodeDrainingAnnotation, "")
-		})
+		c.Annotate(&clusterv1.Machine{}, lost, clusterv1.ExcludeNodeDrainingAnnotation, "")
 		c.Delete(&clusterv1.Machine{}, lost)
 		c.eventually(func(g Gomega) {
 			sets := &clusterv1.MachineSetList{}

@@ -109,10 +109,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 }
 
 func (c *cluster) endpointHost() string {
-	object := &clusterv1.Cluster{}
-	c.Expect(c.Client.Get(c.Ctx, c.Key(scenario.Cluster), object)).To(Succeed())
-
-	return object.Spec.ControlPlaneEndpoint.Host
+	return scenario.Get(c, scenario.Cluster, &clusterv1.Cluster{}).Spec.ControlPlaneEndpoint.Host
 }
 
 func (c *cluster) configs() map[string][]byte {
@@ -154,8 +151,7 @@ func (c *cluster) provoke(patch harmfulPatch) {
 	c.reports(controlplanev1.ConfigInvalidReason, patch.rule)
 	c.Expect(c.changes()).To(BeEmpty())
 
-	object := &bootstrapv1.TalosConfigPatch{}
-	c.Patch(object, patch.name, func() { metav1.SetMetaDataAnnotation(&object.ObjectMeta, bootstrapv1.AllowAnnotation, patch.rule) })
+	c.Annotate(&bootstrapv1.TalosConfigPatch{}, patch.name, bootstrapv1.AllowAnnotation, patch.rule)
 }
 
 // takenBack waits until the failure is reported and all nodes serve with their previous config. Only then does it delete the patch.

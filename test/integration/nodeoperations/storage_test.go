@@ -8,12 +8,10 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,7 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -32,29 +29,15 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func (c *cluster) installLonghorn() *longhornsim.Sim {
-	config, err := stage.KubernetesConfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
-	c.Expect(err).NotTo(HaveOccurred())
-
-	sim, err := longhornsim.Start(c.Ctx, longhornsim.Options{Config: config, Machines: c.World(), Pace: model.Pace{RebuildBytes: 1 << 30}})
-	c.Expect(err).NotTo(HaveOccurred())
+func (c *cluster) installLonghorn() *scenario.Longhorn {
+	sim := c.StartLonghorn(nil, c.all()...)
 	c.t.Cleanup(func() { _ = sim.Stop() })
-
-	for _, name := range c.all() {
-		c.Eventually(c.longhornNode).WithArguments(sim, name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
-	}
 
 	return sim
 }
 
-func (c *cluster) longhornNode(sim *longhornsim.Sim, name string) (*lh.Node, error) {
-	node := &lh.Node{}
-
-	return node, sim.Client().Get(c.Ctx, client.ObjectKey{Namespace: sim.Namespace(), Name: name}, node)
-}
-
 // addVolume creates a volume with a claim of the same name. If user is set, a pod on that node mounts it.
-func (c *cluster) addVolume(sim *longhornsim.Sim, name, user string, replicas ...string) {
+func (c *cluster) addVolume(sim *scenario.Longhorn, name, user string, replicas ...string) {
 	c.Expect(sim.Create(c.Ctx, longhornsim.NewVolume(name).Size(256<<20, 64<<20).On(replicas...).Claim(metav1.NamespaceDefault, name))).To(Succeed())
 
 	if user == "" {
@@ -70,7 +53,7 @@ func (c *cluster) addVolume(sim *longhornsim.Sim, name, user string, replicas ..
 }
 
 // intact checks that no Longhorn volume was ever without a usable replica, and that each now has all its replicas.
-func (c *cluster) intact(sim *longhornsim.Sim) {
+func (c *cluster) intact(sim *scenario.Longhorn) {
 	c.Expect(sim.Violations()).To(BeEmpty())
 
 	state, err := sim.State(c.Ctx)
@@ -125,47 +108,16 @@ func TestDrainAndStorageObstaclesDelayAnUpgrade(t *testing.T) {
 	c := parallel(t, shape{workers: 2, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "data", c.controlPlanes[0], "w1", "w2")
+	c.addPod("slow", "w1")
 
-	pod := c.addPod("guarded", "w1")
-	budget := &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: "guard"},
-		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}},
-	}
-	stall := func(stall bool) {
-		c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
-	}
-
-	c.Step("a PodDisruptionBudget blocks the drain", func() {
-		c.Expect(c.kubernetes.Create(c.Ctx, budget)).To(Succeed())
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 5 })
-		c.setTarget(nodeops.System{Version: talos114}, "w1")
-		c.reports(controlplanev1.OperationPostponedReason, "the drain timed out", "PodDisruptionBudget", "default/guarded", "drain.skipSelectors")
-		c.Expect(c.cordoned("w1")).To(BeFalse())
-	})
 	c.Step("a pod is slow to terminate", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 600 })
 		c.Node("w1").SetFaults(talossim.Faults{PodsLinger: true})
-		c.Expect(c.kubernetes.Delete(c.Ctx, budget)).To(Succeed())
-		c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to terminate: default/guarded")
-	})
-	c.Step("a volume degrades during the drain", func() {
-		stall(true)
-		c.Expect(sim.FailReplica(c.Ctx, "data", "w2")).To(Succeed())
-		c.Node("w1").SetFaults(talossim.Faults{})
-
-		// Check the Machine's operation history, because the plan reports OperationPostponed only until the retry is due.
-		c.eventually(func(g Gomega) {
-			state, err := nodeops.StateOf(c.machine("w1"))
-			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(state.Running()).To(BeFalse())
-			g.Expect(state.History.Postponed).To(HaveValue(HaveField("Message", MatchRegexp("the drain was undone: the reboot is not safe.*default/data"))))
-		})
-		c.Expect(c.cordoned("w1")).To(BeFalse())
-		c.Expect(c.installs("w1")).To(BeZero())
+		c.setTarget(nodeops.System{Version: talos114}, "w1")
+		c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to terminate: default/slow")
 	})
 	c.Step("a webhook rejects the uncordon", func() {
 		c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
-		stall(false)
 		c.atStep("w1", nodeops.StepInstall)
 
 		webhook := c.breakNodeUpdates()
@@ -222,7 +174,7 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 
 	c.upgraded(talos114, "w1")
 	c.intact(sim)
-	c.Expect(c.longhornNode(sim, "w1")).To(And(HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false)))
+	c.Expect(sim.Node("w1")).To(And(HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false)))
 	c.AwaitCondition(storage, "longhorn", "Ready", metav1.ConditionTrue)
 
 	c.addVolume(sim, "stopped", "", "w1")

@@ -3,7 +3,6 @@
 package nodeoperations_test
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -26,7 +24,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
@@ -146,11 +143,7 @@ func await(t *testing.T, created *scenario.Scenario, s shape) *cluster {
 	}
 
 	c.upToDate()
-
-	var err error
-
-	c.kubernetes, err = stage.Kubernetes(c.Ctx, c.Client, c.Key(scenario.Cluster))
-	c.Expect(err).NotTo(HaveOccurred())
+	c.kubernetes = c.Workload()
 
 	return c
 }
@@ -201,10 +194,7 @@ func (c *cluster) object() *clusterv1.Cluster {
 }
 
 func (c *cluster) machine(name string) *clusterv1.Machine {
-	machine := &clusterv1.Machine{}
-	c.Expect(c.Client.Get(c.Ctx, c.Key(name), machine)).To(Succeed())
-
-	return machine
+	return scenario.Get(c, name, &clusterv1.Machine{})
 }
 
 func (c *cluster) nodeName(machine string) string { return c.machine(machine).Status.NodeRef.Name }
@@ -329,12 +319,9 @@ func (c *cluster) patch(name string, documents ...string) *builder.PatchBuilder 
 
 // run runs the CLI against the management cluster and returns its output.
 func (c *cluster) run(args ...string) string {
-	var out bytes.Buffer
+	output, _ := c.Ichor(args...)
 
-	cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", c.KubeconfigPath(), "-n", c.Namespace}),
-		"test", genericiooptions.IOStreams{Out: &out, ErrOut: &out})
-
-	return out.String()
+	return output
 }
 
 // each returns every combination of a Machine name and a Talos call, such as "w1 Reboot", for comparison with the result of changes.

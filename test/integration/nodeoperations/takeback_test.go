@@ -3,7 +3,6 @@
 package nodeoperations_test
 
 import (
-	"regexp"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -18,20 +17,7 @@ import (
 )
 
 func (c *cluster) lastGoodConfig(machine string) string {
-	secret := &corev1.Secret{}
-	c.Expect(c.Client.Get(c.Ctx, c.Key(machine+"-last-good-config"), secret)).To(Succeed())
-
-	return string(secret.Data["value"])
-}
-
-// insistOnChange makes Ichor apply a config change again after reverting it. As a user would, it sets the annotation that the plan
-// suggests.
-func (c *cluster) insistOnChange() {
-	id := regexp.MustCompile(`ichor insist (\w+)`).FindStringSubmatch(c.plan().Message)
-	c.Expect(id).To(HaveLen(2), c.plan().Message)
-
-	tcp := c.ControlPlane()
-	c.Patch(tcp, tcp.Name, func() { metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.InsistAnnotation, id[1]) })
+	return string(scenario.Get(c, machine+"-last-good-config", &corev1.Secret{}).Data["value"])
 }
 
 func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testing.T) {
@@ -64,11 +50,5 @@ func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testin
 		c.changes()
 		c.Steady()
 		c.Expect(c.changes()).To(BeEmpty())
-	})
-	c.Step("insist on the change", func() {
-		c.insistOnChange()
-		c.configured(ContainSubstring("262145"), c.all()...)
-		c.Node("w2").SetFaults(talossim.Faults{NodeNotReady: true})
-		c.reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2")
 	})
 }

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scenario
+
+import (
+	. "github.com/onsi/gomega"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+// Longhorn is a simulated Longhorn in the workload cluster.
+type Longhorn struct {
+	*longhornsim.Sim
+
+	s *Scenario
+}
+
+// StartLonghorn starts Longhorn with settings, and waits until each of the nodes has a Longhorn disk. The caller stops it.
+func (s *Scenario) StartLonghorn(settings map[string]string, nodes ...string) *Longhorn {
+	s.t.Helper()
+
+	config, err := stage.KubernetesConfig(s.Ctx, s.Client, s.Key(Cluster))
+	s.Expect(err).NotTo(HaveOccurred())
+
+	l := &Longhorn{s: s}
+
+	// Retry, because the endpoint of a cluster that has just started can still drop connections.
+	s.Eventually(func() (err error) {
+		l.Sim, err = longhornsim.Start(s.Ctx, longhornsim.Options{Config: config, Machines: s.World(), Pace: model.Pace{RebuildBytes: 1 << 30}, Settings: settings})
+
+		return err
+	}).Should(Succeed())
+
+	for _, name := range nodes {
+		s.Eventually(l.Node).WithArguments(name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
+	}
+
+	return l
+}
+
+// Node reads a Longhorn node.
+func (l *Longhorn) Node(name string) (*lh.Node, error) {
+	node := &lh.Node{}
+
+	return node, l.Client().Get(l.s.Ctx, client.ObjectKey{Namespace: l.Namespace(), Name: name}, node)
+}
+
+// StallRebuilds stops or resumes all rebuilds.
+func (l *Longhorn) StallRebuilds(stall bool) {
+	l.s.Expect(l.SetFaults(l.s.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scenario
+
+import (
+	"slices"
+
+	. "github.com/onsi/gomega"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+)
+
+// This file has what a user does with kubectl, talosctl and clusterctl-ichor.
+
+// Holder is a Scenario, or a type that embeds one.
+type Holder interface{ scenario() *Scenario }
+
+func (s *Scenario) scenario() *Scenario { return s }
+
+// Get reads an object that must exist.
+func Get[T client.Object](holder Holder, name string, object T) T {
+	s := holder.scenario()
+	s.t.Helper()
+	s.Expect(s.Client.Get(s.Ctx, s.Key(name), object)).To(Succeed())
+
+	return object
+}
+
+// Annotate sets an annotation on an object.
+func (s *Scenario) Annotate(object client.Object, name, key, value string) {
+	s.t.Helper()
+	s.Patch(object, name, func() {
+		meta := metav1.ObjectMeta{Annotations: object.GetAnnotations()}
+		metav1.SetMetaDataAnnotation(&meta, key, value)
+		object.SetAnnotations(meta.Annotations)
+	})
+}
+
+// StartDeletion deletes an object without waiting.
+func (s *Scenario) StartDeletion(object client.Object, name string) {
+	s.t.Helper()
+	object.SetNamespace(s.Namespace)
+	object.SetName(name)
+	s.Expect(s.Client.Delete(s.Ctx, object)).To(Succeed())
+}
+
+// Workload returns a client of the workload cluster.
+func (s *Scenario) Workload() client.Client {
+	s.t.Helper()
+
+	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key(Cluster))
+	s.Expect(err).NotTo(HaveOccurred())
+
+	return kubernetes
+}
+
+// Talosctl calls a node as an administrator. The call must succeed.
+func (s *Scenario) Talosctl(address string, call func(*talosclient.Client) error) {
+	s.t.Helper()
+
+	c, err := stage.Talos(s.Ctx, s.Client, s.Key(Cluster), address)
+	s.Expect(err).NotTo(HaveOccurred())
+	s.Expect(call(c)).To(Succeed())
+	s.Expect(c.Close()).To(Succeed())
+}
+
+// Ichor runs a command of clusterctl-ichor against the scenario's namespace, and returns its messages and output, and its exit code.
+func (s *Scenario) Ichor(args ...string) (string, int) {
+	streams, _, out, _ := genericiooptions.NewTestIOStreams()
+	streams.ErrOut = out
+	exit := cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace}), "test", streams)
+
+	return out.String(), exit
+}
