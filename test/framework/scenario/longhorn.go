@@ -4,8 +4,10 @@ package scenario
 
 import (
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -52,4 +54,12 @@ func (l *Longhorn) Node(name string) (*lh.Node, error) {
 // StallRebuilds stops or resumes all rebuilds.
 func (l *Longhorn) StallRebuilds(stall bool) {
 	l.s.Expect(l.SetFaults(l.s.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
+}
+
+// LonghornStorage returns the TalosStorage longhorn, which keeps the Cluster's volumes in a directory.
+func LonghornStorage() *bootstrapv1.TalosStorage {
+	object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+	object.Spec.ClusterName, object.Spec.Preset, object.Spec.Volume.Type = Cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
+
+	return object
 }

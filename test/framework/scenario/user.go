@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"fmt"
 	"slices"
 
 	. "github.com/onsi/gomega"
@@ -12,10 +13,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// This file has what a user does with kubectl, talosctl and clusterctl-ichor.
+// This file has what a user does with kubectl, talosctl, clusterctl and clusterctl-ichor.
 
 // Holder is a Scenario, or a type that embeds one.
 type Holder interface{ scenario() *Scenario }
@@ -76,4 +79,36 @@ func (s *Scenario) Ichor(args ...string) (string, int) {
 	exit := cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace}), "test", streams)
 
 	return out.String(), exit
+}
+
+// Move moves the namespace with clusterctl.
+func (s *Scenario) Move(to *stage.Stage) {
+	s.t.Helper()
+	s.Expect(<-s.StartMove(to)).To(Succeed())
+}
+
+// StartMove starts clusterctl move, and returns a channel with its result.
+func (s *Scenario) StartMove(to *stage.Stage) <-chan error {
+	s.t.Helper()
+
+	for _, each := range []*stage.Stage{s.Stage, to} {
+		s.Expect(installation.LabelCRDs(s.Ctx, each.ManagementCluster.Client())).To(Succeed())
+	}
+
+	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "move", "--namespace", s.Namespace,
+		"--kubeconfig", s.KubeconfigPath(), "--to-kubeconfig", to.KubeconfigPath())
+	s.Expect(err).NotTo(HaveOccurred())
+
+	ended := make(chan error, 1)
+
+	go func() {
+		output, err := command.CombinedOutput()
+		if err != nil {
+			err = fmt.Errorf("clusterctl move: %w\n%s", err, output)
+		}
+
+		ended <- err
+	}()
+
+	return ended
 }

@@ -113,7 +113,7 @@ func (s *scenario) moveOncePaused(target *stage.Stage) {
 	infrastructure := &infrav1.SimCluster{}
 	s.Annotate(infrastructure, "c", clusterctlv1.BlockMoveAnnotation, "")
 
-	ended := s.startMove(target)
+	ended := s.StartMove(target)
 
 	s.Eventually(func(g Gomega) {
 		configs := &bootstrapv1.TalosConfigList{}

@@ -4,19 +4,16 @@ package controlplane_test
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/tools"
 )
 
 // awayFor is how long a node stays unreachable: several poll periods.
@@ -47,7 +44,7 @@ func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
 		// reason is the plan's reason while the first machine's node is unreachable.
 		reason string
 	}{
-		"by clusterctl, its Talos API is unreachable": {1, unreachable, (*scenario).move, controlplanev1.PlanMachineUnhealthyReason},
+		"by clusterctl, its Talos API is unreachable": {1, unreachable, (*scenario).Move, controlplanev1.PlanMachineUnhealthyReason},
 		"from a backup, it is off": {
 			1, off, func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp()) }, controlplanev1.PlanWaitingForMachineReason,
 		},
@@ -114,36 +111,4 @@ func (s *scenario) answers(name string) bool {
 	node := s.Node(name)
 
 	return node.On() && !node.Faults().Unreachable
-}
-
-// move moves the namespace with clusterctl.
-func (s *scenario) move(to *stage.Stage) {
-	s.t.Helper()
-	s.Expect(<-s.startMove(to)).To(Succeed())
-}
-
-// startMove starts clusterctl move, and returns a channel with its result.
-func (s *scenario) startMove(to *stage.Stage) <-chan error {
-	s.t.Helper()
-
-	for _, each := range []*stage.Stage{s.Stage, to} {
-		s.Expect(installation.LabelCRDs(s.Ctx, each.ManagementCluster.Client())).To(Succeed())
-	}
-
-	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "move", "--namespace", s.Namespace,
-		"--kubeconfig", s.KubeconfigPath(), "--to-kubeconfig", to.KubeconfigPath())
-	s.Expect(err).NotTo(HaveOccurred())
-
-	ended := make(chan error, 1)
-
-	go func() {
-		output, err := command.CombinedOutput()
-		if err != nil {
-			err = fmt.Errorf("clusterctl move: %w\n%s", err, output)
-		}
-
-		ended <- err
-	}()
-
-	return ended
 }

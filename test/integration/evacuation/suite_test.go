@@ -56,9 +56,7 @@ func withControlPlane(replicas int32) *builder.ClusterBuilder {
 }
 
 func workerStorage() builder.These {
-	object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: storageName}}
-	object.Spec.ClusterName, object.Spec.Preset = cluster, bootstrapv1.StoragePresetLonghornV1
-	object.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
+	object := scenario.LonghornStorage()
 	object.Spec.MachineSelector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
 		{Key: clusterv1.MachineControlPlaneLabel, Operator: metav1.LabelSelectorOpDoesNotExist},
 	}}

@@ -22,7 +22,6 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -161,14 +160,7 @@ func (l *lab) movesIntoItself() {
 	l.Expect(err).NotTo(HaveOccurred())
 	l.T.Cleanup(func() { l.Expect(itself.Stop()).To(Succeed()) })
 
-	l.Expect(installation.LabelCRDs(l.Ctx, suite.ManagementCluster.Client())).To(Succeed())
-	l.Expect(installation.LabelCRDs(l.Ctx, itself.ManagementCluster.Client())).To(Succeed())
-
-	move, err := tools.ClusterctlCommand(l.Ctx, l.T.TempDir(), "move", "-n", l.Namespace, "--kubeconfig", l.KubeconfigPath(), "--to-kubeconfig", itself.KubeconfigPath())
-	l.Expect(err).NotTo(HaveOccurred())
-
-	output, err := move.CombinedOutput()
-	l.Expect(err).NotTo(HaveOccurred(), "%s", output)
+	l.Move(itself)
 	l.Expect(l.Hosts()).To(BeEmpty())
 
 	moved := &site.Site{Scenario: l.At(itself), T: l.T}
@@ -253,9 +245,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 	})
 
 	l.Step("a TalosStorage warns that the list lacks Longhorn's extensions", func() {
-		object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-		object.Spec.ClusterName, object.Spec.Preset, object.Spec.Volume.Type = cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
-
+		object := scenario.LonghornStorage()
 		l.Create(builder.These{object})
 		l.AwaitCondition(object, "longhorn", bootstrapv1.ExtensionsPresentCondition, metav1.ConditionFalse, "siderolabs/util-linux-tools to the Talos schematic in TalosClusterConfig c")
 	})

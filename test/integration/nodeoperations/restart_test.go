@@ -26,7 +26,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
-	"github.com/maesh-dev/ichor/test/tools"
 )
 
 // The tests of this file replace the manager that all tests share, so they are not parallel.
@@ -179,15 +178,7 @@ func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
 	c.atStep("w1", nodeops.StepInstall)
 
 	lastGood := c.lastGoodConfig("w1")
-
-	c.Expect(installation.LabelCRDs(c.Ctx, suite.ManagementCluster.Client())).To(Succeed())
-	c.Expect(installation.LabelCRDs(c.Ctx, target.ManagementCluster.Client())).To(Succeed())
-
-	move, err := tools.ClusterctlCommand(c.Ctx, t.TempDir(), "move", "-n", c.Namespace, "--kubeconfig", c.KubeconfigPath(), "--to-kubeconfig", target.KubeconfigPath())
-	c.Expect(err).NotTo(HaveOccurred())
-
-	output, err := move.CombinedOutput()
-	c.Expect(err).NotTo(HaveOccurred(), "%s", output)
+	c.Move(target)
 
 	moved := *c
 	moved.Scenario = c.At(target)

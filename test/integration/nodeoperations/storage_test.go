@@ -167,9 +167,8 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 	c.upgradeWorkers()
 	c.reports(controlplanev1.StorageUnsafeReason, "default/single")
 
-	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-	storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
-	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
+	storage := scenario.LonghornStorage()
+	storage.Spec.Reboot.Strategy = bootstrapv1.StorageStrategyEvict
 	c.Create(builder.These{storage})
 
 	c.upgraded(talos114, "w1")
@@ -209,9 +208,8 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	c.Step("a detached volume has a replica on a deleted Node", func() {
 		c.addVolume(sim, "detached", "", controlPlane, "w1", "w2")
 
-		storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-		storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
-		storage.Spec.MachineSelector, storage.Spec.Volume.Type = named("w2"), bootstrapv1.StorageVolumeDirectory
+		storage := scenario.LonghornStorage()
+		storage.Spec.MachineSelector = named("w2")
 		storage.Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
 		c.Create(builder.These{storage})
 		c.Delete(&clusterv1.Machine{}, "w2")
