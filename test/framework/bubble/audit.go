@@ -164,10 +164,10 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	a.Never(a.lease().Entries[name].Operation != record.ID, "%s on %s without the lease", call, name)
 	a.Never(!metav1.HasAnnotation(machine.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation), "%s on %s while it can be remediated", call, name)
 	a.Never(a.Add(name, call, 1) > 1 && call == "Rollback", "a second rollback on %s boots the failed image again", name)
-	a.Never(record.Work.Urgent() && (call == "MoveVIP" || call == "Pull"), "urgent work on %s calls %s", name, call)
 
-	urgentAndDisruptive := record.Work.Urgent() && !record.Work.Light() && strings.HasPrefix(call, "Apply")
-	a.Never(urgentAndDisruptive && metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, name)
+	if record.Work.Urgent() {
+		a.checkUrgentCall(machine, call, &record.Work)
+	}
 
 	switch {
 	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
@@ -179,6 +179,13 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	case call == "Apply NO_REBOOT" && record.Step == nodeops.StepTry:
 		a.Never(a.has(name, servedBeforeTry) && !node.ServesAPI() && !a.insists(), "a harmful config is confirmed on %s", name)
 	}
+}
+
+func (a *audit) checkUrgentCall(machine *clusterv1.Machine, call string, work *nodeops.Work) {
+	disrupts := !work.Light() && strings.HasPrefix(call, "Apply")
+
+	a.Never(call == "MoveVIP" || call == "Pull", "urgent work on %s calls %s", machine.Name, call)
+	a.Never(disrupts && metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, machine.Name)
 }
 
 const servedBeforeTry = "served before the try"
