@@ -225,7 +225,6 @@ func TestRestartedManagerKnowsNodeHealthImmediately(t *testing.T) {
 
 	s.Expect(s.StopManager(installation.ControlPlane)).To(Succeed())
 	s.loseStatus()
-	node.ForgetEvents()
 
 	before := len(node.Calls())
 

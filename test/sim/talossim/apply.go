@@ -15,7 +15,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
-	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -34,8 +33,7 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 
 	remark(ctx).say("mode=%s", request.GetMode())
 	if request.GetDryRun() {
-		remark(ctx).say("dry")
-		remark(ctx).reads = true
+		return nil, notSimulated("a dry run")
 	}
 	maintenance := b.config() == nil
 	if !maintenance && !rolesOf(ctx).Includes(role.Admin) {
@@ -51,20 +49,16 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	answer := &machine.ApplyConfiguration{Warnings: warnings, Mode: request.GetMode()}
-	if request.GetDryRun() {
-		answer.Warnings = nil
-	}
 	if maintenance {
-		err = b.applyInMaintenance(request, config, answer)
+		err = b.applyInMaintenance(request, config)
 	} else {
 		remark(ctx).say("changes=[%s]", strings.Join(changedPaths(b.config().raw, config.raw), " "))
-		err = b.apply(request, config, answer)
+		err = b.apply(request, config)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &machine.ApplyConfigurationResponse{Messages: []*machine.ApplyConfiguration{answer}}, nil
+	return &machine.ApplyConfigurationResponse{Messages: []*machine.ApplyConfiguration{{Warnings: warnings, Mode: request.GetMode()}}}, nil
 }
 
 // validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section on any platform.
@@ -74,103 +68,58 @@ func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) e
 	if !b.image.version.Contract().AtLeast(14) {
 		return nil
 	}
-	if err := b.show(); err != nil {
-		return err
-	}
+	b.show()
 	_, err := config.ValidateAtRuntime(ctx, b.state, cloud)
 	return err
 }
 
 // applyInMaintenance applies the first config to a node in maintenance mode. The node either continues booting with it, or installs Talos
 // and reboots.
-func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, config *nodeConfig, answer *machine.ApplyConfiguration) error {
-	modes := []machine.ApplyConfigurationRequest_Mode{machine.ApplyConfigurationRequest_AUTO, machine.ApplyConfigurationRequest_REBOOT}
-	if b.image.version.Contract().AtLeast(14) {
-		modes = append(modes, machine.ApplyConfigurationRequest_NO_REBOOT)
+func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, config *nodeConfig) error {
+	if request.GetMode() != machine.ApplyConfigurationRequest_AUTO {
+		return notSimulated("mode " + request.GetMode().String() + " in maintenance mode")
 	}
-	if !slices.Contains(modes, request.GetMode()) {
-		return status.Errorf(codes.Unimplemented, "apply configuration in mode %s: not possible in maintenance mode", request.GetMode())
-	}
-	if request.GetDryRun() {
-		answer.ModeDetails = "Dry run summary:\nThe node is running in maintenance mode and does not have a config yet."
-		return nil
-	}
+
 	n := b.node
 	n.keep(config.raw)
-	b.leave(installSequence, runtimeres.MachineStageInstalling, nil, func(ctx context.Context) error { return n.run(ctx, b.image, b.id) })
+	b.leave(installSequence, nil, func(ctx context.Context) error { return n.run(ctx, b.image, b.id) })
+
 	return nil
 }
 
-// apply changes the config of a configured node.
-func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeConfig, answer *machine.ApplyConfiguration) error {
-	current := b.config()
-	mode, err := b.resolveMode(request.GetMode(), current, config)
-	if err != nil {
-		return err
-	}
-	answer.Mode, answer.ModeDetails = mode, modeWords[mode]
-	if request.GetDryRun() {
-		if answer.ModeDetails, err = dryRun(mode, current, config); err != nil {
-			return status.Error(codes.Internal, err.Error())
+// apply changes the config of a configured node. It refuses the modes that may reboot it, which Ichor must not use.
+func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeConfig) error {
+	current, mode := b.config(), request.GetMode()
+
+	immediate := mode == machine.ApplyConfigurationRequest_NO_REBOOT || mode == machine.ApplyConfigurationRequest_TRY
+	if immediate && !b.image.version.Contract().AtLeast(14) && needsReboot(current, config) {
+		diff, err := configdiff.DiffConfigs(container.NewV1Alpha1(current.RawV1Alpha1()), container.NewV1Alpha1(config.RawV1Alpha1()))
+		if err != nil {
+			return err
 		}
-		return nil
+
+		return status.Errorf(codes.InvalidArgument, "this config change can't be applied in immediate mode\ndiff:\n%s", diff)
 	}
-	n := b.node
+
 	switch mode {
 	case machine.ApplyConfigurationRequest_STAGED:
-		n.keep(config.raw)
+		b.node.keep(config.raw)
 		b.publish()
-	case machine.ApplyConfigurationRequest_REBOOT:
-		n.keep(config.raw)
-		b.leave(rebootSequence, runtimeres.MachineStageRebooting, nil, n.start)
 	case machine.ApplyConfigurationRequest_TRY:
 		timeout := tryTimeout
 		if request.GetTryModeTimeout() != nil {
 			timeout = request.GetTryModeTimeout().AsDuration()
 		}
-		answer.ModeDetails += "\nThe config is applied in 'try' mode and will be automatically reverted back in " + timeout.String()
-		b.tryOut(current, config, timeout)
-	case machine.ApplyConfigurationRequest_NO_REBOOT, machine.ApplyConfigurationRequest_AUTO:
-		n.keep(config.raw)
-		b.use(config)
-	}
-	return nil
-}
 
-// resolveMode returns the apply mode that the node uses for the requested one. That depends on the Talos version and, before 1.14, on what
-// the config changes.
-func (b *boot) resolveMode(mode machine.ApplyConfigurationRequest_Mode, current, next *nodeConfig) (machine.ApplyConfigurationRequest_Mode, error) {
-	if modeWords[mode] == "" {
-		return mode, status.Errorf(codes.InvalidArgument, "incorrect mode '%s' specified for the apply config call", mode)
-	}
-	if b.image.version.Contract().AtLeast(14) {
-		switch mode {
-		case machine.ApplyConfigurationRequest_REBOOT:
-			return mode, status.Error(codes.Unimplemented, "apply configuration in mode REBOOT: not supported, apply and reboot")
-		case machine.ApplyConfigurationRequest_AUTO:
-			return machine.ApplyConfigurationRequest_NO_REBOOT, nil
-		default:
-			return mode, nil
-		}
-	}
-	switch mode {
-	case machine.ApplyConfigurationRequest_AUTO, machine.ApplyConfigurationRequest_NO_REBOOT, machine.ApplyConfigurationRequest_TRY:
-		if needsReboot(current, next) {
-			if mode == machine.ApplyConfigurationRequest_AUTO {
-				return machine.ApplyConfigurationRequest_REBOOT, nil
-			}
-			diff, err := configdiff.DiffConfigs(container.NewV1Alpha1(current.RawV1Alpha1()), container.NewV1Alpha1(next.RawV1Alpha1()))
-			if err != nil {
-				return mode, err
-			}
-			return mode, status.Errorf(codes.InvalidArgument, "this config change can't be applied in immediate mode\ndiff:\n%s", diff)
-		}
-		if mode == machine.ApplyConfigurationRequest_AUTO {
-			return machine.ApplyConfigurationRequest_NO_REBOOT, nil
-		}
+		b.tryOut(current, config, timeout)
+	case machine.ApplyConfigurationRequest_NO_REBOOT:
+		b.node.keep(config.raw)
+		b.use(config)
 	default:
+		return notSimulated("mode " + mode.String() + " on a configured node")
 	}
-	return mode, nil
+
+	return nil
 }
 
 // use makes a config active. Changes take effect immediately, except etcd's arguments, which apply from the next boot. Source: Talos,
@@ -185,7 +134,7 @@ func (b *boot) use(config *nodeConfig) {
 	if !slices.EqualFunc(before.acceptedCAs(), config.acceptedCAs(), bytes.Equal) {
 		b.renewCertificate()
 	}
-	b.configureKernel(config)
+	b.node.gate.filter(!config.allowsTalosAPI())
 	b.node.configureEncryption(config)
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {
 		b.restarted("kubelet")
@@ -245,25 +194,6 @@ func (b *boot) tryOut(current, config *nodeConfig, timeout time.Duration) {
 			}
 		}
 	})
-}
-
-func dryRun(mode machine.ApplyConfigurationRequest_Mode, current, next *nodeConfig) (string, error) {
-	diff, err := configdiff.DiffConfigs(current, next) // Talos does not redact secrets.
-	if err != nil {
-		return "", err
-	}
-	if diff == "" {
-		diff = "No changes."
-	}
-	return fmt.Sprintf("Dry run summary:\n%s (skipped in dry-run).\nConfig diff:\n\n%s", modeWords[mode], diff), nil
-}
-
-var modeWords = map[machine.ApplyConfigurationRequest_Mode]string{
-	machine.ApplyConfigurationRequest_REBOOT:    "Applied configuration with a reboot",
-	machine.ApplyConfigurationRequest_NO_REBOOT: "Applied configuration without a reboot",
-	machine.ApplyConfigurationRequest_AUTO:      "Applied configuration without a reboot",
-	machine.ApplyConfigurationRequest_STAGED:    "Staged configuration to be applied after the next reboot",
-	machine.ApplyConfigurationRequest_TRY:       "Applied configuration without a reboot",
 }
 
 // needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Only changes to the v1alpha1 document need one, except in

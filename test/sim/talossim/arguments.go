@@ -109,14 +109,6 @@ func union(lists ...[]string) []string {
 	return words
 }
 
-// ownArgs returns Talos' own values for the arguments that can be appended to.
-func ownArgs(component string) map[string][]string {
-	if component != k8s.APIServerID {
-		return nil
-	}
-	return map[string][]string{"authorization-mode": {"Node,RBAC"}, "enable-admission-plugins": {"NodeRestriction"}}
-}
-
 // flags writes arguments in a fixed order.
 func flags(args map[string][]string) []string {
 	var all []string

@@ -15,7 +15,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"google.golang.org/grpc"
 )
@@ -48,10 +47,7 @@ type boot struct {
 	handlers *handlers
 	state    state.State
 	begun    time.Time
-	// actor is the ID of the API call or power-on that led to this boot.
-	actor   string
-	events  eventLog
-	history serviceHistory
+	history  serviceHistory
 	// peers are the nodes to which this one proxies calls.
 	peers connections
 	// tasks are the node's background tasks.
@@ -81,10 +77,6 @@ type boot struct {
 	mu     sync.Mutex
 	stage  runtimeres.MachineStage
 	active *nodeConfig // nil in maintenance mode
-	// elapsed is the simulated time that Elapse has added to this boot.
-	elapsed time.Duration
-	// modules are the kernel modules loaded in this boot. Talos never unloads one.
-	modules []string
 	// left is set when the etcd member left the cluster: the service stays down until the next boot.
 	left bool
 	// etcdService is the etcd service's state if its arguments keep it from running in this boot.
@@ -102,14 +94,13 @@ type boot struct {
 	pods map[string]pod
 	// podStatus is the static pods' status at the last refresh, which a node reports if UseDelays is in effect.
 	podStatus map[string]pod
+	// configVersions are the versions of the components' settings, by component.
+	configVersions map[string]counter
+
 	// filesVersion and secretsVersion are the versions of the config files and secrets that the static pods share.
 	filesVersion, secretsVersion counter
-	// seen is the Kubernetes Node as the fake kubelet last read it.
-	seen *k8s.NodeStatusSpec
 	// started is true once the boot sequence has done all its own steps and only waits for the services to become healthy.
 	started bool
-	// reported is the machine status in the latest event.
-	reported *machine.MachineStatusEvent
 
 	// control is the node's Kubernetes control plane, owned by its task until the boot ends, or nil.
 	control *controlPlane
@@ -139,14 +130,6 @@ func (n *Node) tryBoots(ctx context.Context) error {
 	for range bootFailures {
 		n.mu.Lock()
 		n.boots++
-		if staged := n.disk.staged; staged != nil {
-			// This boot only installs the staged image and reboots.
-			n.disk.staged = nil
-			n.mu.Unlock()
-			_, _ = n.installUpgrade(ctx, *staged, nil) // A failure is recorded and leaves the old image.
-			n.mu.Lock()
-			n.boots++
-		}
 		image, faults := n.disk.slots[n.disk.next], n.faults
 		if imageMatches(image, faults.BootHangs) {
 			n.mu.Unlock()
@@ -190,7 +173,7 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	}
 	b := &boot{
 		node: n, id: id, image: image, stage: runtimeres.MachineStageBooting,
-		handlers: newHandlers(), published: map[string]resource.Resource{}, kubeletChanged: newSignal(), begun: time.Now(), actor: newActor(),
+		handlers: newHandlers(), published: map[string]resource.Resource{}, kubeletChanged: newSignal(), begun: time.Now(),
 	}
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	b.streams, b.endStreams = context.WithCancel(b.ctx)
@@ -257,7 +240,7 @@ func (n *Node) keep(config []byte) {
 func (b *boot) up() error {
 	n := b.node
 	b.prepareState()
-	b.configureKernel(b.active)
+	n.gate.filter(b.active != nil && !b.active.allowsTalosAPI())
 	b.meetPrerequisites(b.active)
 	b.server = b.newServer()
 	if config := b.active; config != nil {
@@ -282,16 +265,9 @@ func (b *boot) up() error {
 	n.boot = b
 	n.mu.Unlock()
 	n.world.runningChanged()
-	b.begin(b.actor, bootSequence)
-	if b.refused != nil {
-		b.events.add("", &machine.ConfigValidationErrorEvent{Error: b.refused.Error()})
-	}
 	if b.active == nil {
 		b.setStage(runtimeres.MachineStageMaintenance)
 		return b.serveMaintenance()
-	}
-	for _, name := range bootSequence.phases {
-		b.phase(b.actor, name)
 	}
 	for _, service := range b.services() {
 		if service.running {
@@ -302,10 +278,8 @@ func (b *boot) up() error {
 		return fmt.Errorf("node %s: %w", n.Name(), err)
 	}
 	if n.world.kubernetes() {
-		// Publish the resources before etcd starts, because static pods carry the versions of their config resources.
-		if err := b.show(); err != nil {
-			return fmt.Errorf("node %s: %w", n.Name(), err)
-		}
+		// Publish the resources before etcd starts, because static pods carry the versions that publishing assigns.
+		b.show()
 		b.tasks.Go(b.runKubelet)
 	}
 	b.startEtcd()

@@ -70,19 +70,24 @@ func (b *boot) admit(ctx context.Context, method string, roles role.Set) error {
 
 var errGoingDown = status.Error(codes.Unavailable, "the node is going down")
 
+// notSimulated refuses a request that Ichor never makes, so that a test fails if it starts to.
+func notSimulated(what string) error {
+	return status.Errorf(codes.Unimplemented, "the simulator does not implement %s", what)
+}
+
 // guard runs a Talos API call, triggers any one-time fault injected for it, such as by FailNext or CrashBefore, and records the call.
 func (b *boot) guard(ctx context.Context, full string, roles role.Set, request any, call func(context.Context) error) (err error) {
 	name, notes := shortMethod(full), &remarks{}
 	ctx = context.WithValue(ctx, remarksKey{}, notes)
 	defer func() {
 		code := status.Code(err).String()
-		b.node.noteCall(full, roles, notes, code)
+		b.node.noteCall(name, roles, notes, code)
 		b.node.mu.Lock()
-		b.node.calls = append(b.node.calls, Call{Method: name, Roles: roles.Strings(), Code: code, Changes: changes(full)})
+		b.node.calls = append(b.node.calls, Call{Method: name, Roles: roles.Strings(), Code: code, Changes: changes(name)})
 		b.node.mu.Unlock()
 		b.node.writeDown()
 	}()
-	if err := b.admit(ctx, full, roles); err != nil {
+	if err := b.admit(ctx, name, roles); err != nil {
 		return err
 	}
 	if t := b.node.spring(name, before); t != nil {
@@ -93,10 +98,8 @@ func (b *boot) guard(ctx context.Context, full string, roles role.Set, request a
 		b.node.crash(b)
 		return errGoingDown
 	}
-	if strings.HasPrefix(full, "/cosi.") {
-		if err := b.show(); err != nil {
-			return err
-		}
+	if strings.HasPrefix(name, "State/") {
+		b.show()
 	}
 	if !b.handlers.aside(func() { b.node.notifyObservers(ctx, name, request) }) {
 		return errGoingDown
@@ -119,15 +122,12 @@ func (b *boot) unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	if err != nil {
 		return nil, err
 	}
-	targets, many, err := b.route(ctx, info.FullMethod)
+	target, err := b.route(ctx)
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case many:
-		return b.forwardMany(ctx, targets, info.FullMethod, roles, request)
-	case len(targets) > 0:
-		return b.forward(ctx, targets[0], info.FullMethod, roles, request)
+	if target != "" {
+		return b.forward(ctx, target, info.FullMethod, roles, request)
 	}
 	err = b.guard(ctx, info.FullMethod, roles, request, func(ctx context.Context) error {
 		response, err = handler(ctx, request)
@@ -145,12 +145,12 @@ func (b *boot) stream(server any, stream grpc.ServerStream, info *grpc.StreamSer
 	if err != nil {
 		return err
 	}
-	targets, many, err := b.route(stream.Context(), info.FullMethod)
+	target, err := b.route(stream.Context())
 	if err != nil {
 		return err
 	}
-	if len(targets) > 0 {
-		return b.forwardStream(stream, targets, many, info.FullMethod, roles)
+	if target != "" {
+		return b.forwardStream(stream, target, info.FullMethod, roles)
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()

@@ -130,7 +130,7 @@ func QuickReconnect() grpc.DialOption {
 func (w *World) ControlPlanes() []string {
 	var addresses []string
 	for _, n := range w.Nodes() {
-		if b := n.current(); b != nil && b.config() != nil && b.config().controlPlane() {
+		if n.ControlPlane() {
 			addresses = append(addresses, n.Address())
 		}
 	}

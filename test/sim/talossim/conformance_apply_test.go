@@ -10,6 +10,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/client"
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -34,9 +35,7 @@ func apply(s *subject, c *client.Client, mode machine.ApplyConfigurationRequest_
 }
 
 func hostname(s *subject) string {
-	response, err := s.as(role.Reader).MachineClient.Hostname(s.ctx, nil)
-	s.Expect(err).NotTo(HaveOccurred())
-	return response.GetMessages()[0].GetHostname()
+	return resourceOf[*network.HostnameStatus](s, network.HostnameID).TypedSpec().Hostname
 }
 
 var applyClaims = []claim{
@@ -54,42 +53,10 @@ var applyClaims = []claim{
 		},
 	},
 	{
-		behavior: "the zero mode, reboot, is not implemented from 1.14 on", source: sourceApply,
+		behavior: "before 1.14 a change that needs a reboot is not applied immediately", source: sourceImmediate, options: subjectOptions{image: image113},
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_REBOOT, s.config(machinetype.TypeControlPlane))
-			s.Expect(err).To(code(codes.Unimplemented))
-		},
-	},
-	{
-		behavior: "the zero mode reboots before 1.14", source: sourceApply, options: subjectOptions{image: image113},
-		check: func(_ *testing.T, s *subject) {
-			before := s.node.BootID()
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_REBOOT, s.config(machinetype.TypeControlPlane, labelPatch))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
-		},
-	},
-	{
-		behavior: "auto reboots before 1.14 when necessary", source: sourceImmediate, options: subjectOptions{image: image113},
-		check: func(_ *testing.T, s *subject) {
-			before := s.node.BootID()
-			config := s.config(machinetype.TypeControlPlane, rebootPatch)
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
-			s.Expect(err).To(code(codes.InvalidArgument))
-			answer, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, config)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(answer.GetMode()).To(Equal(machine.ApplyConfigurationRequest_REBOOT))
-			rebooted(s, before)
-		},
-	},
-	{
-		behavior: "auto does not reboot before 1.14 when unnecessary", source: sourceImmediate, options: subjectOptions{image: image113},
-		check: func(_ *testing.T, s *subject) {
-			before := s.node.BootID()
-			answer, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, s.config(machinetype.TypeControlPlane, labelPatch))
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(answer.GetMode()).To(Equal(machine.ApplyConfigurationRequest_NO_REBOOT))
-			s.Expect(s.node.BootID()).To(Equal(before))
+			s.Expect(patchNow(s, rebootPatch)).To(code(codes.InvalidArgument))
+			s.Expect(patchNow(s, labelPatch)).To(Succeed())
 		},
 	},
 	{
@@ -116,27 +83,16 @@ var applyClaims = []claim{
 		},
 	},
 	{
-		behavior: "a dry run returns the diff and changes nothing", source: sourceApply,
-		check: func(_ *testing.T, s *subject) {
-			response, err := s.as(role.Admin).ApplyConfiguration(s.ctx, &machine.ApplyConfigurationRequest{
-				Data: s.config(machinetype.TypeControlPlane, hostnamePatch), Mode: machine.ApplyConfigurationRequest_AUTO, DryRun: true,
-			})
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(response.GetMessages()[0].GetModeDetails()).To(ContainSubstring("+hostname: renamed"))
-			s.Expect(hostname(s)).To(Equal("cp1"))
-		},
-	},
-	{
 		behavior: "an unknown field is rejected", source: sourceApply, harmless: true,
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, []byte("version: v1alpha1\nmachine: {type: worker, tpye: x}\n"))
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, []byte("version: v1alpha1\nmachine: {type: worker, tpye: x}\n"))
 			s.Expect(err).To(code(codes.InvalidArgument))
 		},
 	},
 	{
 		behavior: "a config without its first document is rejected", source: sourceApply, harmless: true,
 		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, []byte(hostnamePatch))
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, []byte(hostnamePatch))
 			s.Expect(err).To(code(codes.InvalidArgument))
 		},
 	},
@@ -144,7 +100,7 @@ var applyClaims = []claim{
 		behavior: "a config that fails validation is rejected", source: sourceApply,
 		check: func(_ *testing.T, s *subject) {
 			config := s.config(machinetype.TypeControlPlane, "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: renamed\nauto: stable\n")
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, config)
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
 			s.Expect(err).To(code(codes.InvalidArgument))
 		},
 	},
@@ -152,7 +108,7 @@ var applyClaims = []claim{
 		behavior: "a 1.14 document is rejected by 1.13", source: "machinery 1.13: registry of kinds", options: subjectOptions{image: image113},
 		check: func(_ *testing.T, s *subject) {
 			config := append(s.config(machinetype.TypeControlPlane), []byte("---\n"+modernPatch)...)
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, config)
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
 			s.Expect(err).To(code(codes.InvalidArgument))
 		},
 	},

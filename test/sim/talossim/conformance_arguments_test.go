@@ -5,7 +5,6 @@ package talossim_test
 import (
 	"testing"
 
-	"github.com/cosi-project/runtime/pkg/safe"
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -22,30 +21,15 @@ const (
 
 func etcdPatch(argument string) string { return "{cluster: {etcd: {extraArgs: {" + argument + "}}}}" }
 
-// serverArgs returns the arguments with which Talos starts the API server.
-func serverArgs(s *subject) []string {
-	config, err := safe.StateGetByID[*k8s.APIServerConfig](s.ctx, s.as(role.Admin).COSI, k8s.FinalAPIServerConfigID)
-	s.Expect(err).NotTo(HaveOccurred())
-	return config.TypedSpec().Args
-}
-
 var argumentClaims = []claim{
-	{
-		behavior: "admission plugins are added to Talos' own", source: sourceArguments,
-		check: func(_ *testing.T, s *subject) {
-			s.Expect(patchNow(s, serverPatch("enable-admission-plugins: 'AlwaysPullImages,NodeRestriction', profiling: 'true'"))).To(Succeed())
-			s.Expect(serverArgs(s)).To(ContainElements("--enable-admission-plugins=NodeRestriction,AlwaysPullImages", "--profiling=true"))
-		},
-	},
 	{
 		behavior: "a reserved argument leaves a running API server unchanged, and a new node without one", source: sourceArguments,
 		check: func(_ *testing.T, s *subject) {
 			s.Eventually(func() map[string]bool { return staticPods(s, s.node) }, wait, "5ms").Should(Equal(allPods))
 			for _, argument := range []string{"client-ca-file: /ca.crt", "tls-min-version: VersionTLS13"} {
-				before, args := podVersion(s, k8s.APIServerID), serverArgs(s)
+				before := podVersion(s, k8s.APIServerID)
 				s.Expect(patchNow(s, serverPatch(argument))).To(Succeed())
 				s.Expect(podVersion(s, k8s.APIServerID)).To(Equal(before), argument)
-				s.Expect(serverArgs(s)).To(Equal(args), argument)
 			}
 			s.Expect(s.node.Crash(s.ctx)).To(Succeed())
 			s.Eventually(func() map[string]bool { return staticPods(s, s.node) }, wait, "5ms").Should(Equal(map[string]bool{

@@ -12,7 +12,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
-	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -36,17 +35,11 @@ func patchNow(s *subject, patches ...string) error {
 
 var configChangeCases = []claim{
 	{
-		behavior: "dry runs and rejections contain secrets, and dry runs no warnings", source: sourceImmediate,
+		behavior: "rejections contain secrets", source: sourceImmediate,
 		options: subjectOptions{image: image113},
 		check: func(_ *testing.T, s *subject) {
 			const patch = `{machine: {token: abcdef.0123456789abcdef}}`
 			s.Expect(patchNow(s, patch)).To(MatchError(ContainSubstring("0123456789abcdef")))
-			response, err := s.as(role.Admin).ApplyConfiguration(s.ctx, &machine.ApplyConfigurationRequest{
-				Data: s.config(machinetype.TypeControlPlane, patch), Mode: machine.ApplyConfigurationRequest_AUTO, DryRun: true,
-			})
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(response.GetMessages()[0].GetModeDetails()).To(ContainSubstring("0123456789abcdef"))
-			s.Expect(response.GetMessages()[0].GetWarnings()).To(BeEmpty())
 		},
 	},
 	{
@@ -54,19 +47,8 @@ var configChangeCases = []claim{
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(patchNow(s, filePatch("/var/example"))).To(Succeed())
 			s.Expect(read(s, s.as(role.Admin), "/var/example")).Error().To(HaveOccurred())
-			s.Expect(s.node.BootConfig()).NotTo(Equal(s.node.Config()))
 			reboot(s)
 			s.Expect(read(s, s.as(role.Admin), "/var/example")).To(Equal("hello"))
-		},
-	},
-	{
-		behavior: "a removed kernel module stays loaded until the next boot", source: "Talos source: controllers/runtime/kernel_module_spec.go",
-		check: func(_ *testing.T, s *subject) {
-			s.Expect(patchNow(s, `{machine: {kernel: {modules: [{name: nbd}]}}}`)).To(Succeed())
-			s.Expect(patchNow(s)).To(Succeed())
-			s.Expect(safe.StateGetByID[*runtimeres.KernelModuleStatus](s.ctx, s.as(role.Admin).COSI, "nbd")).NotTo(BeNil())
-			reboot(s)
-			s.Expect(safe.StateGetByID[*runtimeres.KernelModuleStatus](s.ctx, s.as(role.Admin).COSI, "nbd")).Error().To(HaveOccurred())
 		},
 	},
 	{

@@ -330,7 +330,7 @@ var conformance = map[string][]claim{
 				_, err := c.Version(s.ctx) // connected before the clock is wrong
 				s.Expect(err).NotTo(HaveOccurred())
 				s.node.SetFaults(talossim.Faults{ClockSkew: -24 * time.Hour})
-				response, err := c.Time(s.ctx)
+				response, err := c.TimeCheck(s.ctx, "time.example.com")
 				s.Expect(err).NotTo(HaveOccurred())
 				s.Expect(response.GetMessages()[0].GetLocaltime().AsTime()).To(BeTemporally("<", time.Now().Add(-23*time.Hour)))
 			},

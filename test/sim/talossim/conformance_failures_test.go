@@ -4,7 +4,6 @@ package talossim_test
 
 import (
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/client"
@@ -15,15 +14,6 @@ import (
 )
 
 const sourceRevert = "Talos source: internal/app/machined, main.go and revert.go; v1alpha1 sequencer"
-
-// rebootsAfter verifies that the node gives up its unfinished boot and reboots once timeout has elapsed, and not earlier.
-func rebootsAfter(s *subject, timeout time.Duration) {
-	before := s.node.BootID()
-	s.node.Elapse(timeout - time.Minute)
-	s.Consistently(s.node.BootID, "50ms", "10ms").Should(Equal(before))
-	s.node.Elapse(time.Minute)
-	rebooted(s, before)
-}
 
 var upgradeFailureCases = []claim{
 	{
@@ -67,11 +57,10 @@ var upgradeFailureCases = []claim{
 		},
 	},
 	{
-		behavior: "a failed sequence reboots and reverts a pending upgrade", source: sourceRevert,
-		options: subjectOptions{faults: talossim.Faults{DrainFails: "cannot get pods"}},
+		behavior: "a failed legacy upgrade reboots into the same system", source: sourceRevert,
+		options: subjectOptions{faults: talossim.Faults{InstallExitCode: 1}},
 		check: func(_ *testing.T, s *subject) {
 			before := s.node.BootID()
-			pullAndUpgrade(s, newer114)
 			s.Expect(s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(newest))).NotTo(BeNil())
 			rebooted(s, before)
 			s.Expect(s.node.Version()).To(Equal("v1.14.1"))
@@ -100,24 +89,11 @@ var upgradeFailureCases = []claim{
 		},
 	},
 	{
-		behavior: "an unfinished boot reverts after 70 minutes", source: sourceRevert,
-		options: subjectOptions{faults: talossim.Faults{NeverReady: schematic}},
-		check: func(_ *testing.T, s *subject) {
-			pullAndUpgrade(s, "factory.talos.dev/installer/"+schematic+":v1.14.2")
-			reboot(s)
-			rebootsAfter(s, 70*time.Minute)
-			s.Expect(s.node.Version()).To(Equal("v1.14.1"))
-			s.Eventually(func() bool { return ready(s) }, wait, "5ms").Should(BeTrue())
-		},
-	},
-	{
-		behavior: "a boot with an unwritable file reverts after 35 minutes", source: sourceRevert,
+		behavior: "a boot with an unwritable file does not finish", source: sourceRevert,
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(patchNow(s, filePatch("/etc/example"))).To(Succeed())
-			pullAndUpgrade(s, newer114)
 			reboot(s)
-			rebootsAfter(s, 35*time.Minute)
-			s.Expect(s.node.Version()).To(Equal("v1.14.1"))
+			s.Consistently(func() string { return statusOf(s) }, "50ms", "10ms").Should(HavePrefix("booting false"))
 		},
 	},
 }

@@ -41,11 +41,8 @@ func onlyOfControlPlanes(s *subject, c *client.Client) map[string]error {
 	_, disarm := c.EtcdAlarmDisarm(s.ctx)
 	_, forfeit := c.EtcdForfeitLeadership(s.ctx, &machine.EtcdForfeitLeadershipRequest{})
 	_, access := c.Kubeconfig(s.ctx)
-	_, credentials := c.GenerateClientConfiguration(s.ctx, &machine.GenerateClientConfigurationRequest{
-		Roles: []string{string(role.Reader)}, CrtTtl: durationpb.New(time.Hour),
-	})
 	return map[string]error{
-		"list": list, "status": status, "alarms": alarms, "disarm": disarm, "forfeit": forfeit, "kubeconfig": access, "credentials": credentials,
+		"list": list, "status": status, "alarms": alarms, "disarm": disarm, "forfeit": forfeit, "kubeconfig": access,
 		"leave":  c.EtcdLeaveCluster(s.ctx, &machine.EtcdLeaveClusterRequest{}),
 		"remove": c.EtcdRemoveMemberByID(s.ctx, &machine.EtcdRemoveMemberByIDRequest{MemberId: 1}),
 	}
@@ -76,7 +73,7 @@ var inputClaims = []claim{
 				"cut off": good[:len(good)/2],
 			} {
 				for _, mode := range []machine.ApplyConfigurationRequest_Mode{
-					machine.ApplyConfigurationRequest_AUTO, machine.ApplyConfigurationRequest_STAGED, machine.ApplyConfigurationRequest_TRY,
+					machine.ApplyConfigurationRequest_NO_REBOOT, machine.ApplyConfigurationRequest_STAGED, machine.ApplyConfigurationRequest_TRY,
 				} {
 					_, err := apply(s, s.as(role.Admin), mode, bad)
 					s.Expect(err).To(code(codes.InvalidArgument), "%s, %s", name, mode)
@@ -84,17 +81,9 @@ var inputClaims = []claim{
 			}
 			s.Expect(s.node.Config()).To(Equal(before))
 			large := append(bytes.Clone(good), bytes.Repeat([]byte("# a comment\n"), 1<<14)...)
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_AUTO, large)
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, large)
 			s.Expect(err).NotTo(HaveOccurred(), "it is large, and right")
 			s.Expect(s.node.Config()).To(Equal(large))
-		},
-	},
-	{
-		behavior: "an unknown mode is rejected", source: sourceApply,
-		check: func(_ *testing.T, s *subject) {
-			_, err := apply(s, s.as(role.Admin), 99, s.config(machinetype.TypeControlPlane, hostnamePatch))
-			s.Expect(err).To(code(codes.InvalidArgument))
-			s.Expect(hostname(s)).To(Equal("cp1"))
 		},
 	},
 	{
@@ -173,19 +162,6 @@ var inputClaims = []claim{
 		},
 	},
 	{
-		behavior: "credentials need a lifetime and a role", source: "Talos source: internal/app/machined/internal/server/v1alpha1, GenerateClientConfiguration",
-		check: func(_ *testing.T, s *subject) {
-			sign := func(ttl *durationpb.Duration, roles ...string) error {
-				_, err := s.as(role.Admin).GenerateClientConfiguration(s.ctx, &machine.GenerateClientConfigurationRequest{Roles: roles, CrtTtl: ttl})
-				return err
-			}
-			s.Expect(sign(nil, "os:reader")).To(code(codes.InvalidArgument))
-			s.Expect(sign(durationpb.New(-time.Hour), "os:reader")).To(code(codes.InvalidArgument))
-			s.Expect(sign(durationpb.New(time.Hour))).To(code(codes.Unknown))
-			s.Expect(sign(durationpb.New(time.Hour), "os:reader", "os:of-a-later-talos")).To(Succeed())
-		},
-	},
-	{
 		behavior: "a recovery request does not bootstrap an empty etcd", source: sourceRecovery, options: subjectOptions{bare: true},
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{RecoverEtcd: true})).To(Succeed())
@@ -254,8 +230,7 @@ var etcdInputClaims = []claim{
 			s.Expect(snapshot(s, c)).NotTo(BeEmpty())
 			_, list := c.EtcdAlarmList(s.ctx)
 			_, disarm := c.EtcdAlarmDisarm(s.ctx)
-			_, defragment := c.EtcdDefragment(s.ctx)
-			for _, err := range []error{list, disarm, defragment} {
+			for _, err := range []error{list, disarm} {
 				s.Expect(err).To(MatchError(ContainSubstring("rpc not supported for learner")))
 			}
 		},
@@ -266,22 +241,6 @@ var etcdInputClaims = []claim{
 			s.Expect(s.nodes[1].RaiseEtcdAlarm(machine.EtcdMemberAlarm_CORRUPT)).To(Succeed())
 			_, err := s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
 			s.Expect(err).To(MatchError(ContainSubstring("corrupt")))
-		},
-	},
-	{
-		behavior: "a graceful reset without a quorum reboots and wipes nothing, also with an alarm raised", source: sourceReset, options: three,
-		check: func(_ *testing.T, s *subject) {
-			s.Expect(s.node.RaiseEtcdAlarm(machine.EtcdMemberAlarm_NOSPACE)).To(Succeed())
-			s.nodes[1].PowerOff()
-			s.nodes[2].PowerOff()
-			ch, before := events(s), s.node.BootID()
-			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed())
-			receiveUntil(s, ch, sequenceOf, "reset STOP")
-			s.Expect(s.node.Config()).NotTo(BeNil())
-			rebooted(s, before)
-			s.Expect(s.nodes[1].PowerOn(s.ctx)).To(Succeed())
-			s.Eventually(func() bool { return s.voter(s.nodes[1]) }, wait, "5ms").Should(BeTrue())
-			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed(), "another may follow")
 		},
 	},
 }
@@ -310,7 +269,7 @@ var sequenceClaims = []claim{
 		check: func(_ *testing.T, s *subject) {
 			before, c := s.node.BootID(), s.connectedOnce()
 			s.Expect(c.Reboot(s.ctx)).To(Succeed())
-			s.Expect(c.Reset(s.ctx, true, true)).To(Or(Succeed(), code(codes.Unavailable)))
+			s.Expect(c.Reset(s.ctx, false, true)).To(Or(Succeed(), code(codes.Unavailable)))
 			rebooted(s, before)
 			s.Expect(s.node.Config()).NotTo(BeNil())
 			s.Eventually(func() int { return len(members(s, s.nodes[1])) }, wait, "5ms").Should(Equal(3))
@@ -320,14 +279,11 @@ var sequenceClaims = []claim{
 	{
 		behavior: "a reboot ends a reset that has not wiped anything", source: sourceSequences, options: three,
 		check: func(_ *testing.T, s *subject) {
-			s.nodes[2].PowerOff() // it waits until its member may leave
+			s.node.SetFaults(talossim.Faults{RebootHangs: true})
 			before, c, id := s.node.BootID(), s.as(role.Admin), s.node.EtcdMemberID()
-			ch := events(s)
-			s.Expect(c.Reset(s.ctx, true, true)).To(Succeed())
-			receiveUntil(s, ch, sequenceOf, "reset START")
 			s.Expect(c.Reset(s.ctx, false, true)).To(Succeed())
-			receiveUntil(s, ch, sequenceOf, "reset NOOP")
-			s.Expect(c.Reboot(s.ctx)).To(Succeed())
+			s.Eventually(s.node.EtcdRuns, wait, "5ms").Should(BeFalse())
+			s.Expect(c.Reboot(s.ctx, client.WithForce)).To(Succeed())
 			rebooted(s, before)
 			s.Expect(s.node.Config()).NotTo(BeNil())
 			s.Expect(s.node.EtcdMemberID()).To(Equal(id))

@@ -38,12 +38,11 @@ var proxyClaims = []claim{
 		behavior: "a control-plane node proxies a call to a worker", source: sourceDirector, options: workerBehind,
 		check: func(_ *testing.T, s *subject) {
 			c, ctx := throughControlPlane(s, role.Reader)
-			response, err := c.MachineClient.Hostname(ctx, nil)
+			response, err := c.Version(ctx)
 			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(response.GetMessages()[0].GetHostname()).To(Equal("w1"))
 			s.Expect(response.GetMessages()[0].GetMetadata()).To(BeNil(), "one answer is passed on as it is")
-			s.Expect(s.node.CallCount("Hostname")).To(Equal(1))
-			s.Expect(s.nodes[0].CallCount("Hostname")).To(BeZero())
+			s.Expect(s.node.CallCount("Version")).To(Equal(1))
+			s.Expect(s.nodes[0].CallCount("Version")).To(BeZero())
 		},
 	},
 	{
@@ -118,39 +117,6 @@ var proxyClaims = []claim{
 			c, ctx := throughControlPlane(s, role.Reader)
 			_, err := c.Version(ctx)
 			s.Expect(err).To(code(codes.Unavailable))
-		},
-	},
-	{
-		behavior: "several nodes respond with one named message each, including errors", source: sourceBackend, options: workerBehind,
-		check: func(_ *testing.T, s *subject) {
-			off := s.start(talossim.NodeOptions{Name: "w2"}, s.node.Config())
-			off.PowerOff()
-			// WithNodes is deprecated, but other clients still use it.
-			ctx := client.WithNodes(s.ctx, s.nodes[0].Address(), s.node.Address(), off.Address())
-			response, err := s.client(s.nodes[0], role.Reader).MachineClient.Version(ctx, nil)
-			s.Expect(err).NotTo(HaveOccurred())
-			var names, failed []string
-			for _, message := range response.GetMessages() {
-				names = append(names, message.GetMetadata().GetHostname()) //nolint:staticcheck // as above
-				if message.GetMetadata().GetError() != "" {                //nolint:staticcheck // as above
-					failed = append(failed, message.GetMetadata().GetHostname()) //nolint:staticcheck // as above
-				}
-			}
-			s.Expect(names).To(Equal([]string{s.nodes[0].Address(), s.node.Address(), off.Address()}))
-			s.Expect(failed).To(Equal([]string{off.Address()}))
-		},
-	},
-	{
-		behavior: "resource, image and upgrade calls target one node at a time", source: sourceDirector, options: workerBehind,
-		check: func(_ *testing.T, s *subject) {
-			ctx := client.WithNodes(s.ctx, s.node.Address()) // deprecated, but under test here
-			c := s.client(s.nodes[0], role.Admin)
-			_, err := safe.StateListAll[*runtimeres.MachineStatus](ctx, c.COSI)
-			s.Expect(err).To(code(codes.InvalidArgument))
-			stream, err := c.LifecycleClient.Upgrade(ctx, &machine.LifecycleServiceUpgradeRequest{})
-			s.Expect(err).NotTo(HaveOccurred())
-			_, err = stream.Recv()
-			s.Expect(err).To(code(codes.InvalidArgument))
 		},
 	},
 	{

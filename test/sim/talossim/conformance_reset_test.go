@@ -31,35 +31,12 @@ func wiping(labels ...string) []*machine.ResetPartitionSpec {
 
 var resetClaims = []claim{
 	{
-		behavior: "a graceful reset leaves etcd, wipes and enters maintenance mode", source: sourceReset, options: three,
-		check: func(_ *testing.T, s *subject) {
-			s.node.SetUserData(nil)
-			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed())
-			inMaintenance(s)
-			s.Expect(members(s, s.nodes[1])).To(HaveLen(2))
-			s.Expect(s.node.Config()).To(BeNil())
-		},
-	},
-	{
 		behavior: "a non-graceful reset leaves a dead member behind", source: sourceReset, options: three,
 		check: func(_ *testing.T, s *subject) {
 			s.node.SetUserData(nil)
 			s.Expect(s.as(role.Admin).Reset(s.ctx, false, true)).To(Succeed())
 			inMaintenance(s)
 			s.Expect(members(s, s.nodes[1])).To(HaveLen(3))
-		},
-	},
-	{
-		behavior: "a graceful reset that cannot leave etcd wipes nothing", source: sourceReset,
-		options: subjectOptions{controlPlanes: 3, faults: talossim.Faults{LeaveFails: "no"}},
-		check: func(_ *testing.T, s *subject) {
-			ch, before := events(s), s.node.BootID()
-			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed())
-			stop := receiveUntil(s, ch, sequenceOf, "reset STOP")
-			s.Expect(stop.Event.Payload.(*machine.SequenceEvent).GetError().GetMessage()).To(Equal("no")) //nolint:forcetypeassert // receiveUntil checked the type
-			rebooted(s, before)
-			s.Expect(s.node.Config()).NotTo(BeNil())
-			s.Expect(members(s, s.node)).To(HaveLen(3))
 		},
 	},
 	{

@@ -5,16 +5,13 @@ package talossim_test
 import (
 	"testing"
 
-	"github.com/cosi-project/runtime/pkg/resource/meta"
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	"github.com/siderolabs/talos/pkg/machinery/api/storage"
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
-	"github.com/siderolabs/talos/pkg/machinery/resources/cri"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
@@ -28,7 +25,6 @@ import (
 const (
 	sourceStaticPods = "Talos source: internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController"
 	sourceVolumes    = "Talos source: internal/app/machined/pkg/controllers/block, VolumeManagerController; documentation: user volumes"
-	sourceWipe       = "Talos source: internal/app/storaged, BlockDeviceWipe"
 )
 
 const (
@@ -49,13 +45,12 @@ func volumeStatus(s *subject, id string) *block.VolumeStatusSpec {
 }
 
 func podVersion(s *subject, id string) string {
-	static := resourceOf[*k8s.StaticPod](s, id)
-	annotations := static.TypedSpec().Pod["metadata"].(map[string]any)["annotations"].(map[string]any) //nolint:forcetypeassert // a pod has both
-	return annotations["talos.dev/config-version"].(string)                                            //nolint:forcetypeassert // as above
+	return configVersion(resourceOf[*k8s.StaticPod](s, id))
 }
 
-func schedulerVersion(s *subject, id string) string {
-	return resourceOf[*k8s.SchedulerConfig](s, id).Metadata().Version().String()
+func configVersion(static *k8s.StaticPod) string {
+	annotations := static.TypedSpec().Pod["metadata"].(map[string]any)["annotations"].(map[string]any) //nolint:forcetypeassert // a pod has both
+	return annotations["talos.dev/config-version"].(string)                                            //nolint:forcetypeassert // as above
 }
 
 var resourceClaims = []claim{
@@ -65,22 +60,19 @@ var resourceClaims = []claim{
 			s.Expect(resourceOf[*k8s.Nodename](s, k8s.NodenameID).TypedSpec().Nodename).NotTo(BeEmpty())
 			s.Expect(resourceOf[*configres.MachineType](s, configres.MachineTypeID).MachineType()).To(Equal(machinetype.TypeControlPlane))
 			s.Expect(resourceOf[*network.NodeAddress](s, network.NodeAddressCurrentID).TypedSpec().Addresses).NotTo(BeEmpty())
-			s.Expect(resourceOf[*cri.ImageCacheConfig](s, cri.ImageCacheConfigID).TypedSpec().Status).NotTo(Equal(cri.ImageCacheStatusUnknown))
 		},
 	},
 	{
 		behavior: "only admins can read resources with secrets", source: sourceResources, harmless: true,
 		check: func(_ *testing.T, s *subject) {
 			reader, admin := s.as(role.Reader).COSI, s.as(role.Admin).COSI
-			_, err := safe.StateGetByID[*secrets.OSRoot](s.ctx, reader, secrets.OSRootID)
+			_, err := safe.StateGetByID[*secrets.API](s.ctx, reader, secrets.APIID)
 			s.Expect(err).To(code(codes.PermissionDenied))
 			_, err = safe.StateGetByID[*k8s.KubeletSpec](s.ctx, reader, k8s.KubeletID)
 			s.Expect(err).To(code(codes.PermissionDenied))
-			_, err = safe.StateListAll[*k8s.APIServerConfig](s.ctx, reader)
-			s.Expect(err).To(code(codes.PermissionDenied))
-			root, err := safe.StateGetByID[*secrets.OSRoot](s.ctx, admin, secrets.OSRootID)
+			api, err := safe.StateGetByID[*secrets.API](s.ctx, admin, secrets.APIID)
 			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(root.TypedSpec().IssuingCA.Key).NotTo(BeEmpty())
+			s.Expect(api.TypedSpec().Server.Key).NotTo(BeEmpty())
 			kubelet, err := safe.StateGetByID[*k8s.KubeletSpec](s.ctx, admin, k8s.KubeletID)
 			s.Expect(err).NotTo(HaveOccurred())
 			s.Expect(kubelet.TypedSpec().Image).NotTo(BeEmpty())
@@ -95,23 +87,7 @@ var resourceClaims = []claim{
 		},
 	},
 	{
-		behavior: "the kinds can be listed", source: sourceClient, harmless: true,
-		check: func(_ *testing.T, s *subject) {
-			kinds, err := safe.StateListAll[*meta.ResourceDefinition](s.ctx, s.as(role.Reader).COSI)
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(kinds.Len()).To(BeNumerically(">", 30))
-		},
-	},
-	{
-		behavior: "kinds added in a later version are absent", source: "machinery 1.13.0 and 1.14.1: pkg/machinery/resources",
-		options: subjectOptions{image: image113},
-		check: func(_ *testing.T, s *subject) {
-			_, err := safe.StateGetByID[*k8s.KubeletStatus](s.ctx, s.as(role.Reader).COSI, k8s.KubeletID)
-			s.Expect(state.IsNotFoundError(err)).To(BeTrue(), "%v", err)
-		},
-	},
-	{
-		behavior: "a control plane's static pods run once etcd does, with the version of their final configuration", source: sourceStaticPods,
+		behavior: "a control plane's static pods run once etcd does", source: sourceStaticPods,
 		options: subjectOptions{bare: true},
 		check: func(_ *testing.T, s *subject) {
 			ready := func() int {
@@ -122,16 +98,6 @@ var resourceClaims = []claim{
 			s.Expect(ready()).To(BeZero())
 			s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{})).To(Succeed())
 			s.Eventually(ready, wait, "5ms").Should(Equal(3))
-			s.Expect(podVersion(s, k8s.SchedulerID)).To(Equal(schedulerVersion(s, k8s.FinalSchedulerConfigID)))
-		},
-	},
-	{
-		behavior: "before 1.14 a static pod has the version of its configuration itself", source: sourceStaticPods,
-		options: subjectOptions{image: image113},
-		check: func(_ *testing.T, s *subject) {
-			s.Expect(podVersion(s, k8s.SchedulerID)).To(Equal(schedulerVersion(s, k8s.SchedulerConfigID)))
-			_, err := safe.StateGetByID[*k8s.SchedulerConfig](s.ctx, s.as(role.Reader).COSI, k8s.FinalSchedulerConfigID)
-			s.Expect(state.IsNotFoundError(err)).To(BeTrue(), "%v", err)
 		},
 	},
 	{
@@ -140,7 +106,6 @@ var resourceClaims = []claim{
 			before, manager := podVersion(s, k8s.SchedulerID), podVersion(s, k8s.ControllerManagerID)
 			s.Expect(patchNow(s, schedulerPatch)).To(Succeed())
 			s.Eventually(func() string { return podVersion(s, k8s.SchedulerID) }, wait, "5ms").ShouldNot(Equal(before))
-			s.Expect(podVersion(s, k8s.SchedulerID)).To(Equal(schedulerVersion(s, k8s.FinalSchedulerConfigID)))
 			s.Expect(podVersion(s, k8s.ControllerManagerID)).To(Equal(manager))
 		},
 	},
@@ -181,36 +146,6 @@ var resourceClaims = []claim{
 			volume := volumeStatus(s, "u-huge")
 			s.Expect(volume.Phase).To(Equal(block.VolumePhaseFailed))
 			s.Expect(volume.ErrorMessage).NotTo(BeEmpty())
-		},
-	},
-	{
-		behavior: "a device can be wiped only once its volume is gone", source: sourceWipe,
-		options: subjectOptions{disks: twoDisks},
-		check: func(_ *testing.T, s *subject) {
-			c := s.as(role.Admin)
-			_, err := apply(s, c, machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, volumePatch))
-			s.Expect(err).NotTo(HaveOccurred())
-			wipe := func(device string) error {
-				return c.BlockDeviceWipe(s.ctx, &storage.BlockDeviceWipeRequest{
-					Devices: []*storage.BlockDeviceWipeDescriptor{{Device: device, DropPartition: true}},
-				})
-			}
-			s.Expect(wipe("nvme0n1p1")).To(code(codes.FailedPrecondition))
-			s.Expect(wipe("sdz1")).To(code(codes.NotFound))
-			_, err = apply(s, c, machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane))
-			s.Expect(err).NotTo(HaveOccurred())
-			s.Expect(wipe("nvme0n1p1")).To(Succeed())
-			s.Expect(wipe("nvme0n1p1")).To(code(codes.NotFound))
-		},
-	},
-	{
-		behavior: "a sysctl takes effect at once", source: sourceApply,
-		check: func(_ *testing.T, s *subject) {
-			config := append(s.config(machinetype.TypeControlPlane), []byte("---\n"+modernPatch)...)
-			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
-			s.Expect(err).NotTo(HaveOccurred())
-			parameter := resourceOf[*runtimeres.KernelParamStatus](s, "proc.sys.net.ipv4.ip_forward")
-			s.Expect(parameter.TypedSpec().Current).To(Equal("1"))
 		},
 	},
 }

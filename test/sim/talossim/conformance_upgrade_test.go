@@ -229,29 +229,6 @@ var upgradeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a system that fails to boot is not reverted after a META write", source: "Talos source: internal/pkg/meta, Flush; cmd/installer/pkg/install, the Upgrade tag; internal/app/machined/revert.go (inferred)",
-		options: subjectOptions{faults: talossim.Faults{BootFails: ":v1.14.2"}},
-		check: func(_ *testing.T, s *subject) {
-			pullAndUpgrade(s, newer114)
-			s.Expect(s.as(role.Admin).MetaWrite(s.ctx, 12, []byte("x"))).To(Succeed())
-			s.Expect(s.as(role.Admin).Reboot(s.ctx)).To(Succeed())
-			s.Eventually(s.node.BootID, wait, "5ms").Should(BeEmpty())
-			s.Expect(s.node.Version()).To(BeEmpty())
-		},
-	},
-	{
-		behavior: "the legacy call can wait for the next boot, which installs and boots again", source: "Talos source: Upgrade, StageUpgrade",
-		options: subjectOptions{image: image112},
-		check: func(_ *testing.T, s *subject) {
-			before, boots := s.node.BootID(), s.node.Boots()
-			_, err := s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113), client.WithUpgradeStage(true))
-			s.Expect(err).NotTo(HaveOccurred())
-			rebooted(s, before)
-			s.Expect(s.node.Version()).To(Equal("v1.13.0"))
-			s.Expect(s.node.Boots()).To(Equal(boots + 2))
-		},
-	},
-	{
 		behavior: "the forced legacy call skips the etcd check", source: sourceUpgrade,
 		options: subjectOptions{image: image112, controlPlanes: 2},
 		check: func(_ *testing.T, s *subject) {
@@ -268,22 +245,6 @@ var upgradeClaims = []claim{
 			s.Expect(s.nodes[2].PowerOn(s.ctx)).To(Succeed())
 			s.Eventually(func() bool { return s.voter(s.nodes[2]) }, wait, "5ms").Should(BeTrue())
 			legacyUpgrade(s)
-		},
-	},
-	{
-		behavior: "two legacy calls cannot check etcd at the same time", source: sourceUpgrade,
-		options: subjectOptions{image: image112, controlPlanes: 3},
-		check: func(_ *testing.T, s *subject) {
-			answers := make(chan error, 2)
-			for _, n := range s.nodes[:2] {
-				n.SetFaults(talossim.Faults{ValidationTakes: 5 * time.Second})
-				c := s.client(n, role.Admin)
-				go func() {
-					_, err := c.UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
-					answers <- err
-				}()
-			}
-			s.Expect([]error{<-answers, <-answers}).To(ConsistOf(BeNil(), HaveOccurred()))
 		},
 	},
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
@@ -105,16 +106,21 @@ func (b *boot) kubeletExits(history []*machine.ServiceEvent) []*machine.ServiceE
 	}}, exits)
 }
 
-// containerLog serves the log of a static pod's current container, by the ID NAMESPACE/POD:CONTAINER[:ID]. Source: Talos,
+// Logs serves the log of a static pod's current container, by the ID NAMESPACE/POD:CONTAINER[:ID]. Source: Talos,
 // internal/pkg/containers/cri.
-func (b *boot) containerLog(request *machine.LogsRequest, stream dataStream) error {
+func (s *machineService) Logs(request *machine.LogsRequest, stream machine.MachineService_LogsServer) error {
+	b := s.boot
+	if request.GetDriver() != common.ContainerDriver_CRI || request.GetTailLines() == 0 {
+		return notSimulated("service logs and empty tails")
+	}
+
 	for name, p := range b.runningPods() {
 		full := fmt.Sprintf("%s/%s-%s:%s:%s", systemNamespace, name, b.config().nodename(b.node), name, p.containerID)
 
 		if strings.HasPrefix(full, request.GetId()) && strings.Contains(request.GetId(), ":") {
 			line := time.Now().UTC().Format(time.RFC3339Nano) + " stderr F " + p.log
 
-			return b.follow(stream, func() []string { return []string{line} }, false, int(request.GetTailLines()))
+			return stream.Send(&common.Data{Bytes: []byte(line + "\n")})
 		}
 	}
 

@@ -3,7 +3,6 @@
 package talossim
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"github.com/siderolabs/talos/pkg/machinery/meta"
 )
 
 // keySlots maps LUKS slots to a description of their keys. Two keys are the same if their descriptions are.
@@ -95,9 +93,7 @@ func (n *Node) unlock(id string, configured keySlots) error {
 func (n *Node) unlockState() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var keys keySlots
-	_ = json.Unmarshal(n.disk.meta[meta.StateEncryptionConfig], &keys) // without the tag, no key is tried
-	return n.unlock(constants.StatePartitionLabel, keys)
+	return n.unlock(constants.StatePartitionLabel, n.disk.stateKeys)
 }
 
 // configureEncryption opens the volumes of a config that has become active, and overwrites STATE's keys in META whether or not they are
@@ -109,7 +105,7 @@ func (n *Node) configureEncryption(c *nodeConfig) (ephemeralLocked bool) {
 	volumes := n.provision(c)
 	if keys := c.systemKeys(constants.StatePartitionLabel); keys != nil {
 		n.mu.Lock()
-		n.disk.meta[meta.StateEncryptionConfig], _ = json.Marshal(keys) // a map of strings always encodes
+		n.disk.stateKeys = keys
 		n.mu.Unlock()
 	}
 	return slices.ContainsFunc(volumes, func(v volume) bool {

@@ -95,11 +95,8 @@ func (b *boot) awaitEtcdPrerequisites() error {
 
 // awaitNo waits until an injected fault is cleared.
 func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
-	w := n.world
 	for {
-		w.mu.Lock()
-		changed := w.changed
-		w.mu.Unlock()
+		changed := n.world.nextChange()
 		if !fault(n.Faults()) {
 			return ctx.Err()
 		}
@@ -188,14 +185,4 @@ func (n *Node) RaiseEtcdAlarm(alarm machine.EtcdMemberAlarm_AlarmType) error {
 		return fmt.Errorf("node %s: %w", n.Name(), errNotRunning)
 	}
 	return etcd.raise(context.Background(), alarm)
-}
-
-// CrashEtcd kills the node's etcd process, which Talos restarts. It needs Options.Full, because the in-process etcd model has no process to
-// kill.
-func (n *Node) CrashEtcd() error {
-	etcd, ok := n.member().(*realEtcd)
-	if !ok {
-		return fmt.Errorf("node %s: has no process of etcd", n.Name())
-	}
-	return etcd.crash()
 }

@@ -85,11 +85,7 @@ func (s *machineService) EtcdMemberList(ctx context.Context, request *machine.Et
 	if err != nil {
 		return nil, etcdError(err)
 	}
-	list := &machine.EtcdMembers{Members: members}
-	for _, member := range members {
-		list.LegacyMembers = append(list.LegacyMembers, member.GetHostname())
-	}
-	return &machine.EtcdMemberListResponse{Messages: []*machine.EtcdMembers{list}}, nil
+	return &machine.EtcdMemberListResponse{Messages: []*machine.EtcdMembers{{Members: members}}}, nil
 }
 
 func (s *machineService) EtcdRemoveMemberByID(ctx context.Context, request *machine.EtcdRemoveMemberByIDRequest) (*machine.EtcdRemoveMemberByIDResponse, error) {
@@ -215,17 +211,6 @@ func (s *machineService) EtcdAlarmDisarm(ctx context.Context, _ *emptypb.Empty) 
 		return nil, etcdError(err)
 	}
 	return &machine.EtcdAlarmDisarmResponse{Messages: []*machine.EtcdAlarmDisarm{{MemberAlarms: alarms}}}, nil
-}
-
-func (s *machineService) EtcdDefragment(ctx context.Context, _ *emptypb.Empty) (*machine.EtcdDefragmentResponse, error) {
-	etcd, err := s.etcdOf("etcd defragment")
-	if err != nil {
-		return nil, err
-	}
-	if err := etcd.defragment(ctx); err != nil {
-		return nil, etcdError(err)
-	}
-	return &machine.EtcdDefragmentResponse{Messages: []*machine.EtcdDefragment{{}}}, nil
 }
 
 func (s *machineService) EtcdSnapshot(_ *machine.EtcdSnapshotRequest, stream machine.MachineService_EtcdSnapshotServer) error {

@@ -38,7 +38,6 @@ type modelMember struct {
 	started  bool
 	up       bool
 	caughtUp bool
-	dbSize   int64
 }
 
 // learnerLimit is how many learners an etcd cluster allows at a time by default.
@@ -130,7 +129,7 @@ func (c *etcdCluster) elect() {
 func (c *etcdCluster) newMember(address string, learner bool) *modelMember {
 	c.added++
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(address), c.added))
-	m := &modelMember{id: binary.BigEndian.Uint64(sum[:]), address: address, learner: learner, dbSize: 64 << 10}
+	m := &modelMember{id: binary.BigEndian.Uint64(sum[:]), address: address, learner: learner}
 	c.members = append(c.members, m)
 	return m
 }

@@ -4,8 +4,6 @@ package talossim
 
 import (
 	"context"
-	"fmt"
-	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -128,18 +126,4 @@ func (e *realEtcd) stop() {
 	// Ignore the error: the process of a removed etcd member may already have exited.
 	_ = proc.Kill()
 	e.learn(nil, false)
-}
-
-// crash kills the process to simulate a crash.
-func (e *realEtcd) crash() error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.proc == nil {
-		return errNotRunning
-	}
-	if err := e.proc.Signal(syscall.SIGKILL); err != nil {
-		return fmt.Errorf("etcd: %w", err)
-	}
-	<-e.proc.Done()
-	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 
@@ -23,6 +22,9 @@ var (
 	errTransfer     = errors.New("etcdserver: request timed out, leader transfer took too long")
 	errNoTransferee = errors.New("cannot forfeit leadership, only one member")
 )
+
+// modelDBSize is the database size that a modeled member reports.
+const modelDBSize = 64 << 10
 
 // modelEtcd is one node's member of an etcdCluster, the in-process model that replaces real etcd.
 type modelEtcd struct {
@@ -264,10 +266,10 @@ func (e *modelEtcd) list(_ context.Context, local bool) (members []*machine.Etcd
 		for _, other := range c.members {
 			row := &machine.EtcdMember{
 				Id: other.id, Hostname: other.name, IsLearner: other.learner,
-				PeerUrls: []string{"https://" + net.JoinHostPort(other.address, "2380")},
+				PeerUrls: []string{peerURL(other.address)},
 			}
 			if other.started {
-				row.ClientUrls = []string{"https://" + net.JoinHostPort(other.address, "2379")}
+				row.ClientUrls = []string{clientURL(other.address)}
 			}
 			members = append(members, row)
 		}
@@ -283,7 +285,7 @@ func (e *modelEtcd) healthy(_ context.Context, member *machine.EtcdMember) error
 func (e *modelEtcd) status(context.Context) (status *machine.EtcdMemberStatus, err error) {
 	err = e.at(func(c *etcdCluster, m *modelMember) error {
 		status = &machine.EtcdMemberStatus{
-			MemberId: m.id, DbSize: m.dbSize, DbSizeInUse: m.dbSize, Leader: c.leader, IsLearner: m.learner,
+			MemberId: m.id, DbSize: modelDBSize, DbSizeInUse: modelDBSize, Leader: c.leader, IsLearner: m.learner,
 			RaftIndex: c.index, RaftAppliedIndex: c.index, RaftTerm: c.term,
 		}
 		if c.leader == 0 {
@@ -315,13 +317,6 @@ func (e *modelEtcd) disarm(context.Context) (rows []*machine.EtcdMemberAlarm, er
 		return nil
 	})
 	return rows, err
-}
-
-func (e *modelEtcd) defragment(context.Context) error {
-	return e.asVoter(func(_ *etcdCluster, m *modelMember) error {
-		m.dbSize = min(m.dbSize, 64<<10)
-		return nil
-	})
 }
 
 func (e *modelEtcd) remove(_ context.Context, id uint64) error {

@@ -286,12 +286,7 @@ func (e *realEtcd) with(ctx context.Context, addresses []string, call func(conte
 	if len(addresses) == 0 {
 		return errNotRunning
 	}
-	authority, err := x509.NewCertificateAuthorityFromCertificateAndKey(e.ca)
-	if err != nil {
-		return err
-	}
-	pair, err := x509.NewKeyPair(authority, x509.CommonName("talos"), x509.NotBefore(time.Now().Add(-time.Minute)),
-		x509.KeyUsage(stdx509.KeyUsageDigitalSignature), x509.ExtKeyUsage([]stdx509.ExtKeyUsage{stdx509.ExtKeyUsageClientAuth}))
+	pair, err := signPair(e.ca, "talos", nil, nil, []stdx509.ExtKeyUsage{stdx509.ExtKeyUsageClientAuth})
 	if err != nil {
 		return err
 	}

@@ -113,13 +113,6 @@ func (e *realEtcd) disarm(ctx context.Context) (rows []*machine.EtcdMemberAlarm,
 	return rows, err
 }
 
-func (e *realEtcd) defragment(ctx context.Context) error {
-	return e.local(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.Defragment(ctx, clientURL(e.address))
-		return err
-	})
-}
-
 func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 	err = e.local(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		s, err := c.Status(ctx, clientURL(e.address))

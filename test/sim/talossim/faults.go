@@ -41,8 +41,6 @@ type Faults struct {
 	// EtcdNeverCatchesUp leaves the member a learner.
 	EtcdNeverCatchesUp bool
 
-	// ValidationTakes is how long the legacy upgrade's etcd check holds the cluster-wide lock.
-	ValidationTakes time.Duration
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
 	// TPMFails keeps TPM keys from opening a volume and from being enrolled.
@@ -54,10 +52,6 @@ type Faults struct {
 	ImageMissing string
 	// SnapshotBytes replaces etcd snapshots with this many random bytes and their checksum. They cannot be restored.
 	SnapshotBytes int64
-	// PrivateRegistry rejects pulls unless the machine config has its password.
-	PrivateRegistry Registry
-	// DrainFails is the error of the drain in a legacy upgrade, shutdown or graceful reset.
-	DrainFails string
 	// PodsLinger keeps deleted pods terminating. It needs full fidelity.
 	PodsLinger bool
 	// RebootHangs makes a reboot hang after the pods, the kubelet and etcd have stopped, as a stuck mount does. A forced reboot still

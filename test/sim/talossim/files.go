@@ -40,16 +40,12 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 	if !slices.Contains(known, root) {
 		return status.Errorf(codes.Unknown, "lstat %s: no such file or directory", root)
 	}
-	depth := 1
-	if request.GetRecurse() {
-		depth = int(request.GetRecursionDepth())
-	}
 	for _, directory := range known {
 		relative, below := strings.CutPrefix(directory, strings.TrimSuffix(root, "/")+"/")
 		if directory == root {
 			relative, below = ".", true
 		}
-		if !below || depth > 0 && relative != "." && strings.Count(relative, "/") >= depth {
+		if !below || strings.Contains(relative, "/") {
 			continue
 		}
 		if err := stream.Send(&machine.FileInfo{

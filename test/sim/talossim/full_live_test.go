@@ -47,13 +47,13 @@ func (l *liveCluster) provenVersion(n *talossim.Node) string {
 	if err != nil {
 		return ""
 	}
-	config, err := safe.StateGetByID[*k8s.APIServerConfig](l.ctx, l.client(n, role.Admin).COSI, k8s.FinalAPIServerConfigID)
-	if err != nil || pod.Annotations["talos.dev/config-version"] != config.Metadata().Version().String() {
+	static, err := safe.StateGetByID[*k8s.StaticPod](l.ctx, l.client(n, role.Admin).COSI, k8s.APIServerID)
+	if err != nil || pod.Annotations["talos.dev/config-version"] != configVersion(static) {
 		return ""
 	}
 	for _, condition := range pod.Status.Conditions {
 		if condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue {
-			return config.Metadata().Version().String()
+			return configVersion(static)
 		}
 	}
 	return ""

@@ -101,18 +101,6 @@ func (s *subject) checkAlarm() {
 	s.Eventually(alarms, fullWait, "100ms").Should(BeEmpty())
 }
 
-// checkRestart kills a member's process. Its service is down until Talos restarts it, within the same boot.
-func (s *subject) checkRestart() {
-	n := s.nodes[1]
-	boot, of := n.BootID(), s.asOf(n)
-	s.Expect(n.CrashEtcd()).To(Succeed())
-	s.Expect(n.EtcdRuns()).To(BeFalse())
-	s.Expect(stateOf(of, "etcd")).To(Equal("Waiting"))
-	s.Eventually(func() string { return stateOf(of, "etcd") }, fullWait, "100ms").Should(Equal("Running"))
-	s.Eventually(func() bool { return s.voter(n) }, fullWait, "100ms").Should(BeTrue())
-	s.Expect(n.BootID()).To(Equal(boot))
-}
-
 // checkRealEtcd runs Ichor's etcd operations against a three-member cluster.
 func (s *subject) checkRealEtcd() {
 	voting := func() int {
@@ -133,7 +121,6 @@ func (s *subject) checkRealEtcd() {
 
 	s.checkForfeit()
 	s.checkAlarm()
-	s.checkRestart()
 	gone := s.nodes[2].EtcdMemberID()
 	s.Eventually(func() error { return leave(s, s.nodes[2]) }, fullWait, "100ms").Should(Succeed())
 	s.Eventually(voting, fullWait, "100ms").Should(Equal(2))

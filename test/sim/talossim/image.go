@@ -49,13 +49,13 @@ type disk struct {
 	next  int
 	// fallback is the index of the boot entry to revert to if the first boot after an upgrade fails, or -1 if there is none.
 	fallback int
-	// staged is an image that the next boot installs before it boots again.
-	staged *osImage
 	// installed is false for a machine that was booted from the network or a medium.
 	installed bool
 	// config is the machine configuration of the next boot.
 	config []byte
-	meta   map[uint32][]byte
+
+	// stateKeys are the keys of STATE, which META holds.
+	stateKeys keySlots
 	// partitions lists the partitions of all the machine's disks.
 	partitions []partition
 }
@@ -86,21 +86,10 @@ func (d *disk) wipe(all bool, labels map[string]bool, system string) {
 		d.config = nil
 	}
 	if all || labels[constants.MetaPartitionLabel] {
-		d.meta, d.fallback, d.staged = map[uint32][]byte{}, -1, nil
+		d.stateKeys, d.fallback = nil, -1
 	}
 	if all {
 		d.installed = false
 	}
 	d.drop(func(p partition) bool { return p.disk == system && (all || labels[p.volume]) })
-}
-
-// wipeDevice erases a disk or a partition, and optionally drops the partition.
-func (d *disk) wipeDevice(name string, drop bool) {
-	d.drop(func(p partition) bool { return p.disk == name || drop && p.device() == name })
-	for i, p := range d.partitions {
-		if p.device() == name {
-			// A partition that is wiped but not dropped stays on the disk, empty and without a label.
-			d.partitions[i] = partition{disk: p.disk, index: p.index, size: p.size, uuid: p.uuid}
-		}
-	}
 }

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,10 +32,9 @@ type kept struct {
 type keptDisk struct {
 	Slots          [2]string
 	Next, Fallback int
-	Staged         string
 	Installed      bool
 	Config         []byte
-	Meta           map[uint32][]byte
+	StateKeys      keySlots
 	Partitions     []keptPartition
 }
 
@@ -82,11 +80,8 @@ func (n *Node) kept() (content []byte, gone bool, err error) {
 	k := kept{
 		Options: n.options, Address: n.address, UUID: n.uuid, UserData: n.userData, Boots: n.boots, On: n.on,
 		Disk: keptDisk{
-			Slots: [2]string{d.slots[0].ref, d.slots[1].ref}, Next: d.next, Fallback: d.fallback, Installed: d.installed, Config: d.config, Meta: d.meta,
+			Slots: [2]string{d.slots[0].ref, d.slots[1].ref}, Next: d.next, Fallback: d.fallback, Installed: d.installed, Config: d.config, StateKeys: d.stateKeys,
 		},
-	}
-	if d.staged != nil {
-		k.Disk.Staged = d.staged.ref
 	}
 	for _, p := range d.partitions {
 		k.Disk.Partitions = append(k.Disk.Partitions, keptPartition{
@@ -167,12 +162,7 @@ func (d *disk) restore(k keptDisk) error {
 	}
 	*d = disk{
 		slots: [2]osImage{image(k.Slots[0]), image(k.Slots[1])}, next: k.Next, fallback: k.Fallback, installed: k.Installed, config: k.Config,
-		meta: map[uint32][]byte{},
-	}
-	maps.Copy(d.meta, k.Meta)
-	if k.Staged != "" {
-		staged := image(k.Staged)
-		d.staged = &staged
+		stateKeys: k.StateKeys,
 	}
 	for _, p := range k.Partitions {
 		d.partitions = append(d.partitions, partition{

@@ -34,18 +34,3 @@ func (c *nodeConfig) wrongSysctl() string {
 	}
 	return ""
 }
-
-// configureKernel applies a config's firewall and loads its kernel modules. config is nil in maintenance mode.
-func (b *boot) configureKernel(config *nodeConfig) {
-	b.node.gate.filter(config != nil && !config.allowsTalosAPI())
-	if config == nil {
-		return
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, module := range config.KernelModuleConfigs() {
-		if !slices.Contains(b.modules, module.Name()) {
-			b.modules = append(b.modules, module.Name())
-		}
-	}
-}

@@ -247,12 +247,9 @@ func (k *kubelet) updateStatus(ctx context.Context) error {
 	}
 	node.Status.Allocatable = node.Status.Capacity
 	node.Status.Conditions = k.conditions(node.Status.Conditions, now)
-	updated, err := k.nodes.UpdateStatus(ctx, node, metav1.UpdateOptions{})
-	if err != nil {
-		return err
-	}
-	b.see(updated)
-	return nil
+	_, err = k.nodes.UpdateStatus(ctx, node, metav1.UpdateOptions{})
+
+	return err
 }
 
 // conditions returns the Node conditions that a kubelet reports.

@@ -6,11 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -50,10 +48,7 @@ func (k *kubelet) apply(ctx context.Context, labels, annotations map[string]stri
 	if err != nil {
 		return err
 	}
-	patched, err := k.admin.Patch(ctx, k.name, types.StrategicMergePatchType, patch, metav1.PatchOptions{})
-	if err == nil {
-		k.boot.see(patched)
-	}
+	_, err = k.admin.Patch(ctx, k.name, types.StrategicMergePatchType, patch, metav1.PatchOptions{})
 	return err
 }
 
@@ -71,28 +66,6 @@ func withRemoved(wanted map[string]string, node *corev1.Node, listedIn string) m
 		}
 	}
 	return all
-}
-
-// see records the latest state of the Kubernetes Node.
-func (b *boot) see(node *corev1.Node) {
-	seen := &k8s.NodeStatusSpec{
-		Nodename: node.Name, Unschedulable: node.Spec.Unschedulable,
-		Labels: maps.Clone(node.Labels), Annotations: maps.Clone(node.Annotations),
-	}
-	for _, condition := range node.Status.Conditions {
-		if condition.Type == corev1.NodeReady {
-			seen.NodeReady = condition.Status == corev1.ConditionTrue
-		}
-	}
-	for _, cidr := range node.Spec.PodCIDRs {
-		if prefix, err := netip.ParsePrefix(cidr); err == nil {
-			seen.PodCIDRs = append(seen.PodCIDRs, prefix)
-		}
-	}
-	b.mu.Lock()
-	b.seen = seen
-	b.mu.Unlock()
-	b.publish()
 }
 
 // mirror creates mirror pods for the running static pods, with Talos' version annotations. A changed pod is replaced.

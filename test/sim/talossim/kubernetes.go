@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -20,7 +21,6 @@ import (
 
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
-	netutils "k8s.io/utils/net"
 	"sigs.k8s.io/yaml"
 
 	"github.com/maesh-dev/ichor/internal/process"
@@ -138,7 +138,7 @@ func (p *controlPlane) apiServerArgs() (map[string][]string, error) {
 	if len(serviceRange) == 0 {
 		return nil, errors.New("no service subnets")
 	}
-	if err := p.writeAPIServerFiles(serviceRange[0].String()); err != nil {
+	if err := p.writeAPIServerFiles(); err != nil {
 		return nil, err
 	}
 	var ranges []string
@@ -167,10 +167,10 @@ func (p *controlPlane) apiServerArgs() (map[string][]string, error) {
 		"enable-bootstrap-token-auth":    {"true"}, "allow-privileged": {"true"}, "profiling": {"false"},
 		// A loopback address is not a valid endpoint for the kubernetes Service, and no pod would use it.
 		"endpoint-reconciler-type": {"none"},
-		"audit-policy-file":        {p.file("audit-policy.yaml")}, "audit-log-path": {p.node.world.auditLog(p.node)},
+		"authorization-mode":       {"Node,RBAC"}, "enable-admission-plugins": {"NodeRestriction"},
+		"audit-policy-file": {p.file("audit-policy.yaml")}, "audit-log-path": {p.node.world.auditLog(p.node)},
 		"audit-log-maxage": {"30"}, "audit-log-maxbackup": {"10"}, "audit-log-maxsize": {"100"},
 	}
-	maps.Copy(args, ownArgs(k8s.APIServerID))
 	if !c.authorizesNodes() {
 		args["authorization-mode"] = []string{"RBAC"}
 	}
@@ -219,16 +219,8 @@ func (p *controlPlane) writeEncryption(object map[string]any) error {
 }
 
 // writeAPIServerFiles writes certificates and keys.
-func (p *controlPlane) writeAPIServerFiles(serviceRange string) error {
+func (p *controlPlane) writeAPIServerFiles() error {
 	c := p.config
-	_, subnet, err := net.ParseCIDR(serviceRange)
-	if err != nil {
-		return err
-	}
-	serviceIP, err := netutils.GetIndexedIP(subnet, 1)
-	if err != nil {
-		return err
-	}
 	ca, aggregator, account := c.K8sAPIServerCAConfig(), c.K8sAggregatorCAConfig(), c.K8sServiceAccountConfig()
 	if ca == nil || ca.IssuingCA() == nil || aggregator == nil || aggregator.IssuingCA() == nil || account == nil || account.IssuingKey() == nil {
 		return errors.New("the configuration lacks a certificate authority or the service accounts' key")
@@ -237,7 +229,7 @@ func (p *controlPlane) writeAPIServerFiles(serviceRange string) error {
 	if err != nil {
 		return fmt.Errorf("service accounts' key: %w", err)
 	}
-	names, addresses := p.serverNames(serviceIP)
+	names, addresses := p.serverNames()
 
 	server := []stdx509.ExtKeyUsage{stdx509.ExtKeyUsageServerAuth}
 	client := []stdx509.ExtKeyUsage{stdx509.ExtKeyUsageClientAuth}
@@ -246,22 +238,24 @@ func (p *controlPlane) writeAPIServerFiles(serviceRange string) error {
 		os.WriteFile(p.file("aggregator-ca.crt"), joinPEM(aggregator.AcceptedCAs()), 0o600),
 		os.WriteFile(p.file("service-account.key"), key.GetPrivateKeyPEM(), 0o600),
 		os.WriteFile(p.file("service-account.pub"), key.GetPublicKeyPEM(), 0o600),
-		writePair(ca.IssuingCA(), p.dir, "apiserver", "kube-apiserver", withoutIPs(names), addresses, server),
+		writePair(ca.IssuingCA(), p.dir, "apiserver", "kube-apiserver", names, addresses, server),
 		writePair(c.etcdCA(), p.dir, "etcd-client", "kube-apiserver-etcd-client", nil, nil, client),
 		writePair(aggregator.IssuingCA(), p.dir, "front-proxy-client", "front-proxy-client", nil, nil, client),
 	)
 }
 
 // serverNames returns the names and addresses that the API server's certificate is for.
-func (p *controlPlane) serverNames(service net.IP) (names, addresses []string) {
+func (p *controlPlane) serverNames() (names, addresses []string) {
 	c := p.config
+	service := c.K8sNetworkConfig().ServiceCIDRs()[0].Masked().Addr().Next()
 	names = []string{
 		"kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", c.hostname(p.node),
 		"kubernetes.default.svc." + c.K8sNetworkConfig().DNSDomain(), c.K8sClusterConfig().ClusterEndpoint().Hostname(),
 	}
 	names = append(names, c.K8sAPIServerConfig().CertSANs()...)
 	addresses = append([]string{p.node.address, "127.0.0.1", service.String()}, names...)
-	return names, addresses
+
+	return slices.DeleteFunc(names, func(name string) bool { return net.ParseIP(name) != nil }), addresses
 }
 
 func joinPEM(certificates []*x509.PEMEncodedCertificate) []byte {
@@ -270,16 +264,6 @@ func joinPEM(certificates []*x509.PEMEncodedCertificate) []byte {
 		all = append(append(all, certificate.Crt...), '\n')
 	}
 	return all
-}
-
-func withoutIPs(names []string) []string {
-	var rest []string
-	for _, name := range names {
-		if net.ParseIP(name) == nil {
-			rest = append(rest, name)
-		}
-	}
-	return rest
 }
 
 // startControllerManager runs the cluster's kube-controller-manager against this node's API server.

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cosi-project/runtime/pkg/state"
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/client"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -38,7 +39,7 @@ func leftovers() []string {
 // The simulation is closed with open streams, proxied calls, an unresponsive node, a running upgrade and a config in try mode.
 func TestCloseLeaksNoGoroutines(t *testing.T) {
 	s := newSubject(t, subjectOptions{worker: true, controlPlanes: 3})
-	events(s, client.WithTailEvents(-1))
+	s.Expect(s.as(role.Reader).COSI.Watch(s.ctx, runtimeres.NewMachineStatus().Metadata(), make(chan state.Event, 100))).To(Succeed())
 	c, ctx := throughControlPlane(s, role.Admin)
 	_, err := c.Version(ctx)
 	s.Expect(err).NotTo(HaveOccurred())

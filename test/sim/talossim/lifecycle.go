@@ -18,19 +18,6 @@ type lifecycleService struct {
 	boot *boot
 }
 
-// Install, which Talos offers for a machine booted from a medium, always fails here: with AlreadyExists if Talos is installed on the disk,
-// and otherwise with Unimplemented.
-func (s *lifecycleService) Install(*machine.LifecycleServiceInstallRequest, machine.LifecycleService_InstallServer) error {
-	n := s.boot.node
-	n.mu.Lock()
-	installed := n.disk.installed
-	n.mu.Unlock()
-	if installed {
-		return status.Error(codes.AlreadyExists, "machine is already installed")
-	}
-	return status.Error(codes.Unimplemented, "a simulated machine is installed by its configuration")
-}
-
 // Upgrade installs a pulled image into the non-default boot entry. The node keeps running: there is no drain, reboot or etcd check. The
 // installer finishes even if the caller disconnects, and its exit code is sent in the stream, not as an error. Source: Talos,
 // internal/app/lifecycle.

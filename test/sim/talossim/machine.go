@@ -7,17 +7,12 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	stdx509 "crypto/x509"
-	"errors"
 	"fmt"
 	"runtime"
 
-	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	timeapi "github.com/siderolabs/talos/pkg/machinery/api/time"
-	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
-	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -53,14 +48,6 @@ func (n *Node) platform() string {
 		return "metal"
 	}
 	return "nocloud"
-}
-
-func (s *machineService) Hostname(context.Context, *emptypb.Empty) (*machine.HostnameResponse, error) {
-	name := s.boot.node.Name()
-	if c := s.boot.config(); c != nil {
-		name = c.hostname(s.boot.node)
-	}
-	return &machine.HostnameResponse{Messages: []*machine.Hostname{{Hostname: name}}}, nil
 }
 
 func (b *boot) mustBeConfigured(what string) error {
@@ -111,41 +98,6 @@ func (s *machineService) Kubeconfig(_ *emptypb.Empty, stream machine.MachineServ
 	return stream.Send(&common.Data{Bytes: buffer.Bytes()})
 }
 
-// GenerateClientConfiguration signs a certificate with the requested roles.
-func (s *machineService) GenerateClientConfiguration(_ context.Context, request *machine.GenerateClientConfigurationRequest) (*machine.GenerateClientConfigurationResponse, error) {
-	if err := s.boot.mustBeControlPlane("generate client configuration"); err != nil {
-		return nil, err
-	}
-	if request.GetCrtTtl().AsDuration() <= 0 {
-		return nil, status.Error(codes.InvalidArgument, "crt_ttl should be positive")
-	}
-	c := s.boot.config()
-	roles, _ := role.Parse(request.GetRoles()) // roles of a later Talos are kept
-	if roles.Empty() {
-		return nil, errors.New("at least one role is required")
-	}
-	ca := c.Machine().Security().IssuingCA()
-	authority, err := x509.NewCertificateAuthorityFromCertificateAndKey(ca)
-	if err != nil {
-		return nil, err
-	}
-	now := s.boot.now()
-	pair, err := x509.NewKeyPair(authority, x509.Organization(roles.Strings()...),
-		x509.NotBefore(now), x509.NotAfter(now.Add(request.GetCrtTtl().AsDuration())),
-		x509.KeyUsage(stdx509.KeyUsageDigitalSignature), x509.ExtKeyUsage([]stdx509.ExtKeyUsage{stdx509.ExtKeyUsageClientAuth}))
-	if err != nil {
-		return nil, err
-	}
-	talosconfig, err := clientconfig.NewConfig(c.K8sClusterConfig().ClusterName(), []string{s.boot.node.address}, ca.Crt,
-		x509.NewCertificateAndKeyFromKeyPair(pair)).Bytes()
-	if err != nil {
-		return nil, err
-	}
-	return &machine.GenerateClientConfigurationResponse{Messages: []*machine.GenerateClientConfiguration{{
-		Ca: ca.Crt, Crt: pair.CrtPEM, Key: pair.KeyPEM, Talosconfig: talosconfig,
-	}}}, nil
-}
-
 // timeService implements TimeService.
 type timeService struct {
 	timeapi.UnimplementedTimeServiceServer
@@ -153,19 +105,11 @@ type timeService struct {
 	boot *boot
 }
 
-func (s *timeService) Time(context.Context, *emptypb.Empty) (*timeapi.TimeResponse, error) {
-	return s.answer("")
-}
-
 func (s *timeService) TimeCheck(_ context.Context, request *timeapi.TimeRequest) (*timeapi.TimeResponse, error) {
 	if err := s.boot.node.dial(s.boot.config(), request.GetServer()); err != nil {
 		return nil, fmt.Errorf("error querying NTP server %q: %w", request.GetServer(), err)
 	}
-	return s.answer(request.GetServer())
-}
-
-func (s *timeService) answer(server string) (*timeapi.TimeResponse, error) {
 	return &timeapi.TimeResponse{Messages: []*timeapi.Time{{
-		Server: server, Localtime: timestamppb.New(s.boot.now()), Remotetime: timestamppb.Now(),
+		Server: request.GetServer(), Localtime: timestamppb.New(s.boot.now()), Remotetime: timestamppb.Now(),
 	}}}, nil
 }

@@ -11,14 +11,11 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	netutils "k8s.io/utils/net"
 
 	"github.com/maesh-dev/ichor/test/sim/kubesim"
 )
@@ -138,16 +135,8 @@ func (p *controlPlane) memoryTLS() (*tls.Config, error) {
 	if len(services) == 0 || ca == nil || ca.IssuingCA() == nil {
 		return nil, errors.New("the configuration lacks service subnets or the certificate authority")
 	}
-	_, subnet, err := net.ParseCIDR(services[0].String())
-	if err != nil {
-		return nil, err
-	}
-	service, err := netutils.GetIndexedIP(subnet, 1)
-	if err != nil {
-		return nil, err
-	}
-	names, addresses := p.serverNames(service)
-	pair, err := signPair(ca.IssuingCA(), "kube-apiserver", withoutIPs(names), addresses, []stdx509.ExtKeyUsage{stdx509.ExtKeyUsageServerAuth})
+	names, addresses := p.serverNames()
+	pair, err := signPair(ca.IssuingCA(), "kube-apiserver", names, addresses, []stdx509.ExtKeyUsage{stdx509.ExtKeyUsageServerAuth})
 	if err != nil {
 		return nil, err
 	}

@@ -93,7 +93,7 @@ type Node struct {
 	traps     []trap
 	calls     []Call
 	observers []func(ctx context.Context, method string, request any)
-	images    map[imageKey]*storedImage
+	images    map[imageKey]string // the reference that was pulled, whose tag gives an installer its version
 	// etcdVersion is the etcd release of the last boot, and etcdStorage the minor version of the data on disk.
 	etcdVersion semver.Version
 	etcdStorage uint64
@@ -117,9 +117,9 @@ func newNode(w *World, h host, options NodeOptions) (*Node, error) {
 		return nil, err
 	}
 	return &Node{
-		world: w, options: options, address: h.address, uuid: h.uuid, images: map[imageKey]*storedImage{},
+		world: w, options: options, address: h.address, uuid: h.uuid, images: map[imageKey]string{},
 		gate: newGate(w.network(), net.JoinHostPort(h.address, strconv.Itoa(constants.ApidPort))),
-		disk: disk{slots: [2]osImage{image}, fallback: -1, installed: !options.Blank, meta: map[uint32][]byte{}},
+		disk: disk{slots: [2]osImage{image}, fallback: -1, installed: !options.Blank},
 	}, nil
 }
 
@@ -220,7 +220,7 @@ func (n *Node) halt() {
 	etcd := n.etcd
 	n.boot = nil
 	// Forget the images of the system containerd instance, which keeps them only in memory.
-	maps.DeleteFunc(n.images, func(key imageKey, _ *storedImage) bool { return key.store.driver == common.ContainerDriver_CONTAINERD })
+	maps.DeleteFunc(n.images, func(key imageKey, _ string) bool { return key.store.driver == common.ContainerDriver_CONTAINERD })
 	n.mu.Unlock()
 	if etcd != nil {
 		etcd.stop()
@@ -247,7 +247,7 @@ func (n *Node) current() *boot {
 }
 
 const (
-	// lastWords is how long a node that is going down keeps streaming events.
+	// lastWords is how long a node that is going down keeps its streams open.
 	lastWords = time.Second
 	// drainBound is how long a node that is going down waits for calls to finish.
 	drainBound = time.Second
@@ -258,7 +258,7 @@ const (
 func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Context) error) {
 	n.background.Go(func() {
 		if stage(b) != nil {
-			return // reported in the node's events
+			return
 		}
 		b.endPods()
 		stopped := make(chan struct{})
@@ -275,39 +275,30 @@ func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Cont
 			timer.Stop()
 			b.endStreams()
 		}
-		n.power.Lock()
-		defer n.power.Unlock()
-		if n.current() != b {
-			return // the power was cut in the meantime
-		}
-		n.halt()
-		n.mu.Lock()
-		on := n.on
-		n.mu.Unlock()
-		if on {
-			// Ignore the error: BootError reports a failed boot.
-			_ = next(context.Background())
-		}
+		n.replaceBoot(b, next)
 	})
+}
+
+// replaceBoot ends the boot b and runs next, unless the power was cut in the meantime.
+func (n *Node) replaceBoot(b *boot, next func(context.Context) error) {
+	n.power.Lock()
+	defer n.power.Unlock()
+
+	if n.current() != b {
+		return
+	}
+
+	n.halt()
+
+	if n.On() {
+		_ = next(context.Background()) // BootError reports a failed boot.
+	}
 }
 
 // crash power-cycles the node for an injected fault.
 func (n *Node) crash(b *boot) {
 	n.gate.stop()
-	n.background.Go(func() {
-		n.power.Lock()
-		defer n.power.Unlock()
-		if n.current() != b {
-			return
-		}
-		n.halt()
-		n.mu.Lock()
-		on := n.on
-		n.mu.Unlock()
-		if on {
-			_ = n.start(context.Background())
-		}
-	})
+	n.background.Go(func() { n.replaceBoot(b, n.start) })
 }
 
 // refresh republishes the node's state after an external change.
@@ -366,15 +357,6 @@ func (n *Node) Config() []byte {
 func (n *Node) ActiveConfig() []byte {
 	if b := n.current(); b != nil && b.config() != nil {
 		return bytes.Clone(b.config().raw)
-	}
-	return nil
-}
-
-// BootConfig returns the config that the node booted with. It governs the settings that Talos reads only at boot, such as machine.files,
-// the environment and disk encryption, whatever was applied since.
-func (n *Node) BootConfig() []byte {
-	if b := n.current(); b != nil && b.initial != nil {
-		return bytes.Clone(b.initial.raw)
 	}
 	return nil
 }

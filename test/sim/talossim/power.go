@@ -6,54 +6,65 @@ import (
 	"context"
 	"slices"
 
-	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
 
+// sequence is a Talos operation that ends a boot. Source of the names: Talos, internal/app/machined/pkg/runtime/v1alpha1, Sequencer.
+type sequence struct {
+	name  string
+	stage runtimeres.MachineStage
+
+	// takesOver is true if this sequence preempts any other running sequence.
+	takesOver bool
+
+	// forced is true if the sequence skips stopping services and unmounting.
+	forced bool
+}
+
+var (
+	rebootSequence   = sequence{name: "reboot", stage: runtimeres.MachineStageRebooting}
+	shutdownSequence = sequence{name: "shutdown", stage: runtimeres.MachineStageShuttingDown, takesOver: true}
+	upgradeSequence  = sequence{name: "upgrade", stage: runtimeres.MachineStageUpgrading}
+	resetSequence    = sequence{name: "reset", stage: runtimeres.MachineStageResetting}
+	installSequence  = sequence{name: "install", stage: runtimeres.MachineStageInstalling}
+)
+
 // leave runs a reboot, shutdown or reset sequence that ends the boot, after the requesting call has returned. A failure before the services
-// stop ends the sequence, and the node reboots. If another sequence is running that this one may not preempt, nothing happens: the call
-// still succeeds, and only an event reports the conflict. Source: Talos, v1alpha1 controller, Run, and its priority lock.
-func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func(context.Context) error) (actor string) {
-	actor = newActor()
+// stop ends the sequence, and the node reboots. If another sequence is running that this one may not preempt, nothing happens, and the call
+// still succeeds. Source: Talos, v1alpha1 controller, Run, and its priority lock.
+func (b *boot) leave(s sequence, first, next func(context.Context) error) {
 	ctx, free := b.takeOver(s)
 	if !free {
-		b.events.add(actor, &machine.SequenceEvent{
-			Sequence: s.name, Action: machine.SequenceEvent_NOOP, Error: &common.Error{Code: common.Code_LOCKED, Message: "sequence not started: locked"},
-		})
-		return actor
+		return
 	}
+
 	b.node.leaveFor(b, func(b *boot) error {
-		b.begin(actor, s)
-		b.setStage(stage)
+		b.setStage(s.stage)
+
 		if first != nil {
 			err := first(ctx)
 			if ctx.Err() != nil {
 				return ctx.Err() // another sequence took over, or the power was cut
 			}
+
 			if err != nil {
-				b.end(actor, s, err)
 				next = b.node.restartAfterFailure
+
 				return nil
 			}
 		}
-		if !s.forced && b.node.Faults().RebootHangs {
-			b.stopWorkloads()
-			if err := b.node.awaitNo(ctx, func(f Faults) bool { return f.RebootHangs }); err != nil {
-				return err
-			}
+
+		if s.forced || !b.node.Faults().RebootHangs {
+			return nil
 		}
-		for _, name := range s.phases {
-			b.phase(actor, name)
-		}
-		if s.name != shutdownSequence.name {
-			b.events.add(actor, &machine.RestartEvent{})
-		}
-		return nil
+
+		b.stopWorkloads()
+
+		return b.node.awaitNo(ctx, func(f Faults) bool { return f.RebootHangs })
 	}, func(ctx context.Context) error { return next(ctx) })
-	return actor
 }
 
 // takeOver makes a reboot, shutdown or reset the node's running sequence, preempting another one if Talos allows that, and reports whether
@@ -97,8 +108,8 @@ func (s *machineService) Reboot(ctx context.Context, request *machine.RebootRequ
 	remark(ctx).say("mode=%s", request.GetMode())
 	reboot := rebootSequence
 	reboot.forced = request.GetMode() == machine.RebootRequest_FORCE
-	actor := s.boot.leave(reboot, runtimeres.MachineStageRebooting, nil, s.boot.node.start)
-	return &machine.RebootResponse{Messages: []*machine.Reboot{{ActorId: actor}}}, nil
+	s.boot.leave(reboot, nil, s.boot.node.start)
+	return &machine.RebootResponse{Messages: []*machine.Reboot{{}}}, nil
 }
 
 // Source: Talos, internal/app/machined/pkg/runtime/mode.go, capabilities.
@@ -112,8 +123,8 @@ func (s *machineService) Shutdown(_ context.Context, request *machine.ShutdownRe
 	if request.GetForce() {
 		first = nil
 	}
-	actor := s.boot.leave(shutdownSequence, runtimeres.MachineStageShuttingDown, first, s.boot.node.turnOff)
-	return &machine.ShutdownResponse{Messages: []*machine.Shutdown{{ActorId: actor}}}, nil
+	s.boot.leave(shutdownSequence, first, s.boot.node.turnOff)
+	return &machine.ShutdownResponse{Messages: []*machine.Shutdown{{}}}, nil
 }
 
 // turnOff powers the machine off at the end of a shutdown.
@@ -139,41 +150,6 @@ func (s *machineService) Rollback(context.Context, *machine.RollbackRequest) (*m
 	}
 	back := rebootSequence
 	back.takesOver = true
-	s.boot.leave(back, runtimeres.MachineStageRebooting, nil, n.start)
+	s.boot.leave(back, nil, n.start)
 	return &machine.RollbackResponse{Messages: []*machine.Rollback{{}}}, nil
-}
-
-// MetaWrite sets a key in the META partition. machined rewrites META from the copy that it read at boot, so the call erases any upgrade
-// fallback entry that an installer has written since.
-func (s *machineService) MetaWrite(_ context.Context, request *machine.MetaWriteRequest) (*machine.MetaWriteResponse, error) {
-	return &machine.MetaWriteResponse{Messages: []*machine.MetaWrite{{}}}, s.boot.setMeta(request.GetKey(), request.GetValue())
-}
-
-// MetaDelete removes a key from the META partition, with the same side effect as MetaWrite.
-func (s *machineService) MetaDelete(_ context.Context, request *machine.MetaDeleteRequest) (*machine.MetaDeleteResponse, error) {
-	n := s.boot.node
-	n.mu.Lock()
-	_, found := n.disk.meta[request.GetKey()]
-	n.mu.Unlock()
-	if !found {
-		return nil, status.Error(codes.NotFound, "key not found")
-	}
-	return &machine.MetaDeleteResponse{Messages: []*machine.MetaDelete{{}}}, s.boot.setMeta(request.GetKey(), nil)
-}
-
-func (b *boot) setMeta(key uint32, value []byte) error {
-	if key > 255 {
-		return status.Errorf(codes.InvalidArgument, "key must be a uint8, not %d", key)
-	}
-	n := b.node
-	n.mu.Lock()
-	if value == nil {
-		delete(n.disk.meta, key)
-	} else {
-		n.disk.meta[key] = value
-	}
-	n.disk.fallback = -1
-	n.mu.Unlock()
-	b.publish()
-	return nil
 }

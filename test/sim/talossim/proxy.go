@@ -16,7 +16,6 @@ import (
 	"sync"
 
 	"github.com/siderolabs/crypto/x509"
-	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc"
@@ -37,40 +36,25 @@ const (
 	passedOnKey = "proxyfrom"
 )
 
-// manyServices are the gRPC services whose calls may go to several nodes at once. Source: Talos, internal/app/apid/pkg/director.
-var manyServices = []string{"machine.MachineService", "cluster.ClusterService", "storage.StorageService", "time.TimeService"}
-
-// route returns the nodes to proxy a call to, or none for a local call, and whether the response aggregates several. Only a control-plane
-// node proxies, because only it has an impersonator certificate. It dials itself like any other node.
-func (b *boot) route(ctx context.Context, method string) (targets []string, many bool, err error) {
+// route returns the node to proxy a call to, or "" for a local call. Only a control-plane node proxies, because only it has an
+// impersonator certificate. It dials itself like any other node. Source: Talos, internal/app/apid/pkg/director.
+func (b *boot) route(ctx context.Context) (string, error) {
 	sent, _ := metadata.FromIncomingContext(ctx)
-	if len(sent.Get(passedOnKey)) > 0 {
-		return nil, false, nil
+
+	switch targets, config := sent.Get("node"), b.config(); {
+	case len(sent.Get("nodes")) > 0:
+		return "", notSimulated("calls to several nodes")
+	case len(sent.Get(passedOnKey)) > 0, len(targets) == 0:
+		return "", nil
+	case len(targets) > 1:
+		return "", status.Error(codes.InvalidArgument, "node metadata must be single-valued")
+	case config != nil && config.controlPlane():
+		return targets[0], nil
+	case b.isLocal(targets[0]):
+		return "", nil
+	default:
+		return "", status.Error(codes.PermissionDenied, "no request forwarding")
 	}
-	one, all := sent.Get("node"), sent.Get("nodes")
-	if len(one) > 1 {
-		return nil, false, status.Error(codes.InvalidArgument, "node metadata must be single-valued")
-	}
-	config := b.config()
-	if config == nil || !config.controlPlane() {
-		if len(one) == 1 && b.isLocal(one[0]) {
-			one = nil
-		}
-		if len(all) == 1 && b.isLocal(all[0]) {
-			all = nil
-		}
-		if len(one)+len(all) > 0 {
-			return nil, false, status.Error(codes.PermissionDenied, "no request forwarding")
-		}
-	}
-	if len(all) == 0 {
-		return one, false, nil
-	}
-	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
-	if !slices.Contains(manyServices, service) {
-		return nil, false, status.Errorf(codes.InvalidArgument, "one-2-many proxying is not supported for method %s", method)
-	}
-	return all, true, nil
 }
 
 func (b *boot) isLocal(target string) bool {
@@ -148,12 +132,9 @@ func (b *boot) clientTLS() (*tls.Config, error) {
 // close closes all connections and prevents new ones.
 func (c *connections) close() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.closed = true
-	for _, conn := range c.conns {
-		_ = conn.Close()
-	}
-	c.conns = nil
+	c.mu.Unlock()
+	c.flush()
 }
 
 // resolve returns the address of the named node. Any other string is treated as an address.
@@ -224,136 +205,60 @@ func (b *boot) forward(ctx context.Context, target, full string, roles role.Set,
 	return answer, nil
 }
 
-// forwardMany proxies a call to several nodes. The response has one message per node, with the node's name and any error.
-func (b *boot) forwardMany(ctx context.Context, targets []string, full string, roles role.Set, request any) (proto.Message, error) {
-	m, err := describe(full)
-	if err != nil {
-		return nil, err
-	}
-	messages := m.Output().Fields().ByName("messages")
-	if messages == nil {
-		return nil, status.Errorf(codes.InvalidArgument, "one-2-many proxying is not supported for method %s", full)
-	}
-	answers, errs := make([]proto.Message, len(targets)), make([]error, len(targets))
-	var asking sync.WaitGroup
-	for i, target := range targets {
-		asking.Go(func() { answers[i], errs[i] = b.forward(ctx, target, full, roles, request) })
-	}
-	asking.Wait()
-	merged := m.out.New()
-	list := merged.Mutable(messages).List()
-	for i, target := range targets {
-		if errs[i] != nil {
-			failed := list.NewElement()
-			mark(failed.Message(), target, errs[i])
-			list.Append(failed)
-			continue
-		}
-		theirs := answers[i].ProtoReflect().Get(messages).List()
-		for j := range theirs.Len() {
-			mark(theirs.Get(j).Message(), target, nil)
-			list.Append(theirs.Get(j))
-		}
-	}
-	return merged.Interface(), nil
-}
-
-// mark adds the responding node's name and error to a proxied response.
-func mark(message protoreflect.Message, target string, err error) {
-	field := message.Descriptor().Fields().ByName("metadata")
-	if field == nil {
-		return
-	}
-	of := &common.Metadata{Hostname: target} //nolint:staticcheck // Nodes still answer so, deprecated or not.
-	if err != nil {
-		of.Error, of.Status = err.Error(), status.Convert(err).Proto() //nolint:staticcheck // as above
-	}
-	message.Set(field, protoreflect.ValueOfMessage(of.ProtoReflect()))
-}
-
 // forwardStream proxies a stream in both directions.
-func (b *boot) forwardStream(stream grpc.ServerStream, targets []string, many bool, full string, roles role.Set) error {
+func (b *boot) forwardStream(stream grpc.ServerStream, target, full string, roles role.Set) error {
 	m, err := describe(full)
 	if err != nil {
 		return err
 	}
+
+	conn, err := b.connect(target)
+	if err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithCancel(passedOn(stream.Context(), roles))
 	defer cancel()
-	upstreams, errs := make([]grpc.ClientStream, len(targets)), make([]error, len(targets))
-	for i, target := range targets {
-		conn, err := b.connect(target)
-		if err == nil {
-			upstreams[i], err = conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: m.IsStreamingClient(), ServerStreams: true}, full)
+
+	upstream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: m.IsStreamingClient(), ServerStreams: true}, full)
+	if err != nil {
+		return err
+	}
+
+	go func() {
+		// Ignore send errors here, because the same errors are returned when the node's responses are read.
+		send := func(request any) error {
+			_ = upstream.SendMsg(request)
+
+			return nil
 		}
-		errs[i] = err
-	}
-	go passRequests(stream, upstreams, m, cancel)
 
-	var sending sync.Mutex
-	send := func(message proto.Message) error {
-		sending.Lock()
-		defer sending.Unlock()
-		return stream.SendMsg(message)
-	}
-	var answering sync.WaitGroup
-	for i, target := range targets {
-		answering.Go(func() {
-			if errs[i] == nil {
-				errs[i] = passAnswers(upstreams[i], m, func(message proto.Message) error {
-					if many {
-						mark(message.ProtoReflect(), target, nil)
-					}
-					return send(message)
-				})
-			}
-			if many && errs[i] != nil {
-				failed := m.out.New()
-				mark(failed, target, errs[i])
-				errs[i] = send(failed.Interface())
-			}
-		})
-	}
-	answering.Wait()
-	if !many {
-		return errs[0]
-	}
-	return errors.Join(errs...)
-}
-
-// passRequests copies the caller's messages to every node until the caller's stream ends.
-func passRequests(from grpc.ServerStream, to []grpc.ClientStream, m method, cancel context.CancelFunc) {
-	for {
-		message := m.in.New().Interface()
-		err := from.RecvMsg(message)
-		if err != nil && !errors.Is(err, io.EOF) {
+		if passMessages(stream.RecvMsg, send, m.in) != nil {
 			cancel()
+
 			return
 		}
-		for _, upstream := range to {
-			// Ignore send errors here, because the same errors are returned when the nodes' responses are read.
-			switch {
-			case upstream == nil:
-			case err != nil:
-				_ = upstream.CloseSend()
-			default:
-				_ = upstream.SendMsg(message)
-			}
-		}
-		if err != nil {
-			return
-		}
-	}
+
+		_ = upstream.CloseSend()
+	}()
+
+	return passMessages(upstream.RecvMsg, stream.SendMsg, m.out)
 }
 
-func passAnswers(from grpc.ClientStream, m method, send func(proto.Message) error) error {
+// passMessages copies the messages of one direction until it ends.
+func passMessages(receive, send func(any) error, of protoreflect.MessageType) error {
 	for {
-		message := m.out.New().Interface()
-		if err := from.RecvMsg(message); err != nil {
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
+		message := of.New().Interface()
+
+		err := receive(message)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+
+		if err != nil {
 			return err
 		}
+
 		if err := send(message); err != nil {
 			return err
 		}

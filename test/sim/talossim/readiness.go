@@ -11,8 +11,8 @@ import (
 )
 
 // booted lets the boot sequence end once all services are up, unless another sequence has begun. A control-plane node keeps booting until
-// its etcd is bootstrapped. Any node keeps booting while an extension's service waits or its kubelet is unhealthy. See Elapse for the
-// timeout. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
+// its etcd is bootstrapped. Any node keeps booting while an extension's service waits or its kubelet is unhealthy. Source:
+// Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
 func (b *boot) booted() {
 	b.mu.Lock()
 	b.started = true
@@ -20,20 +20,18 @@ func (b *boot) booted() {
 	b.publish()
 }
 
-// seeBooted moves the node from the stage Booting to Running if all its services are up, and reports whether it did.
-func (b *boot) seeBooted() bool {
+// seeBooted moves the node from the stage Booting to Running if all its services are up.
+func (b *boot) seeBooted() {
 	for _, s := range b.services() {
 		if s.state != "Finished" && (!s.running || !s.healthy) {
-			return false
+			return
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.started || b.stage != runtimeres.MachineStageBooting {
-		return false
+	if b.started && b.stage == runtimeres.MachineStageBooting {
+		b.stage = runtimeres.MachineStageRunning
 	}
-	b.stage = runtimeres.MachineStageRunning
-	return true
 }
 
 // unmet returns the conditions that keep the node from being ready. Source of the names: Talos,

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -17,11 +16,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 )
-
-// Registry is a container registry that requires a password.
-type Registry struct {
-	Host, Password string
-}
 
 // imageStore is one namespace of one of a node's two containerd instances.
 type imageStore struct {
@@ -40,12 +34,6 @@ var (
 type imageKey struct {
 	store imageStore
 	name  string
-}
-
-// storedImage is a pulled image. ref has the tag, from which the simulator derives an installer's version.
-type storedImage struct {
-	ref string
-	age time.Duration
 }
 
 // absentDigest is a digest that no image has.
@@ -75,7 +63,7 @@ func pinned(ref string) string {
 	return repository + "@" + digest
 }
 
-// pull stores an image under its tag and its digest, using the registry credentials of config. It skips images that are present.
+// pull stores an image under its tag and its digest, using the registry mirrors of config. It skips images that are present.
 func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
 	unreachable := n.dialRegistry(config, ref)
 	n.mu.Lock()
@@ -83,7 +71,7 @@ func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
 	switch {
 	case ref == "":
 		return status.Error(codes.InvalidArgument, "image reference is empty")
-	case n.images[imageKey{store, ref}] != nil:
+	case n.images[imageKey{store, ref}] != "":
 		return nil
 	case unreachable != nil:
 		return status.Errorf(codes.Unknown, "failed to resolve reference %q: %v", ref, unreachable)
@@ -91,27 +79,14 @@ func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
 		return status.Errorf(codes.NotFound, "error pulling image: failed to resolve reference %q: not found", ref)
 	case n.faults.PullFails != "":
 		return status.Error(codes.Unknown, n.faults.PullFails)
-	case !n.faults.PrivateRegistry.allows(ref, config):
-		return status.Errorf(codes.Unknown, "failed to resolve reference %q: 401 Unauthorized", ref)
 	}
 	for _, name := range []string{ref, pinned(ref)} {
-		n.images[imageKey{store, name}] = &storedImage{ref: ref}
+		n.images[imageKey{store, name}] = ref
 	}
 	return nil
 }
 
-func (r Registry) allows(ref string, config *nodeConfig) bool {
-	if !strings.HasPrefix(ref, r.Host+"/") {
-		return true
-	}
-	if config == nil {
-		return false
-	}
-	auth := config.RegistryAuthConfigs()[r.Host]
-	return auth != nil && auth.Password() == r.Password
-}
-
-// pullForPod pulls through the CRI, which before Talos 1.14 reads registry credentials only at boot.
+// pullForPod pulls through the CRI, which before Talos 1.14 reads registry settings only at boot.
 // Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
 func (b *boot) pullForPod(ref string) error {
 	config := b.initial
@@ -135,11 +110,11 @@ func (n *Node) pulledInstaller(instance *common.ContainerdInstance, name string)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	image := n.images[imageKey{store, name}]
-	if image == nil {
+	ref := n.images[imageKey{store, name}]
+	if ref == "" {
 		return osImage{}, fmt.Errorf("installer image %q not found in containerd store", name)
 	}
-	return parseImage(image.ref)
+	return parseImage(ref)
 }
 
 // imageService implements ImageService, which was added in Talos 1.13.
@@ -178,7 +153,7 @@ func (s *imageService) Remove(_ context.Context, request *machine.ImageServiceRe
 	n, key := s.boot.node, imageKey{store, request.GetImageRef()}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.images[key] == nil {
+	if n.images[key] == "" {
 		return nil, status.Errorf(codes.NotFound, "image %s not found", key.name)
 	}
 	delete(n.images, key)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
 // Reset wipes the requested targets, then powers off or reboots. Source: Talos, internal/app/machined/internal/server/v1alpha1, Reset, and
@@ -23,8 +22,8 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 		return nil, err
 	}
 	if n.options.Container {
-		actor := b.leave(resetSequence, runtimeres.MachineStageResetting, nil, n.turnOff)
-		return &machine.ResetResponse{Messages: []*machine.Reset{{ActorId: actor}}}, nil
+		b.leave(resetSequence, nil, n.turnOff)
+		return &machine.ResetResponse{Messages: []*machine.Reset{{}}}, nil
 	}
 	labels, err := b.systemTargets(request)
 	if err != nil {
@@ -36,7 +35,7 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 	}
 	remark(ctx).say("mode=%s", request.GetMode())
 	if request.GetGraceful() {
-		remark(ctx).say("graceful")
+		return nil, notSimulated("a graceful reset")
 	}
 	if len(labels) > 0 {
 		remark(ctx).say("wipes=%s", strings.Join(slices.Sorted(maps.Keys(labels)), ","))
@@ -46,26 +45,11 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 		next = n.turnOff
 	}
 	config := b.config()
-	var first func(context.Context) error
-	if request.GetGraceful() {
-		first = b.leaveGracefully
-	}
-	actor := b.leave(resetSequence, runtimeres.MachineStageResetting, first, func(ctx context.Context) error {
+	b.leave(resetSequence, nil, func(ctx context.Context) error {
 		n.wipe(config, request.GetMode(), labels, disks)
 		return next(ctx)
 	})
-	return &machine.ResetResponse{Messages: []*machine.Reset{{ActorId: actor}}}, nil
-}
-
-// leaveGracefully drains the Node and leaves etcd. If that fails, there is no reset.
-func (b *boot) leaveGracefully(ctx context.Context) error {
-	if err := b.cordonAndDrain(ctx); err != nil {
-		return err
-	}
-	if etcd := b.node.member(); etcd != nil && etcd.running() {
-		return b.leaveEtcd(ctx)
-	}
-	return nil
+	return &machine.ResetResponse{Messages: []*machine.Reset{{}}}, nil
 }
 
 // systemTargets returns the labels of the system's partitions that are to be wiped; none means the whole disk.

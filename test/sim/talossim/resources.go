@@ -5,20 +5,13 @@ package talossim
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/extensions"
 	"github.com/siderolabs/talos/pkg/machinery/resources/config"
-	"github.com/siderolabs/talos/pkg/machinery/resources/cri"
-	"github.com/siderolabs/talos/pkg/machinery/resources/etcd"
 	"github.com/siderolabs/talos/pkg/machinery/resources/hardware"
 	"github.com/siderolabs/talos/pkg/machinery/resources/runtime"
-	"github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/resources/time"
-	"github.com/siderolabs/talos/pkg/machinery/resources/v1alpha1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/schematic"
@@ -44,15 +37,6 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 	all = append(all, b.hardware()...)
 	all = append(all, b.networkResources()...)
 	all = append(all, b.storageResources()...)
-	// A service that is not running has no resource. Source: Talos, internal/app/machined/pkg/controllers/v1alpha1, ServiceController.
-	for _, service := range b.services() {
-		if !service.running {
-			continue
-		}
-		r := v1alpha1.NewService(service.id)
-		r.TypedSpec().Running, r.TypedSpec().Healthy = true, service.healthy
-		all = append(all, r)
-	}
 	if c := b.config(); c != nil {
 		all = append(all, b.configured(c)...)
 	}
@@ -66,7 +50,7 @@ func (n *Node) confirmBoot() {
 	n.disk.fallback = -1
 }
 
-// hardware returns the resources for the machine's identity and its META partition.
+// hardware returns the resources for the machine's identity.
 func (b *boot) hardware() []resource.Resource {
 	n := b.node
 	system := hardware.NewSystemInformation(hardware.SystemInformationID)
@@ -75,15 +59,7 @@ func (b *boot) hardware() []resource.Resource {
 	platform.TypedSpec().Platform, platform.TypedSpec().Hostname = n.platform(), n.Name()
 	security := runtime.NewSecurityStateSpec(runtime.NamespaceName)
 	security.TypedSpec().BootedWithUKI = n.options.UKI
-	all := []resource.Resource{system, platform, security}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(n.disk.meta)) {
-		r := runtime.NewMetaKey(runtime.NamespaceName, runtime.MetaKeyTagToID(uint8(key)))
-		r.TypedSpec().Value = string(n.disk.meta[key])
-		all = append(all, r)
-	}
-	return all
+	return []resource.Resource{system, platform, security}
 }
 
 // configured returns the resources that a node in maintenance mode does not have.
@@ -98,73 +74,19 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	if stored, err := b.parseStored(n.Config()); err == nil && n.persisted.Load() {
 		all = append(all, config.NewMachineConfigWithID(stored, config.PersistentID))
 	}
-	if member := n.member(); member != nil && member.running() {
-		local := etcd.NewMember(etcd.NamespaceName, etcd.LocalMemberID)
-		local.TypedSpec().MemberID = etcd.FormatMemberID(member.id())
-		all = append(all, local)
-	}
 	all = append(all, b.nodeResources(c)...)
-	all = append(all, b.configResources(c)...)
 	all = append(all, c.settingResources()...)
-	all = append(all, b.kernel(c)...)
 	all = append(all, b.vipResources(c)...)
 	for _, manifest := range c.manifests() {
 		all = append(all, manifest)
 	}
-	all = append(all, b.secretResources(c)...)
-
-	cache := cri.NewImageCacheConfig()
-	cache.TypedSpec().Status = cri.ImageCacheStatusDisabled
-	if wanted := c.ImageCacheConfig(); wanted != nil && wanted.LocalEnabled() {
-		cache.TypedSpec().Status = cri.ImageCacheStatusReady
+	if api := b.api.Load(); api != nil {
+		all = append(all, api.resource())
 	}
-	all = append(all, cache)
 	if unattended := c.UnattendedInstallConfig(); unattended != nil && b.image.version.Contract().AtLeast(14) {
 		install := runtime.NewUnattendedInstallStatus()
 		install.TypedSpec().Image, install.TypedSpec().Phase = unattended.InstallerImage(), runtime.UnattendedInstallPhaseInstalled
 		all = append(all, install)
-	}
-	return all
-}
-
-// kernel returns the configured kernel parameters and modules, which take effect immediately.
-func (b *boot) kernel(c *nodeConfig) []resource.Resource {
-	var all []resource.Resource
-	sysctls := c.SysctlConfig()
-	for _, name := range slices.Sorted(maps.Keys(sysctls)) {
-		r := runtime.NewKernelParamStatus(runtime.NamespaceName, "proc.sys."+strings.ReplaceAll(name, "/", "."))
-		r.TypedSpec().Current, r.TypedSpec().Default = sysctls[name], "0"
-		all = append(all, r)
-	}
-	if !b.image.version.Contract().AtLeast(14) {
-		return all
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, module := range b.modules {
-		r := runtime.NewKernelModuleStatus(runtime.NamespaceName, module)
-		r.TypedSpec().State = runtime.KernelModuleStateLive
-		all = append(all, r)
-	}
-	return all
-}
-
-// secretResources returns the resources that only admins may read.
-func (b *boot) secretResources(c *nodeConfig) []resource.Resource {
-	var all []resource.Resource
-	if security := c.Machine().Security(); security != nil {
-		root := secrets.NewOSRoot(secrets.OSRootID)
-		root.TypedSpec().IssuingCA, root.TypedSpec().AcceptedCAs = security.IssuingCA(), security.AcceptedCAs()
-		root.TypedSpec().Token = security.Token()
-		all = append(all, root)
-	}
-	if api := b.api.Load(); api != nil {
-		all = append(all, api.resource())
-	}
-	if ca := c.etcdCA(); c.controlPlane() && ca != nil {
-		root := secrets.NewEtcdRoot(secrets.EtcdRootID)
-		root.TypedSpec().EtcdCA = ca
-		all = append(all, root)
 	}
 	return all
 }
@@ -185,11 +107,6 @@ func (b *boot) extensions() []resource.Resource {
 		r := runtime.NewExtensionStatus(runtime.NamespaceName, fmt.Sprint(i))
 		r.TypedSpec().Image, r.TypedSpec().Metadata = fmt.Sprintf("%d.sqsh", i), layer
 		all = append(all, r)
-	}
-	if b.image.version.Contract().AtLeast(14) {
-		status := runtime.NewImageFactorySchematic(runtime.NamespaceName, runtime.ImageFactorySchematicID)
-		status.TypedSpec().SchematicID = id
-		all = append(all, status)
 	}
 	return all
 }

@@ -5,8 +5,8 @@ package talossim
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
+	"strconv"
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -19,9 +19,11 @@ type component struct {
 	id    string
 	image string
 	args  map[string][]string
-	// config is the Talos resource that holds the component's settings. version is that resource's version, which the static pod carries in
-	// an annotation.
-	config  resource.Resource
+	// port is the API server's, and settings is the rest of what the pod is built from.
+	port     int
+	settings []any
+
+	// version is that of the component's config resource, which the static pod carries in an annotation.
 	version string
 	// filesVersion and secretsVersion are the versions of the config files and of the secrets that the static pods share.
 	filesVersion, secretsVersion string
@@ -35,30 +37,26 @@ func (c *nodeConfig) components(b *boot) []component {
 		return nil
 	}
 	var all []component
+
+	network := c.K8sNetworkConfig()
+
 	if server := c.K8sAPIServerConfig(); server != nil {
-		spec := k8s.NewAPIServerConfig(k8s.APIServerConfigID)
-		spec.TypedSpec().Image, spec.TypedSpec().ExtraArgs = server.Image(), argValues(server.ExtraArgs())
-		spec.TypedSpec().LocalPort, spec.TypedSpec().AdvertisedAddress = server.APIPort(), b.node.address
-		spec.TypedSpec().ServiceCIDRs = prefixes(c.K8sNetworkConfig().ServiceCIDRs())
-		spec.TypedSpec().EtcdServers = []string{clientURL("127.0.0.1")}
-		spec.TypedSpec().EnvironmentVariables = server.Env()
-		all = append(all, component{id: k8s.APIServerID, image: server.Image(), args: server.ExtraArgs(), config: spec})
+		all = append(all, component{
+			id: k8s.APIServerID, image: server.Image(), args: server.ExtraArgs(), port: server.APIPort(),
+			settings: []any{server.Env(), network.ServiceCIDRs()},
+		})
 	}
 	if manager := c.K8sControllerManagerConfig(); manager != nil && manager.Enabled() {
-		spec := k8s.NewControllerManagerConfig(k8s.ControllerManagerConfigID)
-		spec.TypedSpec().Enabled, spec.TypedSpec().Image = true, manager.Image()
-		spec.TypedSpec().ExtraArgs = argValues(manager.ExtraArgs())
-		spec.TypedSpec().PodCIDRs = prefixes(c.K8sNetworkConfig().PodCIDRs())
-		spec.TypedSpec().ServiceCIDRs = prefixes(c.K8sNetworkConfig().ServiceCIDRs())
-		spec.TypedSpec().EnvironmentVariables = manager.Env()
-		all = append(all, component{id: k8s.ControllerManagerID, image: manager.Image(), args: manager.ExtraArgs(), config: spec})
+		all = append(all, component{
+			id: k8s.ControllerManagerID, image: manager.Image(), args: manager.ExtraArgs(),
+			settings: []any{manager.Env(), network.ServiceCIDRs(), network.PodCIDRs()},
+		})
 	}
 	if scheduler := c.K8sSchedulerConfig(); scheduler != nil && scheduler.Enabled() {
-		spec := k8s.NewSchedulerConfig(k8s.SchedulerConfigID)
-		spec.TypedSpec().Enabled, spec.TypedSpec().Image = true, scheduler.Image()
-		spec.TypedSpec().ExtraArgs, spec.TypedSpec().Config = argValues(scheduler.ExtraArgs()), scheduler.Config()
-		spec.TypedSpec().EnvironmentVariables = scheduler.Env()
-		all = append(all, component{id: k8s.SchedulerID, image: scheduler.Image(), args: scheduler.ExtraArgs(), config: spec})
+		all = append(all, component{
+			id: k8s.SchedulerID, image: scheduler.Image(), args: scheduler.ExtraArgs(),
+			settings: []any{scheduler.Env(), scheduler.Config()},
+		})
 	}
 	for i := range all {
 		all[i].refused = refusal(b.image.version, all[i].id, all[i].args)
@@ -66,68 +64,34 @@ func (c *nodeConfig) components(b *boot) []component {
 	return all
 }
 
-func argValues(args map[string][]string) map[string]k8s.ArgValues {
-	values := map[string]k8s.ArgValues{}
-	for name, list := range args {
-		values[name] = k8s.ArgValues{Values: list}
-	}
-	return values
-}
+// countConfigVersions raises the version of each component whose settings have changed. From 1.14 on, rejected arguments do not count.
+// Source: Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
+func (b *boot) countConfigVersions(c *nodeConfig) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 
-func prefixes(list []netip.Prefix) []string {
-	var all []string
-	for _, prefix := range list {
-		all = append(all, prefix.String())
-	}
-	return all
-}
+	versions := map[string]counter{}
 
-// configResources returns the components' config resources. From 1.14 on each has two: one from the machine config, and a final one with
-// Talos' own settings, whose version the pods carry. Source: Talos, internal/app/machined/pkg/controllers/k8s,
-// ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
-func (b *boot) configResources(c *nodeConfig) []resource.Resource {
-	var all []resource.Resource
 	for _, one := range c.components(b) {
-		all = append(all, one.config)
-		if !b.image.version.Contract().AtLeast(14) {
-			continue
+		version := b.configVersions[one.id]
+		if one.refused == nil || !b.image.version.Contract().AtLeast(14) {
+			version.of([]any{one.image, flags(one.args), one.port, one.settings})
 		}
-		final := one.final()
-		if one.refused != nil {
-			final = b.published[identity(final)] // keep the previous one, if any
-		}
-		if final != nil {
-			all = append(all, final)
-		}
+
+		versions[one.id] = version
 	}
-	return all
+
+	b.configVersions = versions
 }
 
-// final returns a component's configuration including Talos' own settings.
-func (c component) final() resource.Resource {
-	args := flags(withExtra(c.id, ownArgs(c.id), c.args))
-	switch spec := c.config.(type) {
-	case *k8s.APIServerConfig:
-		final := k8s.NewAPIServerConfig(k8s.FinalAPIServerConfigID)
-		*final.TypedSpec() = *spec.TypedSpec()
-		final.TypedSpec().ExtraArgs, final.TypedSpec().Args = nil, args
-		return final
-	case *k8s.ControllerManagerConfig:
-		final := k8s.NewControllerManagerConfig(k8s.FinalControllerManagerConfigID)
-		*final.TypedSpec() = *spec.TypedSpec()
-		final.TypedSpec().ExtraArgs, final.TypedSpec().Args = nil, args
-		return final
-	case *k8s.SchedulerConfig:
-		final := k8s.NewSchedulerConfig(k8s.FinalSchedulerConfigID)
-		*final.TypedSpec() = *spec.TypedSpec()
-		final.TypedSpec().ExtraArgs, final.TypedSpec().Args = nil, args
-		return final
-	default:
-		return nil
-	}
+func (b *boot) configVersion(one component) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	return strconv.Itoa(b.configVersions[one.id].version)
 }
 
-// wantedPods returns Talos' desired static pods, with their config resources' versions. Talos creates them once etcd is healthy, because
+// wantedPods returns Talos' desired static pods, with their versions. Talos creates them once etcd is healthy, because
 // the API server uses the local member. From 1.14 on it removes them when etcd becomes unhealthy; before, when the service ends. Source:
 // Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController.
 func (b *boot) wantedPods(c *nodeConfig) []component {
@@ -160,20 +124,6 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 // refuses reports whether Talos rejects a component's configured arguments.
 func (c *nodeConfig) refuses(b *boot, id string) bool {
 	return slices.ContainsFunc(c.components(b), func(one component) bool { return one.id == id && one.refused != nil })
-}
-
-// configVersion returns the version of the config resource from which a component's pod is built.
-func (b *boot) configVersion(one component) string {
-	id := one.id
-	if b.image.version.Contract().AtLeast(14) {
-		id = k8s.FinalPrefix + id
-	}
-	metadata := one.config.Metadata()
-	found, err := b.state.Get(b.ctx, resource.NewMetadata(metadata.Namespace(), metadata.Type(), id, resource.VersionUndefined))
-	if err != nil {
-		return ""
-	}
-	return found.Metadata().Version().String()
 }
 
 // podsBefore returns the static pods that are currently published, before an update.
@@ -229,8 +179,8 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	var all []resource.Resource
 	for _, one := range wanted {
 		command := []any{"/usr/local/bin/" + one.id}
-		if server, ok := one.config.(*k8s.APIServerConfig); ok {
-			command = append(command, fmt.Sprint("--secure-port=", server.TypedSpec().LocalPort))
+		if one.id == k8s.APIServerID {
+			command = append(command, fmt.Sprint("--secure-port=", one.port))
 		}
 		static := k8s.NewStaticPod(k8s.NamespaceName, one.id)
 		static.TypedSpec().Pod = map[string]any{
@@ -344,11 +294,7 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 	n := b.node
 	nodename := k8s.NewNodename(k8s.NamespaceName, k8s.NodenameID)
 	nodename.TypedSpec().Nodename = c.nodename(n)
-	address := k8s.NewNodeIP(k8s.NamespaceName, k8s.KubeletID)
-	if ip, err := netip.ParseAddr(n.address); err == nil {
-		address.TypedSpec().Addresses = []netip.Addr{ip}
-	}
-	all := []resource.Resource{nodename, address}
+	all := []resource.Resource{nodename}
 	kubelet := c.K8sKubeletConfig()
 	if kubelet == nil {
 		return all
@@ -357,36 +303,8 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 	spec.TypedSpec().Image, spec.TypedSpec().ExpectedNodename = kubelet.Image(), c.nodename(n)
 	spec.TypedSpec().Args, spec.TypedSpec().Config = flags(kubelet.ExtraArgs()), merged(map[string]any{"protectKernelDefaults": true}, kubelet.ExtraConfig())
 	spec.TypedSpec().ExtraMounts = kubelet.ExtraMounts()
-	all = append(all, spec)
-	if running := b.serviceRuns("kubelet"); running && b.image.version.Contract().AtLeast(14) {
-		status := k8s.NewKubeletStatus(k8s.NamespaceName, k8s.KubeletID)
-		status.TypedSpec().Image = kubelet.Image()
-		all = append(all, status)
-	}
-	if status := b.nodeStatus(c); status != nil {
-		all = append(all, status)
-	}
-	return all
-}
 
-// nodeStatus returns the node's own view of its Node, or nil if it has none yet. Without Kubernetes, it is what the Node would be.
-func (b *boot) nodeStatus(c *nodeConfig) *k8s.NodeStatus {
-	status := k8s.NewNodeStatus(k8s.NamespaceName, c.nodename(b.node))
-	b.mu.Lock()
-	seen := b.seen
-	b.mu.Unlock()
-	if seen != nil {
-		*status.TypedSpec() = *seen
-		return status
-	}
-	if b.node.world.kubernetes() {
-		return nil
-	}
-	spec := status.TypedSpec()
-	spec.Nodename = c.nodename(b.node)
-	spec.NodeReady = !b.nodeNotReady() && b.serviceRuns("kubelet")
-	spec.Labels, spec.Annotations = b.nodeLabels(c)
-	return status
+	return append(all, spec)
 }
 
 // nodeLabels returns the labels and annotations that Talos sets on the Node.

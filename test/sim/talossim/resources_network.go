@@ -3,8 +3,6 @@
 package talossim
 
 import (
-	"fmt"
-	"net"
 	"net/netip"
 
 	"github.com/cosi-project/runtime/pkg/resource"
@@ -30,16 +28,7 @@ func (b *boot) networkResources() []resource.Resource {
 	link.TypedSpec().HardwareAddr, link.TypedSpec().PermanentAddr = n.hardwareAddress(), n.hardwareAddress()
 	all := []resource.Resource{hostname, link}
 
-	status := network.NewStatus(network.NamespaceName, network.StatusID)
-	status.TypedSpec().AddressReady, status.TypedSpec().ConnectivityReady = true, true
-	status.TypedSpec().HostnameReady, status.TypedSpec().EtcFilesReady = true, true
-	all = append(all, status)
-
-	ip, err := netip.ParseAddr(n.address)
-	if err != nil {
-		return all
-	}
-	prefix := netip.PrefixFrom(ip, 8)
+	prefix := netip.PrefixFrom(n.ip(), 8)
 	address := network.NewAddressStatus(network.NamespaceName, linkName+"/"+prefix.String())
 	address.TypedSpec().Address, address.TypedSpec().LinkName = prefix, linkName
 	address.TypedSpec().LinkIndex, address.TypedSpec().Family = 2, nethelpers.FamilyInet4
@@ -55,13 +44,5 @@ func (b *boot) networkResources() []resource.Resource {
 
 // hardwareAddress is derived from the IP address, so that it is unique and stable.
 func (n *Node) hardwareAddress() nethelpers.HardwareAddr {
-	ip := net.ParseIP(n.address).To4()
-	if ip == nil {
-		return nil
-	}
-	address, err := net.ParseMAC(fmt.Sprintf("52:54:%02x:%02x:%02x:%02x", ip[0], ip[1], ip[2], ip[3]))
-	if err != nil {
-		return nil
-	}
-	return nethelpers.HardwareAddr(address)
+	return append(nethelpers.HardwareAddr{0x52, 0x54}, n.ip().AsSlice()...)
 }

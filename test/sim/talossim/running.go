@@ -3,6 +3,8 @@
 package talossim
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -58,10 +60,7 @@ func (w *World) OnRunning(observer func()) (stop func()) {
 // runningChanged runs the OnRunning observers. The caller holds no lock except power.
 func (w *World) runningChanged() {
 	w.mu.Lock()
-	current := make([]func(), 0, len(w.observers))
-	for _, observer := range w.observers {
-		current = append(current, observer)
-	}
+	current := slices.Collect(maps.Values(w.observers))
 	w.mu.Unlock()
 	for _, observer := range current {
 		observer()

@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/compatibility"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
@@ -34,7 +34,7 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 	b, n := s.boot, s.boot.node
 	remark(ctx).say("image=%s", request.GetImage())
 	if request.GetStage() {
-		remark(ctx).say("staged")
+		return nil, notSimulated("a staged upgrade")
 	}
 	if request.GetForce() {
 		remark(ctx).say("forced")
@@ -54,14 +54,7 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 			return nil, status.Errorf(codes.Unknown, "error validating etcd for upgrade: %v", err)
 		}
 	}
-	if request.GetStage() {
-		n.mu.Lock()
-		n.disk.staged = &image
-		n.mu.Unlock()
-		actor := b.leave(stageSequence, runtimeres.MachineStageUpgrading, nil, n.start)
-		return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received", ActorId: actor}}}, nil
-	}
-	actor := b.leave(upgradeSequence, runtimeres.MachineStageUpgrading, func(ctx context.Context) error {
+	b.leave(upgradeSequence, func(ctx context.Context) error {
 		if err := b.cordonAndDrain(ctx); err != nil {
 			return err
 		}
@@ -71,19 +64,13 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 		}
 		return nil
 	}, n.start)
-	return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received", ActorId: actor}}}, nil
+	return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received"}}}, nil
 }
 
-// preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the active config. A
-// staged upgrade runs before there is one. Source: Talos, cmd/installer/pkg/install, PreflightChecks.
+// preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the active config.
+// Source: Talos, cmd/installer/pkg/install, PreflightChecks.
 func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
-	n.mu.Lock()
-	runs := n.disk.slots[n.disk.next]
-	n.mu.Unlock()
-	if from != nil {
-		runs = from.image
-	}
-	host, err := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: runs.version.String()})
+	host, err := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: from.image.version.String()})
 	if err != nil {
 		return err
 	}
@@ -94,14 +81,14 @@ func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
 	if err := target.UpgradeableFrom(host); err != nil {
 		return err
 	}
-	if from == nil || from.config() == nil {
+	if from.config() == nil {
 		return nil
 	}
 	_, _, err = validate(ctx, image, n.options.Metal, from.config().raw)
 	return err
 }
 
-// installUpgrade runs the installer and returns its exit code, with the reason if it rejected the upgrade. from is nil for a staged upgrade.
+// installUpgrade runs the installer and returns its exit code, with the reason if it rejected the upgrade.
 // The spare image is deleted first, so a failed or interrupted install leaves nothing to roll back to.
 // Source: Talos, internal/app/machined/pkg/runtime/v1alpha1/bootloader/sdboot.
 func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (code int32, err error) {
@@ -112,14 +99,12 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 	n.mu.Lock()
 	n.disk.slots[1-n.disk.next], n.disk.fallback = osImage{}, -1
 	n.mu.Unlock()
-	if from != nil {
-		select {
-		case <-time.After(n.Faults().InstallTakes):
-		case <-ctx.Done():
-		}
-		if err := n.awaitNo(ctx, func(f Faults) bool { return f.InstallHeld }); err != nil {
-			return 1, err
-		}
+	select {
+	case <-time.After(n.Faults().InstallTakes):
+	case <-ctx.Done():
+	}
+	if err := n.awaitNo(ctx, func(f Faults) bool { return f.InstallHeld }); err != nil {
+		return 1, err
 	}
 	if code := n.Faults().InstallExitCode; code != 0 {
 		n.note("fails to install %s", image.version)
@@ -132,27 +117,12 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 	return 0, nil
 }
 
-// validateEtcdForUpgrade is the legacy upgrade's etcd check: all members must be started and healthy, and there must not be exactly two. It
-// holds a cluster-wide lock only during the check, and fails if the lock is taken. That prevents concurrent checks, but not concurrent
-// reboots. Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd, ValidateForUpgrade.
+// validateEtcdForUpgrade is the legacy upgrade's etcd check: all members must be started and healthy, and there must not be exactly two.
+// Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd, ValidateForUpgrade.
 func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	etcd := b.node.member()
 	if etcd == nil {
 		return errNotRunning
-	}
-	lock := b.node.world.upgradeLock(b.node.etcdAuthority())
-	if !lock.TryLock() {
-		return errors.New("failed to acquire upgrade mutex: mutex: Locked by another session")
-	}
-	defer lock.Unlock()
-	if hold := b.node.Faults().ValidationTakes; hold > 0 {
-		timer := time.NewTimer(hold)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
 	members, err := etcd.list(ctx, false)
 	if err != nil {
@@ -172,12 +142,9 @@ func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// cordonAndDrain is the first step of a legacy upgrade or graceful reset. It cordons the Node, with an annotation that lets the next boot
+// cordonAndDrain is the first step of a legacy upgrade or a shutdown. It cordons the Node, with an annotation that lets the next boot
 // uncordon it, and evicts its pods except mirror, DaemonSet and unmanaged ones. Source: Talos, pkg/kubernetes, CordonAndDrain.
 func (b *boot) cordonAndDrain(ctx context.Context) error {
-	if fault := b.node.Faults().DrainFails; fault != "" {
-		return errors.New(fault)
-	}
 	if !b.hasRegistered() {
 		return nil
 	}
@@ -193,11 +160,7 @@ func (b *boot) cordonAndDrain(ctx context.Context) error {
 	if !node.Spec.Unschedulable {
 		_, _ = k.admin.Patch(ctx, k.name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{})
 	}
-	timeout := drainTimeout
-	if b.node.world.options.DrainTimeout > 0 {
-		timeout = b.node.world.options.DrainTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.node.world.options.DrainTimeout, drainTimeout))
 	defer cancel()
 	k.evictAll(ctx)
 	return nil

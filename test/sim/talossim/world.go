@@ -97,8 +97,6 @@ type World struct {
 	// authorities holds the Talos CAs whose key a running control-plane node has, by certificate. A worker gets its certificate from such a
 	// node, so it has no API until one exists.
 	authorities map[string]*x509.CertificateAuthority
-	// upgradeLocks holds each etcd cluster's lock for upgrade checks.
-	upgradeLocks map[string]*sync.Mutex
 	// managers holds the boot that runs each cluster's controller manager, by cluster CA.
 	managers map[string]*boot
 	// memory is the in-memory Kubernetes API that Options.Kubernetes enables, or nil.
@@ -117,7 +115,7 @@ func New(options Options) (*World, error) {
 		return nil, fmt.Errorf("simulated nodes: %w", err)
 	}
 	w := &World{
-		options: options, ca: ca, changed: make(chan struct{}), managers: map[string]*boot{}, upgradeLocks: map[string]*sync.Mutex{},
+		options: options, ca: ca, changed: make(chan struct{}), managers: map[string]*boot{},
 		clusters: map[string]*etcdCluster{}, authorities: map[string]*x509.CertificateAuthority{}, observers: map[int]func(){},
 	}
 	if options.Keep && options.Dir == "" {
@@ -282,16 +280,6 @@ func (w *World) cluster(ca []byte) *etcdCluster {
 		w.clusters[key] = newEtcdCluster()
 	}
 	return w.clusters[key]
-}
-
-// upgradeLock returns the upgrade lock of the etcd cluster for a CA.
-func (w *World) upgradeLock(key string) *sync.Mutex {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.upgradeLocks[key] == nil {
-		w.upgradeLocks[key] = &sync.Mutex{}
-	}
-	return w.upgradeLocks[key]
 }
 
 // wake wakes all goroutines that wait for a change in the simulation.
