@@ -88,3 +88,14 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
+	for status, want := range map[corev1.ConditionStatus]string{corev1.ConditionTrue: "its Node reports DiskPressure", corev1.ConditionFalse: ""} {
+		node := &corev1.Node{}
+		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeDiskPressure, Status: status}}
+
+		if got := health.NodeProblem(node); got != want {
+			t.Errorf("DiskPressure %s: got %q, want %q", status, got, want)
+		}
+	}
+}

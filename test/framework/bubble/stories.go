@@ -45,13 +45,13 @@ var (
 )
 
 // RunSeeds runs a sequence for each seed. A seed fixes the events, but not how goroutines interleave.
-func RunSeeds(t *testing.T, run func(*Cluster, *rand.Rand)) {
+func (s Shape) RunSeeds(t *testing.T, run func(*Cluster, *rand.Rand)) {
 	t.Helper()
 	t.Parallel()
 
 	for seed := max(*oneSeed, 1); seed <= cmp.Or(*oneSeed, *seeds); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			OneWorker.Run(t, func(c *Cluster) { run(c, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
+			s.Run(t, func(c *Cluster) { run(c, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
 		})
 	}
 }

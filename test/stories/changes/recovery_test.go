@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -180,25 +179,50 @@ func TestHarmToWorkersIsNoticedWhileTheOnlyControlPlaneNodeDrains(t *testing.T) 
 }
 
 func TestRandomSequencesRestoreTheClusterOnceAHarmfulPatchIsDeleted(t *testing.T) {
-	bubble.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
-		before := [][]byte{c.Node("cp1").Config(), c.Node("w1").Config()}
-
+	bubble.OneWorker.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
 		c.BreaksAtBoot("w1", bubble.EnvironmentMark)
-		bubble.Pick(random,
+		survives(c, random, bubble.Pick(random,
 			func() { c.Patch("harm", "cp", crashingAPIServer) }, func() { c.Patch("harm", "cp", wrongEtcdSubnet) },
 			func() { c.Patch("harm", "w", bubble.Environment) }, func() { c.Patch("harm", "w", bubble.BlockAll) },
-		)()
-
-		for range 1 + random.IntN(3) {
-			c.RunFor(time.Duration(1+random.IntN(15)) * bubble.Tick)
-			bubble.Pick(random,
-				func() { bubble.Must(bubble.Pick(random, c.Nodes("")...).Crash(c.Ctx)) },
-				func() { c.RestartManagerAfter(bubble.Pick(random, bubble.Tick, time.Minute)) },
-			)()
-		}
-
-		c.DeletePatch("harm")
-		c.Converge()
-		c.Expect(slices.EqualFunc(c.Nodes(""), before, func(n *talossim.Node, config []byte) bool { return bytes.Equal(n.Config(), config) })).To(BeTrue())
+		))
 	})
+}
+
+func TestRandomSequencesRestoreQuorumOnceAHarmfulPatchIsDeleted(t *testing.T) {
+	bubble.ThreeControlPlanes.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
+		survives(c, random, bubble.Pick(random,
+			func() { c.Patch("harm", "cp", crashingAPIServer) }, func() { c.Patch("harm", "cp", wrongEtcdSubnet) },
+			func() { c.Patch("harm", "cp", bubble.BlockEtcd) }, func() { insistOn(c, "harm", bubble.BlockEtcd) },
+		))
+	})
+}
+
+// survives restarts nodes and the manager while a patch named harm exists. Once it is deleted, each node must return to its config and keep it.
+func survives(c *bubble.Cluster, random *rand.Rand, harm func()) {
+	before, returned := map[*talossim.Node][]byte{}, map[*talossim.Node]bool{}
+	for _, node := range c.Nodes("") {
+		before[node] = node.Config()
+	}
+
+	harm()
+
+	for range 1 + random.IntN(3) {
+		c.RunFor(time.Duration(1+random.IntN(15)) * bubble.Tick)
+		bubble.Pick(random,
+			func() { bubble.Must(bubble.Pick(random, c.Nodes("")...).Crash(c.Ctx)) },
+			func() { c.RestartManagerAfter(bubble.Pick(random, bubble.Tick, time.Minute)) },
+		)()
+	}
+
+	restored := func(n *talossim.Node) bool { return bytes.Equal(n.Config(), before[n]) }
+
+	c.DeletePatch("harm")
+	c.EachTick(func() {
+		for node := range before {
+			c.Expect(returned[node] && !restored(node)).To(BeFalse(), "%s has the harmful config again", node.Name())
+			returned[node] = restored(node) && c.Machine(node.Name()).Annotations[controlplanev1.OperationAnnotation] == ""
+		}
+	})
+	c.Converge()
+	c.Expect(bubble.Count(c.Nodes(""), restored)).To(Equal(len(before)))
 }

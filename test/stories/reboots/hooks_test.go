@@ -248,7 +248,7 @@ var hookStories = map[string]bubble.Story{
 func TestHooks(t *testing.T) { bubble.Tell(t, hookStories) }
 
 func TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst(t *testing.T) {
-	bubble.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
+	bubble.OneWorker.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
 		h := useHooks(c)
 
 		bubble.Pick(random, func() { c.RequestReboot("w1") }, func() { c.SetTalos("w1", bubble.TalosNext) }, func() { c.Patch("environment", "w1", bubble.Environment) })()
