@@ -36,11 +36,11 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 		action     string
 		annotation string // the annotation that the user removes to override
 	}{
-		"no machine":                                  {0, unchanged, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
-		"an empty machine":                            {1, unchanged, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call":                       {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a call without effect":                       {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"the only machine is deleted and unreachable": {1, with(unreachable(0), atItsHook(0)), "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
+		"no machine":              {0, unchanged, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
+		"an empty machine":        {1, unchanged, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a record, and no call":   {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a call without effect":   {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"deleted and unreachable": {1, with(unreachable(0), atItsHook(0)), "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
 	}
 
 	for name, tc := range cases {

@@ -58,8 +58,11 @@ const (
 
 	ClusterName = "c"
 
-	TalosFirst, TalosNext, TalosLast = "v1.14.0", "v1.14.1", "v1.14.2"
-	kubernetesFirst, KubernetesNext  = "v1.35.4", "v1.36.1"
+	TalosFirst      = "v1.14.0"
+	TalosNext       = "v1.14.1"
+	TalosLast       = "v1.14.2"
+	kubernetesFirst = "v1.35.4"
+	KubernetesNext  = "v1.36.1"
 )
 
 // Timing is shorter than the default, because each poll costs CPU time.

@@ -16,8 +16,9 @@ import (
 
 // The most common shapes.
 var (
-	OneWorker, TwoWorkers = Shape{Workers: 1}, Shape{Workers: 2}
-	ThreeControlPlanes    = Shape{ControlPlanes: 3}
+	OneWorker          = Shape{Workers: 1}
+	TwoWorkers         = Shape{Workers: 2}
+	ThreeControlPlanes = Shape{ControlPlanes: 3}
 )
 
 // The most common faults.
@@ -28,7 +29,9 @@ var (
 
 // Reasons of the plan, and parts of its messages.
 const (
-	Stuck, Postponed, Running = controlplanev1.OperationStuckReason, controlplanev1.OperationPostponedReason, controlplanev1.PlanOperationRunningReason
+	Stuck     = controlplanev1.OperationStuckReason
+	Postponed = controlplanev1.OperationPostponedReason
+	Running   = controlplanev1.PlanOperationRunningReason
 
 	Undid      = "and undid the change"
 	RolledBack = "the node was not ready on Talos " + TalosNext + " and was rolled back"
@@ -37,10 +40,12 @@ const (
 // Each of these documents has another effect on a node. The texts that end in Mark identify them in a config.
 const (
 	// A sysctl interrupts nothing.
-	Sysctl, SysctlMark = `{kind: SysctlConfig, sysctlConfig: {params: {vm.max_map_count: "262145"}}}`, "262145"
+	Sysctl     = `{kind: SysctlConfig, sysctlConfig: {params: {vm.max_map_count: "262145"}}}`
+	SysctlMark = "262145"
 
 	// The environment needs a reboot.
-	Environment, EnvironmentMark = "{kind: EnvironmentConfig, environmentConfig: {variables: {SITE: north}}}", "SITE: north"
+	Environment     = "{kind: EnvironmentConfig, environmentConfig: {variables: {SITE: north}}}"
+	EnvironmentMark = "SITE: north"
 
 	// A firewall could cut a node off. This one does not.
 	Firewall     = "{kind: NetworkRuleConfig, networkRuleConfig: {name: ssh-rule, portSelector: {ports: [22], protocol: tcp}, ingress: [{subnet: 10.0.0.0/8}]}}"

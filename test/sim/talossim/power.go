@@ -53,7 +53,7 @@ func (b *boot) leave(s sequence, first, next func(context.Context) error) {
 			if err != nil {
 				next = b.node.restartAfterFailure
 
-				return nil
+				return nil //nolint:nilerr // Talos reboots after a failed sequence.
 			}
 		}
 
