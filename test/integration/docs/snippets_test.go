@@ -27,6 +27,7 @@ var snippetPages = []string{"test/README.md", "test/sim/longhornsim/README.md"}
 
 // snippetImports maps the package names that snippets may use to import paths.
 var snippetImports = map[string]string{
+	"bubble":         "github.com/maesh-dev/ichor/test/framework/bubble",
 	"builder":        "github.com/maesh-dev/ichor/test/framework/builder",
 	"clusterctl":     "github.com/maesh-dev/ichor/test/framework/clusterctl",
 	"clusterv1":      "sigs.k8s.io/cluster-api/api/core/v1beta2",
