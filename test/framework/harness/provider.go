@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/management"
@@ -134,9 +133,6 @@ func (p *Provider) Done() <-chan struct{} { return p.process.Done() }
 
 // PID returns the process ID.
 func (p *Provider) PID() int { return p.process.PID() }
-
-// Signal sends a signal to the process, such as syscall.SIGSTOP to simulate a hang.
-func (p *Provider) Signal(signal syscall.Signal) error { return p.process.Signal(signal) }
 
 // Log returns what the manager has written so far.
 func (p *Provider) Log() (string, error) {

@@ -76,9 +76,6 @@ type Options struct {
 	// AuditLogs returns the paths of the workload cluster's audit logs. Nil disables the Nodes invariant.
 	AuditLogs func() ([]string, error)
 
-	// Disturbances is the number of nodes that may be disrupted at once. Zero means one.
-	Disturbances int
-
 	// Search finds leaked secrets. Nil disables the Secrets invariant.
 	Search *Search
 }
@@ -108,7 +105,7 @@ type Watch struct {
 func Start(ctx context.Context, options Options) *Watch {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	w := &Watch{
-		options: options, cancel: cancel, allowed: max(options.Disturbances, 1),
+		options: options, cancel: cancel, allowed: 1,
 		paused: map[Invariant]int{}, machines: map[*talossim.Node]*machine{}, born: map[string]bool{},
 		members: map[uint64]string{}, observed: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
 	}

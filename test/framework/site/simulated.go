@@ -22,9 +22,7 @@ func (s *Site) Simulate(fidelity infrav1.Fidelity) string {
 	s.T.Helper()
 
 	key := s.Key(scenario.Cluster)
-	cluster := machines.Cluster{ObjectKey: key, Full: new(fidelity == infrav1.FidelityFull), Kubernetes: new(fidelity == infrav1.FidelityInMemory)}
-
-	endpoint, _, err := s.Farm.Balance(cluster, "", 0)
+	endpoint, _, err := s.Farm.Balance(machines.Cluster{ObjectKey: key, Fidelity: fidelity}, "", 0)
 	s.Expect(err).NotTo(HaveOccurred())
 
 	farm := s.Farm

@@ -3,6 +3,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,9 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -24,12 +25,9 @@ const DefaultPort = 6443
 
 // Options are the settings shared by all machines of a provider.
 type Options struct {
-	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Cluster.Full
-	// overrides this default for one cluster. With neither Full nor Kubernetes, the machines run no Kubernetes.
+	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Cluster.Fidelity
+	// overrides this default for one cluster. Without either, the machines run no Kubernetes.
 	Full bool
-
-	// Kubernetes gives clusters without Full an in-memory Kubernetes API; see talossim.Options. Cluster.Kubernetes overrides it.
-	Kubernetes bool
 
 	// Dir holds the data and logs of full-fidelity machines, in NAMESPACE/CLUSTER/MACHINE. A cluster's files from an earlier run are
 	// removed when its first machine is created. The default is a temporary directory per cluster.
@@ -39,10 +37,9 @@ type Options struct {
 	// can bring them back with Restore.
 	Keep bool
 
-	// NodeMonitorGrace, Schematics and MissingImages are passed to talossim.Options.
+	// NodeMonitorGrace and Schematics are passed to talossim.Options.
 	NodeMonitorGrace time.Duration
 	Schematics       map[string][]string
-	MissingImages    []string
 }
 
 // Farm holds the simulated machines of all clusters. It is safe for concurrent use.
@@ -58,11 +55,8 @@ type Farm struct {
 type Cluster struct {
 	client.ObjectKey
 
-	// Full selects full fidelity; nil uses the farm's options. It is read only when the farm first sees the Cluster.
-	Full *bool
-
-	// Kubernetes gives machines without Full an in-memory Kubernetes API; nil uses the farm's options.
-	Kubernetes *bool
+	// Fidelity is read only when the farm first sees the Cluster. If it is empty, Options.Full decides.
+	Fidelity infrav1.Fidelity
 
 	// Hosts is passed to talossim.Options.
 	Hosts int
@@ -141,7 +135,7 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 		return c, nil
 	}
 
-	full := ptr.Deref(of.Full, f.options.Full)
+	full := of.Fidelity == infrav1.FidelityFull || of.Fidelity == "" && f.options.Full
 
 	c := &cluster{}
 	if full && f.options.Dir != "" {
@@ -160,8 +154,8 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 	var err error
 
 	c.world, err = talossim.New(talossim.Options{
-		Full: full, Kubernetes: ptr.Deref(of.Kubernetes, f.options.Kubernetes), Dir: c.dir, Keep: c.dir != "" && f.options.Keep,
-		Schematics: f.options.Schematics, MissingImages: f.options.MissingImages, NodeMonitorGrace: f.options.NodeMonitorGrace, Hosts: of.Hosts,
+		Full: full, Kubernetes: of.Fidelity == infrav1.FidelityInMemory, Dir: c.dir, Keep: c.dir != "" && f.options.Keep,
+		Schematics: f.options.Schematics, NodeMonitorGrace: f.options.NodeMonitorGrace, Hosts: of.Hosts,
 	})
 	if err != nil {
 		return nil, err
@@ -183,9 +177,7 @@ func (f *Farm) Balance(of Cluster, host string, port int32) (string, int32, erro
 		return "", 0, err
 	}
 
-	if port == 0 {
-		port = DefaultPort
-	}
+	port = cmp.Or(port, DefaultPort)
 
 	if c.endpoint == nil {
 		text := strconv.Itoa(int(port))

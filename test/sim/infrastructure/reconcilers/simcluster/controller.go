@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
@@ -116,7 +115,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimCluster) error {
 	wanted := object.Spec.ControlPlaneEndpoint
 
-	host, port, err := r.Farm.Balance(ClusterOf(cluster, object), wanted.Host, wanted.Port)
+	host, port, err := r.Farm.Balance(settingsOf(cluster, object), wanted.Host, wanted.Port)
 	if err != nil {
 		report.SetReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
 
@@ -182,19 +181,9 @@ func clusterKey(object *infrav1.SimCluster) (client.ObjectKey, bool) {
 	return key, key.Name != ""
 }
 
-// ClusterOf returns the simulation settings of a Cluster. object is its SimCluster, or nil.
-func ClusterOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines.Cluster {
-	of := machines.Cluster{ObjectKey: client.ObjectKeyFromObject(cluster)}
-	if object != nil {
-		of.Hosts = int(object.Spec.Hosts)
-	}
-
-	if object != nil && object.Spec.Fidelity != "" {
-		of.Full = new(object.Spec.Fidelity == infrav1.FidelityFull)
-		of.Kubernetes = new(object.Spec.Fidelity == infrav1.FidelityInMemory)
-	}
-
-	return of
+// settingsOf returns the simulation settings of a Cluster, which its SimCluster holds.
+func settingsOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines.Cluster {
+	return machines.Cluster{ObjectKey: client.ObjectKeyFromObject(cluster), Fidelity: object.Spec.Fidelity, Hosts: int(object.Spec.Hosts)}
 }
 
 // Find returns the simulation settings of a Cluster whose infrastructure may belong to another provider.
@@ -202,15 +191,11 @@ func Find(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (mac
 	object := &infrav1.SimCluster{}
 
 	err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.InfrastructureRef.Name}, object)
-	if apierrors.IsNotFound(err) {
-		return ClusterOf(cluster, nil), nil
-	}
-
-	if err != nil {
+	if client.IgnoreNotFound(err) != nil {
 		return machines.Cluster{}, fmt.Errorf("infrastructure of the Cluster: %w", err)
 	}
 
-	return ClusterOf(cluster, object), nil
+	return settingsOf(cluster, object), nil
 }
 
 // Moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if the paused
