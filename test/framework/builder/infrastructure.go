@@ -37,7 +37,7 @@ type Sim struct {
 	// Hosts limits the number of the cluster's machines.
 	Hosts int32
 
-	// MachineSpec is the spec of the simulated machines in each SimMachine, SimMachineTemplate and SimMachinePool that is built.
+	// MachineSpec is the spec of the simulated machines in each SimMachine and SimMachineTemplate that is built.
 	MachineSpec infrav1.SimMachineSpec
 }
 
@@ -63,13 +63,6 @@ func (s Sim) Template(name string) client.Object {
 		TypeMeta:   simKind("SimMachineTemplate"),
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec:       infrav1.SimMachineTemplateSpec{Template: infrav1.SimMachineTemplateResource{Spec: s.MachineSpec}},
-	}
-}
-
-// Pool returns a SimMachinePool.
-func (s Sim) Pool(name string) client.Object {
-	return &infrav1.SimMachinePool{
-		TypeMeta: simKind("SimMachinePool"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: infrav1.SimMachinePoolSpec{Machine: s.MachineSpec},
 	}
 }
 

@@ -169,16 +169,10 @@ func (b *WorkersBuilder) Objects() []client.Object {
 	return []client.Object{infrastructure, b.template.DeepCopy(), deployment}
 }
 
-// PoolInfrastructure is implemented by providers that support machine pools.
-type PoolInfrastructure interface {
-	Pool(name string) client.Object
-}
-
 // PoolBuilder builds a MachinePool, its TalosConfig and its infrastructure, all with the same name.
 type PoolBuilder struct {
-	pool           *clusterv1.MachinePool
-	config         *bootstrapv1.TalosConfig
-	infrastructure PoolInfrastructure
+	pool   *clusterv1.MachinePool
+	config *bootstrapv1.TalosConfig
 }
 
 // Pool returns a builder for a MachinePool of simulated machines.
@@ -198,20 +192,7 @@ func Pool(cluster, name string, replicas int32) *PoolBuilder {
 			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig"},
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 		},
-		infrastructure: Sim{},
 	}
-}
-
-// On sets the infrastructure provider.
-func (b *PoolBuilder) On(infrastructure PoolInfrastructure) *PoolBuilder {
-	b.infrastructure = infrastructure
-
-	return b
-}
-
-// Sim runs the pool on simulated machines with the given spec.
-func (b *PoolBuilder) Sim(spec infrav1.SimMachineSpec) *PoolBuilder {
-	return b.On(Sim{MachineSpec: spec})
 }
 
 // Label sets a label of the machines, which patches may select.
@@ -234,7 +215,7 @@ func (b *PoolBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *PoolBui
 
 // Objects returns the infrastructure, the TalosConfig and the MachinePool.
 func (b *PoolBuilder) Objects() []client.Object {
-	infrastructure := b.infrastructure.Pool(b.pool.Name)
+	infrastructure := &infrav1.SimMachinePool{TypeMeta: simKind("SimMachinePool"), ObjectMeta: metav1.ObjectMeta{Name: b.pool.Name}}
 
 	pool := b.pool.DeepCopy()
 	pool.Spec.Template.Spec.InfrastructureRef = referenceTo(infrastructure)

@@ -2,21 +2,13 @@
 
 package v1alpha1
 
-import (
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-)
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 // MachinePoolFinalizer keeps a SimMachinePool until its machines are gone.
 const MachinePoolFinalizer = "simmachinepool.infrastructure.ichor.maesh.dev"
 
-// SimMachinePoolSpec is the desired pool.
-// +kubebuilder:validation:XValidation:rule="!has(self.machine) || (!has(self.machine.providerID) && !has(self.machine.power))",message="the machines of a pool have their provider IDs from the provider, and are all on"
+// SimMachinePoolSpec is the desired pool. Its machines have the defaults of a SimMachine.
 type SimMachinePoolSpec struct {
-	// machine is the spec of each machine in the pool. Changes apply only to new machines, except for faults, which apply to all at once.
-	// +optional
-	Machine SimMachineSpec `json:"machine,omitempty,omitzero"`
-
 	// providerIDList lists the existing machines as sim:///NAMESPACE/POOL/POOL-ID/NAME. The provider sets it.
 	// +optional
 	// +listType=set
@@ -48,29 +40,6 @@ type SimMachinePoolStatus struct {
 	// replicas is the number of existing machines.
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
-
-	// instances lists the existing machines, sorted by name.
-	// +optional
-	// +listType=map
-	// +listMapKey=name
-	// +kubebuilder:validation:MinItems=1
-	// +kubebuilder:validation:MaxItems=1000
-	Instances []SimMachinePoolInstance `json:"instances,omitempty"`
-}
-
-// SimMachinePoolInstance is a machine of a pool.
-type SimMachinePoolInstance struct {
-	// name is the machine's name, and its hostname unless its config sets another.
-	// +required
-	// +kubebuilder:validation:MinLength=1
-	// +kubebuilder:validation:MaxLength=253
-	Name string `json:"name,omitempty"`
-
-	// addresses has one InternalIP, at which the Talos API listens on port 50000.
-	// +optional
-	// +listType=atomic
-	// +kubebuilder:validation:MaxItems=16
-	Addresses []clusterv1.MachineAddress `json:"addresses,omitempty"`
 }
 
 // SimMachinePool is a pool of simulated machines that run Talos, all from one config.

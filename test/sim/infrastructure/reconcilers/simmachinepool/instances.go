@@ -19,7 +19,6 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/bootstrapdata"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/nodespec"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -105,7 +104,7 @@ func (r *Reconciler) make(of machines.Cluster, object *infrav1.SimMachinePool) (
 	name := object.Name + "-" + rand.String(5)
 	id := below(object) + name
 
-	machine, err := r.Farm.Make(of, nodespec.Options(name, id, object.Spec.Machine))
+	machine, err := r.Farm.Make(of, talossim.NodeOptions{Name: name, ProviderID: id})
 
 	return instance{id: id, machine: machine}, err
 }
@@ -114,22 +113,16 @@ func (r *Reconciler) make(of machines.Cluster, object *infrav1.SimMachinePool) (
 func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, all []instance, config []byte) {
 	var stopped []string
 
-	object.Spec.ProviderIDList, object.Status.Instances = nil, nil
+	object.Spec.ProviderIDList = nil
 
 	for _, each := range all {
-		each.machine.SetFaults(nodespec.Faults(object.Spec.Machine.Faults))
-
-		err := each.machine.Provision(ctx, config, object.Spec.Machine.FirstBoot == infrav1.FirstBootMaintenance)
+		err := each.machine.Provision(ctx, config, false)
 		if err != nil || each.machine.Node.State() == talossim.NodeWaiting || !each.machine.Node.On() || each.machine.Node.Failure() != nil {
 			// Report only the node's name and not its error message, which may quote the machine config.
 			stopped = append(stopped, each.machine.Node.Name())
 		}
 
 		object.Spec.ProviderIDList = append(object.Spec.ProviderIDList, each.id)
-		object.Status.Instances = append(object.Status.Instances, infrav1.SimMachinePoolInstance{
-			Name:      each.machine.Node.Name(),
-			Addresses: []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: each.machine.Node.Address()}},
-		})
 	}
 
 	object.Status.Replicas = new(int32(len(all)))
