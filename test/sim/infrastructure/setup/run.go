@@ -19,21 +19,15 @@ import (
 	"sigs.k8s.io/cluster-api/util/flags"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simmachine"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simmachinepool"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers"
 )
 
 // managerName is the manager's name in user agents, events and leases.
 const managerName = "ichor-infrastructure-sim-manager"
-
-// concurrentMachines is how many SimMachines are reconciled at once.
-const concurrentMachines = 20
 
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
@@ -141,21 +135,5 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) (*m
 		}
 	}
 
-	clusters := &simcluster.Reconciler{Client: mgr.GetClient(), Farm: farm}
-	if err := clusters.SetupWithManager(ctx, mgr, controller.Options{}); err != nil {
-		return nil, err
-	}
-
-	pools := &simmachinepool.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm,
-	}
-	if err := pools.SetupWithManager(ctx, mgr, controller.Options{}); err != nil {
-		return nil, err
-	}
-
-	reconciler := &simmachine.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Farm: farm,
-	}
-
-	return farm, reconciler.SetupWithManager(mgr, controller.Options{MaxConcurrentReconciles: concurrentMachines})
+	return farm, reconcilers.Add(ctx, mgr, farm)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package report has the steps that all reconcilers of the provider share: pausing, finalizers and writing the status. It is not pure.
-package report
+// Package reconcilers reconciles SimClusters, SimMachines and SimMachinePools. It is not pure.
+package reconcilers
 
 import (
 	"context"
@@ -19,7 +19,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
+
+// provider holds what all reconcilers use.
+type provider struct {
+	client client.Client
+	// secrets reads Secrets, which no cache should hold.
+	secrets client.Reader
+	farm    *machines.Farm
+}
+
+// Add adds all reconcilers to a manager. They keep their machines in the farm.
+func Add(ctx context.Context, mgr ctrl.Manager, farm *machines.Farm) error {
+	p := &provider{client: mgr.GetClient(), secrets: mgr.GetAPIReader(), farm: farm}
+
+	return errors.Join(simClusters{p}.addTo(ctx, mgr), simMachinePools{p}.addTo(ctx, mgr), simMachines{p}.addTo(mgr))
+}
 
 // write writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache
 // still shows such an object briefly after its last finalizer is removed.
@@ -36,12 +52,12 @@ func write(ctx context.Context, helper *patch.Helper, object client.Object) erro
 	return kerrors.FilterOut(err, apierrors.IsNotFound)
 }
 
-// Reconcile calls maintain, or remove if the object is being deleted, and then writes the object's changes. It calls neither while the
+// reconcileWith calls maintain, or remove if the object is being deleted, and then writes the object's changes. It calls neither while the
 // object is paused or still lacks its finalizer.
-func Reconcile(
-	ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object paused.ConditionSetter, finalizer string, maintain, remove func() (ctrl.Result, error),
+func (p *provider) reconcileWith(
+	ctx context.Context, cluster *clusterv1.Cluster, object paused.ConditionSetter, finalizer string, maintain, remove func() (ctrl.Result, error),
 ) (ctrl.Result, error) {
-	if stop, changed, err := paused.EnsurePausedCondition(ctx, c, cluster, object); err != nil || stop || changed {
+	if stop, changed, err := paused.EnsurePausedCondition(ctx, p.client, cluster, object); err != nil || stop || changed {
 		return ctrl.Result{}, err
 	}
 
@@ -50,12 +66,12 @@ func Reconcile(
 	if object.GetDeletionTimestamp().IsZero() {
 		step = maintain
 
-		if added, err := finalizers.EnsureFinalizer(ctx, c, object, finalizer); err != nil || added {
+		if added, err := finalizers.EnsureFinalizer(ctx, p.client, object, finalizer); err != nil || added {
 			return ctrl.Result{}, err
 		}
 	}
 
-	helper, err := patch.NewHelper(object, c)
+	helper, err := patch.NewHelper(object, p.client)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
@@ -65,7 +81,7 @@ func Reconcile(
 	return result, errors.Join(err, write(ctx, helper, object))
 }
 
-// SetReady sets the Ready condition.
-func SetReady(object conditions.Setter, status metav1.ConditionStatus, reason, message string) {
+// setReady sets the Ready condition.
+func setReady(object conditions.Setter, status metav1.ConditionStatus, reason, message string) {
 	conditions.Set(object, metav1.Condition{Type: infrav1.ReadyCondition, Status: status, Reason: reason, Message: message})
 }

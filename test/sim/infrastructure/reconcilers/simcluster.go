@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package simcluster reconciles SimClusters: it runs the load balancer at the control-plane endpoint of a cluster. It is not pure.
-package simcluster
+package reconcilers
 
 import (
 	"context"
@@ -17,13 +16,12 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
 )
 
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simclusters,verbs=list;watch;patch
@@ -31,43 +29,33 @@ import (
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachinepools;simmachines,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=list;watch
 
-// Reconciler reconciles SimClusters.
-type Reconciler struct {
-	Client client.Client
-	Farm   *machines.Farm
-}
+// simClusters runs the load balancer at the control-plane endpoint of each SimCluster.
+type simClusters struct{ *provider }
 
-// SetupWithManager adds the reconciler to a manager.
-func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
+func (r simClusters) addTo(ctx context.Context, mgr ctrl.Manager) error {
 	log := mgr.GetLogger().WithName("simcluster")
 	toInfrastructure := util.ClusterToInfrastructureMapFunc(ctx, infrav1.GroupVersion.WithKind("SimCluster"), mgr.GetClient(), &infrav1.SimCluster{})
 
-	err := ctrl.NewControllerManagedBy(mgr).
+	return ctrl.NewControllerManagedBy(mgr).
 		Named("simcluster").
 		For(&infrav1.SimCluster{}, builder.WithPredicates(predicates.ResourceIsNotExternallyManaged(mgr.GetScheme(), log))).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(toInfrastructure),
 			builder.WithPredicates(predicates.ClusterPausedTransitions(mgr.GetScheme(), log))).
 		Watches(&infrav1.SimMachine{}, handler.EnqueueRequestsFromMapFunc(r.ofMachine)).
 		Watches(&infrav1.SimMachinePool{}, handler.EnqueueRequestsFromMapFunc(r.ofMachine)).
-		WithOptions(options).
-		Complete(r)
-	if err != nil {
-		return fmt.Errorf("SimCluster controller: %w", err)
-	}
-
-	return nil
+		Complete(reconcile.AsReconciler[*infrav1.SimCluster](r.client, r))
 }
 
 // ofMachine maps a machine or pool that is being deleted to its SimCluster, whose own deletion may be waiting for it after the Cluster is
 // gone.
-func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctrl.Request {
+func (r simClusters) ofMachine(ctx context.Context, machine client.Object) []ctrl.Request {
 	name := machine.GetLabels()[clusterv1.ClusterNameLabel]
 	if machine.GetDeletionTimestamp() == nil || name == "" {
 		return nil
 	}
 
 	list := &infrav1.SimClusterList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(machine.GetNamespace())); err != nil {
+	if err := r.client.List(ctx, list, client.InNamespace(machine.GetNamespace())); err != nil {
 		return nil
 	}
 
@@ -86,13 +74,8 @@ func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctr
 const retry = time.Second
 
 // Reconcile starts or stops the load balancer.
-func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	object := &infrav1.SimCluster{}
-	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
-		return ctrl.Result{}, client.IgnoreNotFound(err)
-	}
-
-	cluster, err := util.GetOwnerCluster(ctx, r.Client, object.ObjectMeta)
+func (r simClusters) Reconcile(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
+	cluster, err := util.GetOwnerCluster(ctx, r.client, object.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
 		return ctrl.Result{}, fmt.Errorf("owner of SimCluster: %w", err)
 	}
@@ -107,17 +90,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil
 	}
 
-	return report.Reconcile(ctx, r.Client, cluster, object, infrav1.ClusterFinalizer,
+	return r.reconcileWith(ctx, cluster, object, infrav1.ClusterFinalizer,
 		func() (ctrl.Result, error) { return ctrl.Result{}, r.balance(cluster, object) },
 		func() (ctrl.Result, error) { return r.delete(ctx, object) })
 }
 
-func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimCluster) error {
+func (r simClusters) balance(cluster *clusterv1.Cluster, object *infrav1.SimCluster) error {
 	wanted := object.Spec.ControlPlaneEndpoint
 
-	host, port, err := r.Farm.Balance(settingsOf(cluster, object), wanted.Host, wanted.Port)
+	host, port, err := r.farm.Balance(settingsOf(cluster, object), wanted.Host, wanted.Port)
 	if err != nil {
-		report.SetReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
+		setReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
 
 		// Return an error to retry, because the address may become free later.
 		return fmt.Errorf("control-plane endpoint: %w", err)
@@ -126,40 +109,40 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 	object.Spec.ControlPlaneEndpoint = infrav1.APIEndpoint{Host: host, Port: port}
 	object.Status.FailureDomains = object.Spec.FailureDomains
 	object.Status.Initialization.Provisioned = new(true)
-	report.SetReady(object, metav1.ConditionTrue, infrav1.ServingReason, "")
+	setReady(object, metav1.ConditionTrue, infrav1.ServingReason, "")
 
 	return nil
 }
 
 // delete stops the load balancer after the last machine is gone. The Cluster may already be gone. It polls, because a SimMachine that never
 // had a Machine has no finalizer and disappears without a deletion event.
-func (r *Reconciler) delete(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
+func (r simClusters) delete(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
 	key, known := clusterKey(object)
-	if !known || Moved(object) {
+	if !known || moved(object) {
 		controllerutil.RemoveFinalizer(object, infrav1.ClusterFinalizer)
 
 		return ctrl.Result{}, nil
 	}
 
 	list := &infrav1.SimMachineList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: key.Name}); err != nil {
+	if err := r.client.List(ctx, list, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: key.Name}); err != nil {
 		return ctrl.Result{}, fmt.Errorf("list SimMachines: %w", err)
 	}
 
 	pools := &infrav1.SimMachinePoolList{}
-	if err := r.Client.List(ctx, pools, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: key.Name}); err != nil {
+	if err := r.client.List(ctx, pools, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: key.Name}); err != nil {
 		return ctrl.Result{}, fmt.Errorf("list SimMachinePools: %w", err)
 	}
 
 	if count := len(list.Items) + len(pools.Items); count > 0 {
-		report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, fmt.Sprintf("SimMachines and SimMachinePools that are still there: %d", count))
+		setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, fmt.Sprintf("SimMachines and SimMachinePools that are still there: %d", count))
 
 		return ctrl.Result{RequeueAfter: retry}, nil
 	}
 
-	report.SetReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
+	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 
-	if err := r.Farm.CloseCluster(key); err != nil {
+	if err := r.farm.CloseCluster(key); err != nil {
 		return ctrl.Result{}, err
 	}
 
@@ -186,11 +169,11 @@ func settingsOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines
 	return machines.Cluster{ObjectKey: client.ObjectKeyFromObject(cluster), Fidelity: object.Spec.Fidelity, Hosts: int(object.Spec.Hosts)}
 }
 
-// Find returns the simulation settings of a Cluster whose infrastructure may belong to another provider.
-func Find(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (machines.Cluster, error) {
+// findSettings returns the simulation settings of a Cluster whose infrastructure may belong to another provider.
+func (p *provider) findSettings(ctx context.Context, cluster *clusterv1.Cluster) (machines.Cluster, error) {
 	object := &infrav1.SimCluster{}
 
-	err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.InfrastructureRef.Name}, object)
+	err := p.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.InfrastructureRef.Name}, object)
 	if client.IgnoreNotFound(err) != nil {
 		return machines.Cluster{}, fmt.Errorf("infrastructure of the Cluster: %w", err)
 	}
@@ -198,9 +181,9 @@ func Find(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (mac
 	return settingsOf(cluster, object), nil
 }
 
-// Moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if the paused
+// moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if the paused
 // Cluster has already left the cache.
-func Moved(object client.Object) bool {
+func moved(object client.Object) bool {
 	_, moved := object.GetAnnotations()[clusterctlv1.DeleteForMoveAnnotation]
 
 	return moved

@@ -1,26 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package simmachine
+package reconcilers
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/bootstrapdata"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/nodespec"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachines,verbs=list;watch;patch
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachines/status,verbs=patch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=list;watch
+
+// concurrentMachines is how many SimMachines are reconciled at once.
+const concurrentMachines = 20
+
+// simMachines creates the simulated machine of each SimMachine, boots it with its Machine's bootstrap data, and reports its state.
+type simMachines struct{ *provider }
+
+func (r simMachines) addTo(mgr ctrl.Manager) error {
+	kind := machineKind[*infrav1.SimMachine, clusterv1.Machine]{
+		provider: r.provider, finalizer: infrav1.MachineFinalizer, owner: util.GetOwnerMachine, maintain: r.reconcile,
+		providerIDs: func(object *infrav1.SimMachine) []string { return []string{idOf(object)} },
+	}
+	ofMachine := util.MachineToInfrastructureMapFunc(infrav1.GroupVersion.WithKind("SimMachine"))
+
+	return kind.complete(mgr, &infrav1.SimMachineList{}, ctrl.NewControllerManagedBy(mgr).
+		For(&infrav1.SimMachine{}).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(ofMachine)).
+		WithOptions(controller.Options{MaxConcurrentReconciles: concurrentMachines}))
+}
 
 // idOf returns the machine's current or future provider ID.
 func idOf(object *infrav1.SimMachine) string {
@@ -28,19 +51,19 @@ func idOf(object *infrav1.SimMachine) string {
 }
 
 // reconcile creates and boots the simulated machine to match its spec.
-func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, owner *clusterv1.Machine, object *infrav1.SimMachine) (ctrl.Result, error) {
-	machine := r.Farm.Machine(idOf(object))
+func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, owner *clusterv1.Machine, object *infrav1.SimMachine) (ctrl.Result, error) {
+	machine := r.farm.Machine(idOf(object))
 
 	if machine == nil && object.Spec.ProviderID != "" {
-		of, err := simcluster.Find(ctx, r.Client, cluster)
+		of, err := r.findSettings(ctx, cluster)
 		if err != nil {
 			return ctrl.Result{}, err
 		}
 
 		// Restore the machine if an earlier process kept it. Report an error here only if no machine was returned: a restored machine that
 		// fails to boot still exists, and reports that failure itself.
-		if machine, err = r.Farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
-			report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
+		if machine, err = r.farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
+			setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 
 			return ctrl.Result{RequeueAfter: pollInterval}, nil
 		}
@@ -49,7 +72,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	// The provider ID is written once the machine has booted. A lost machine is never recreated: its disk would be empty, and controllers
 	// that rely on its etcd member or volumes must learn of the loss.
 	if machine == nil && object.Spec.ProviderID != "" {
-		report.SetReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
+		setReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
 			"the machine and all that it held are gone, as when a provider that keeps its machines in memory (no --data-dir) has been restarted; "+
 				"delete the Machine, to have another one")
 
@@ -57,30 +80,30 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	}
 
 	if machine == nil || !machine.Provisioned() {
-		config, missing, err := bootstrapdata.Read(ctx, r.APIReader, cluster, owner.Namespace, owner.Spec.Bootstrap)
+		config, missing, err := r.bootstrapData(ctx, cluster, owner.Namespace, owner.Spec.Bootstrap)
 		if config == nil {
-			report.SetReady(object, metav1.ConditionFalse, missing.Reason, missing.Message)
+			setReady(object, metav1.ConditionFalse, missing.reason, missing.message)
 
 			return ctrl.Result{}, err
 		}
 
 		if machine == nil {
-			of, err := simcluster.Find(ctx, r.Client, cluster)
+			of, err := r.findSettings(ctx, cluster)
 			if err != nil {
 				return ctrl.Result{}, err
 			}
 
-			if machine, err = r.Farm.Make(of, nodespec.Options(object.Name, idOf(object), object.Spec)); err != nil {
-				report.SetReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
+			if machine, err = r.farm.Make(of, nodeOptions(object.Name, idOf(object), object.Spec)); err != nil {
+				setReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
 
 				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
 		}
 
-		machine.SetFaults(nodespec.Faults(object.Spec.Faults))
+		machine.SetFaults(nodeFaults(object.Spec.Faults))
 
 		if object.Spec.Power == infrav1.PowerOff {
-			report.SetReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "spec.power is Off: the machine has never been on")
+			setReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "spec.power is Off: the machine has never been on")
 
 			return ctrl.Result{}, nil
 		}
@@ -104,25 +127,25 @@ func creationFailure(err error) string {
 }
 
 // notProvisioned reports why an existing machine did not get its config.
-func (r *Reconciler) notProvisioned(object *infrav1.SimMachine, machine *machines.Machine, owner *clusterv1.Machine, err error) (ctrl.Result, error) {
+func (r simMachines) notProvisioned(object *infrav1.SimMachine, machine *machines.Machine, owner *clusterv1.Machine, err error) (ctrl.Result, error) {
 	setProvisioned(object, owner, machine)
 
 	switch {
 	case errors.Is(err, machines.ErrRefused):
-		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
+		setReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
 	case machine.Node.BootError() != nil:
-		report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
+		setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 	default:
-		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigNotAppliedReason, err.Error())
+		setReady(object, metav1.ConditionFalse, infrav1.ConfigNotAppliedReason, err.Error())
 	}
 
 	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
 // observe applies the spec's faults and power state, and reports the machine's state.
-func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, object *infrav1.SimMachine, machine *machines.Machine) {
+func (r simMachines) observe(ctx context.Context, owner *clusterv1.Machine, object *infrav1.SimMachine, machine *machines.Machine) {
 	node := machine.Node
-	machine.SetFaults(nodespec.Faults(object.Spec.Faults))
+	machine.SetFaults(nodeFaults(object.Spec.Faults))
 
 	switch object.Spec.Power {
 	case infrav1.PowerOff:
@@ -138,15 +161,15 @@ func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, obje
 
 	switch {
 	case !node.On():
-		report.SetReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "")
+		setReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "")
 	case node.BootError() != nil:
-		report.SetReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, node.BootError().Error())
+		setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, node.BootError().Error())
 	case maintenance && refusal != nil:
-		report.SetReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
+		setReady(object, metav1.ConditionFalse, infrav1.ConfigRefusedReason, refused(owner))
 	case node.Failure() != nil:
-		report.SetReady(object, metav1.ConditionFalse, infrav1.ComponentFailedReason, node.Failure().Error())
+		setReady(object, metav1.ConditionFalse, infrav1.ComponentFailedReason, node.Failure().Error())
 	default:
-		report.SetReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
+		setReady(object, metav1.ConditionTrue, infrav1.RunningReason, "")
 	}
 }
 
@@ -181,4 +204,23 @@ func addresses(faults infrav1.Faults, machine *machines.Machine) []clusterv1.Mac
 	}
 
 	return all
+}
+
+// nodeOptions returns the options for a node with the given name and provider ID.
+func nodeOptions(name, providerID string, spec infrav1.SimMachineSpec) talossim.NodeOptions {
+	return talossim.NodeOptions{
+		Name: name, ProviderID: providerID, Image: spec.Image,
+		Blank: spec.Disk == infrav1.DiskBlank, Metal: spec.Platform == infrav1.PlatformMetal,
+	}
+}
+
+// nodeFaults converts the faults in a SimMachine's spec into the simulator's type.
+func nodeFaults(f infrav1.Faults) talossim.Faults {
+	return talossim.Faults{
+		Unreachable: f.Unreachable, BlackHole: f.BlackHole, Delay: time.Duration(f.DelayMilliseconds) * time.Millisecond,
+		WrongCA: f.WrongCA, ClockSkew: time.Duration(f.ClockSkewSeconds) * time.Second, Hostname: f.Hostname, TimeUnsynced: f.TimeUnsynced,
+		LeaveFails: f.LeaveFails, EtcdNeverStarts: f.EtcdNeverStarts, EtcdNeverCatchesUp: f.EtcdNeverCatchesUp,
+		BootFails: f.BootFails, NeverReady: f.NeverReady,
+		ServiceWaits: f.ServiceWaits, NodeNotReady: f.NodeNotReady,
+	}
 }
