@@ -69,19 +69,22 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	provider, err := inprocess.Start(ctx, infrastructure, cluster, machines.Options{Full: true, Dir: s.path("machines"), Schematics: schematics})
+	farm := machines.New(machines.Options{Full: true, Dir: s.path("machines"), Schematics: schematics})
+	defer func() { err = errors.Join(err, farm.Close()) }()
+
+	stopProvider, err := inprocess.Start(ctx, infrastructure, cluster, farm)
 	if err != nil {
 		return err
 	}
 
-	defer func() { err = errors.Join(err, provider.Stop()) }()
+	defer func() { err = errors.Join(err, stopProvider()) }()
 
 	if err = os.WriteFile(s.path("ready"), nil, 0o600); err != nil {
 		return err
 	}
 
 	go func() {
-		if err := serveLonghorn(ctx, s, provider.Machines); err != nil {
+		if err := serveLonghorn(ctx, s, farm); err != nil {
 			ctrl.Log.Error(err, "Failed to start the simulated Longhorn")
 		}
 	}()

@@ -75,7 +75,8 @@ type Stage struct {
 	running    map[string]func() error
 
 	infrastructure installation.Components
-	provider       *inprocess.Provider
+	// stopInfrastructure stops the sim provider's manager. It is nil unless that manager runs.
+	stopInfrastructure func() error
 }
 
 // NewScheme returns a scheme with the kinds of Kubernetes, Cluster API, Ichor and sim.
@@ -123,7 +124,7 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 		}
 	}
 
-	return s, s.startProvider(ctx)
+	return s, s.RestartInfrastructure(ctx)
 }
 
 // readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the management cluster's harness.Options,
@@ -213,31 +214,28 @@ func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripp
 // StopControlPlane stops the control-plane manager if it is running.
 func (s *Stage) StopControlPlane() error { return s.StopManager(installation.ControlPlane) }
 
-func (s *Stage) startProvider(ctx context.Context) (err error) {
-	s.provider, err = inprocess.StartWith(ctx, s.infrastructure, s.ManagementCluster, s.Farm)
-
-	return err
-}
-
 // RestartInfrastructure restarts the infrastructure provider while its machines keep running. After an error the provider is
 // stopped, and the call can be retried.
-func (s *Stage) RestartInfrastructure(ctx context.Context) error {
-	if provider := s.provider; provider != nil {
-		s.provider = nil
+func (s *Stage) RestartInfrastructure(ctx context.Context) (err error) {
+	if stop := s.stopInfrastructure; stop != nil {
+		s.stopInfrastructure = nil
 
-		if err := provider.Stop(); err != nil {
+		if err := stop(); err != nil {
 			return fmt.Errorf("stop the infrastructure provider: %w", err)
 		}
 	}
 
-	return s.startProvider(ctx)
+	s.stopInfrastructure, err = inprocess.Start(ctx, s.infrastructure, s.ManagementCluster, s.Farm)
+
+	return err
 }
 
 // Stop stops all components in reverse order.
 func (s *Stage) Stop() error {
 	var errs []error
-	if s.provider != nil {
-		errs = append(errs, s.provider.Stop())
+	if s.stopInfrastructure != nil {
+		errs = append(errs, s.stopInfrastructure())
+		s.stopInfrastructure = nil
 	}
 
 	for _, provider := range slices.Backward(s.Providers()) {
@@ -247,8 +245,6 @@ func (s *Stage) Stop() error {
 	if s.ManagementCluster != nil {
 		errs = append(errs, s.ManagementCluster.Stop())
 	}
-
-	s.provider = nil
 
 	if s.options.Farm == nil {
 		errs = append(errs, s.Farm.Close())

@@ -6,7 +6,6 @@ package inprocess
 
 import (
 	"context"
-	"errors"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -28,31 +27,9 @@ func Read(ctx context.Context, root string) (installation.Components, error) {
 	return installation.Read(ctx, root, "test/sim/infrastructure/config")
 }
 
-// Provider is a running provider.
-type Provider struct {
-	// Machines are the simulated machines.
-	Machines *machines.Farm
-
-	own  bool
-	stop func() error
-}
-
-// Start installs the components, starts an in-process manager, and waits until it is running. Its machines stop with it.
-func Start(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, options machines.Options) (*Provider, error) {
-	farm := machines.New(options)
-
-	p, err := StartWith(ctx, components, cluster, farm)
-	if err != nil {
-		return nil, errors.Join(err, farm.Close())
-	}
-
-	p.own = true
-
-	return p, nil
-}
-
-// StartWith is like Start, with existing machines that outlive the provider. The caller closes them.
-func StartWith(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, farm *machines.Farm) (*Provider, error) {
+// Start installs the components, starts an in-process manager, and waits until it is running. The machines in the farm outlive the manager,
+// so the caller closes the farm.
+func Start(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, farm *machines.Farm) (stop func() error, err error) {
 	for _, object := range components.Others {
 		// Apply a copy, because the API server's response overwrites the object.
 		if err := cluster.Apply(ctx, object.DeepCopy()); err != nil {
@@ -65,35 +42,16 @@ func StartWith(ctx context.Context, components installation.Components, cluster 
 		return nil, err
 	}
 
-	settings := setup.NewOptions()
-	settings.Farm = farm
-	settings.HealthAddress = "0"
-	settings.Diagnostics.DiagnosticsAddress = "0"
-	settings.Diagnostics.InsecureDiagnostics = true
-	settings.Diagnostics.TLSMinVersion = "VersionTLS12"
+	var options ctrl.Options
 
-	mgr, _, err := setup.NewManager(context.WithoutCancel(ctx), config, settings, func(o *ctrl.Options) {
-		// Controller names repeat when one process runs managers for several management clusters.
-		o.Controller.SkipNameValidation = new(true)
-	})
+	options.Metrics.BindAddress = "0"
+	// Controller names repeat when one process runs managers for several management clusters.
+	options.Controller.SkipNameValidation = new(true)
+
+	mgr, err := setup.NewManager(context.WithoutCancel(ctx), config, farm, options)
 	if err != nil {
 		return nil, err
 	}
 
-	stop, err := graceful.Start(ctx, mgr, false)
-	if err != nil {
-		return nil, err
-	}
-
-	return &Provider{Machines: farm, stop: stop}, nil
-}
-
-// Stop stops the manager, and its machines if it owns them.
-func (p *Provider) Stop() error {
-	err := p.stop()
-	if p.own {
-		err = errors.Join(err, p.Machines.Close())
-	}
-
-	return err
+	return graceful.Start(ctx, mgr, false)
 }
