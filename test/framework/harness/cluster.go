@@ -3,6 +3,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,15 +125,14 @@ func toolPaths(ctx context.Context, options Options) (map[string]string, error) 
 	if options.CAPICore {
 		names = append(names, tools.CAPICoreFastRetry, tools.CAPICoreComponents)
 	}
-	builder, err := tools.NewBuilder(os.Stderr)
-	if err != nil {
-		return nil, err
-	}
 	paths := make(map[string]string, len(names))
 	for _, name := range names {
-		if paths[name], err = builder.Path(ctx, name); err != nil {
+		path, err := tools.Path(ctx, name)
+		if err != nil {
 			return nil, err
 		}
+
+		paths[name] = path
 	}
 	return paths, nil
 }
@@ -207,20 +207,17 @@ func (mc *ManagementCluster) startControllers(ctx context.Context, core manageme
 	return mc.startCAPICore(ctx)
 }
 
-func (mc *ManagementCluster) prepareDirectories() error {
-	mc.dir = mc.options.Dir
-	if mc.dir == "" {
-		dir, err := scratch.Dir("management")
-		if err != nil {
+func (mc *ManagementCluster) prepareDirectories() (err error) {
+	if mc.dir = mc.options.Dir; mc.dir == "" {
+		if mc.dir, err = scratch.Dir("management"); err != nil {
 			return err
 		}
-		mc.dir = dir
 	}
-	dir, err := filepath.Abs(mc.dir)
-	if err != nil {
+
+	if mc.dir, err = filepath.Abs(mc.dir); err != nil {
 		return err
 	}
-	mc.dir = dir
+
 	if err := os.MkdirAll(mc.dir, 0o700); err != nil {
 		return err
 	}
@@ -231,10 +228,7 @@ func (mc *ManagementCluster) prepareDirectories() error {
 	if len(entries) > 0 {
 		return fmt.Errorf("directory %s is not empty: name an empty one, or remove what an earlier run left", mc.dir)
 	}
-	mc.logDir = mc.options.LogDir
-	if mc.logDir == "" {
-		mc.logDir = filepath.Join(mc.dir, "logs")
-	}
+	mc.logDir = cmp.Or(mc.options.LogDir, filepath.Join(mc.dir, "logs"))
 	return os.MkdirAll(mc.logDir, 0o755)
 }
 
@@ -255,7 +249,7 @@ func (mc *ManagementCluster) Stop() error {
 		errs = append(errs, mc.Cluster.Stop())
 	}
 	errs = append(errs, mc.ports.Release())
-	if mc.options.Dir == "" && mc.dir != "" {
+	if mc.options.Dir == "" {
 		errs = append(errs, scratch.Remove(mc.dir))
 	}
 	return errors.Join(errs...)
@@ -269,13 +263,4 @@ func (mc *ManagementCluster) PID(name string) (int, error) {
 		}
 	}
 	return 0, fmt.Errorf("the management cluster has no component %s", name)
-}
-
-// logTails returns the last lines of each component's log.
-func (mc *ManagementCluster) logTails(lines int) map[string]string {
-	tails := map[string]string{}
-	for _, each := range mc.Processes() {
-		tails[each.Name] = each.Tail(lines)
-	}
-	return tails
 }

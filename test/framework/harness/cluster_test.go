@@ -3,9 +3,7 @@
 package harness_test
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,14 +41,10 @@ func TestManagementClusterStartsServesAndStops(t *testing.T) {
 	// This subtest runs last, because it stops the cluster.
 	t.Run("stop leaves nothing behind", func(t *testing.T) {
 		g := NewWithT(t)
-		before, err := processesOf(dir)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(before).To(ConsistOf("etcd", "kube-apiserver", "kube-controller-manager", HavePrefix("capi-core-manager")))
+		g.Expect(processesOf(dir)).To(ConsistOf("etcd", "kube-apiserver", "kube-controller-manager", HavePrefix("capi-core-manager")))
 		g.Expect(mc.Stop()).To(Succeed())
 		g.Expect(mc.Stop()).To(Succeed(), "a second stop")
-		after, err := processesOf(dir)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(after).To(BeEmpty())
+		g.Expect(processesOf(dir)).To(BeEmpty())
 		g.Expect(dir).To(BeADirectory(), "a directory that the caller named stays")
 	})
 }
@@ -99,7 +93,7 @@ func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
 
 	g.Expect(c.Delete(ctx, ns)).To(Succeed())
 
-	g.Eventually(gone(ctx, c, ns), waitTimeout, interval).Should(Succeed())
+	g.Eventually(func() error { return c.Get(ctx, client.ObjectKeyFromObject(ns), ns) }, waitTimeout, interval).Should(Satisfy(apierrors.IsNotFound))
 }
 
 func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
@@ -158,19 +152,6 @@ func machine(name, cluster string) *clusterv1.Machine {
 				Name:     name,
 			},
 		},
-	}
-}
-
-func gone(ctx context.Context, c client.Client, object client.Object) func() error {
-	return func() error {
-		err := c.Get(ctx, client.ObjectKeyFromObject(object), object)
-		switch {
-		case apierrors.IsNotFound(err):
-			return nil
-		case err != nil:
-			return err
-		}
-		return fmt.Errorf("%s is still there", object.GetName())
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -86,12 +86,7 @@ func (e *egress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return
 	}
-	hijacker, ok := w.(http.Hijacker)
-	if !ok {
-		http.Error(w, "the connection cannot be taken over", http.StatusInternalServerError)
-		return
-	}
-	client, _, err := hijacker.Hijack()
+	client, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -105,11 +100,7 @@ func (e *egress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e *egress) dial(ctx context.Context, address string) (net.Conn, error) {
-	host, portText, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
-	port, err := strconv.Atoi(portText)
+	service, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +108,7 @@ func (e *egress) dial(ctx context.Context, address string) (net.Conn, error) {
 	if resolve == nil {
 		return nil, errors.New("no Pods run yet")
 	}
-	endpoint, err := (*resolve)(ctx, host, port)
+	endpoint, err := (*resolve)(ctx, service.Addr().String(), int(service.Port()))
 	if err != nil {
 		return nil, err
 	}

@@ -13,15 +13,13 @@ func ForTest(t testing.TB, options Options) *ManagementCluster {
 		t.Fatalf("%v", err)
 	}
 	t.Cleanup(func() {
-		tails := map[string]string{}
 		if t.Failed() {
-			tails = mc.logTails(50)
+			if err := mc.ShowLogs(t.Output()); err != nil {
+				t.Errorf("show logs: %v", err)
+			}
 		}
 		if err := mc.Stop(); err != nil {
 			t.Errorf("stop management cluster: %v", err)
-		}
-		for name, tail := range tails {
-			t.Logf("log of %s:\n%s", name, tail)
 		}
 	})
 	return mc

@@ -5,7 +5,6 @@ package harness
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -138,14 +137,4 @@ func (p *Provider) PID() int { return p.process.PID() }
 func (p *Provider) Log() (string, error) {
 	content, err := os.ReadFile(p.process.LogFile())
 	return string(content), err
-}
-
-// CopyLog writes the manager's log, with its name as a heading.
-func (p *Provider) CopyLog(to io.Writer) error {
-	log, err := p.Log()
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(to, "log of %s:\n%s\n", p.process.Name, strings.TrimRight(log, "\n"))
-	return err
 }

@@ -160,7 +160,9 @@ func launch(t *testing.T, program string, of installation.Provider, env []string
 
 	t.Cleanup(func() {
 		if t.Failed() {
-			g.Expect(provider.CopyLog(os.Stderr)).To(Succeed())
+			log, err := provider.Log()
+			g.Expect(err).NotTo(HaveOccurred())
+			t.Logf("log of %s:\n%s", name, log)
 		}
 
 		g.Expect(provider.Kill()).To(Succeed())
