@@ -4,6 +4,8 @@ package harness
 
 import (
 	"flag"
+	"fmt"
+	"os"
 	"strconv"
 )
 
@@ -22,4 +24,14 @@ func Parallel(tests int) error {
 	}
 
 	return flag.Set(name, strconv.Itoa(tests))
+}
+
+// Exit ends TestMain with the code of the tests. An error of the suite's setup or of its final checks is printed, and fails the run.
+func Exit(code int, err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
+
+	os.Exit(code)
 }

@@ -40,14 +40,7 @@ type Suite struct {
 // Main starts a test environment, stores it in suite, runs the tests and exits. Call it from TestMain. If a test fails, it
 // prints the path of the managers' log. The run also fails if a secret leaked or a manager lacked an RBAC permission.
 func Main(m *testing.M, suite **Suite, options stage.Options) {
-	code, err := run(m, suite, options)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		code = 1
-	}
-
-	os.Exit(code)
+	harness.Exit(run(m, suite, options))
 }
 
 func run(m *testing.M, suite **Suite, options stage.Options) (code int, err error) {

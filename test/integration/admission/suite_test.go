@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -58,15 +57,7 @@ func forEach(t *testing.T, test func(*testing.T, *provider)) {
 	}
 }
 
-func TestMain(m *testing.M) {
-	code, err := run(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = 1
-	}
-
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Exit(run(m)) }
 
 // run installs the components that work without pods, and starts the managers in-process with their installed RBAC permissions.
 func run(m *testing.M) (code int, err error) {
@@ -102,18 +93,13 @@ func run(m *testing.M) (code int, err error) {
 	defer func() { err = errors.Join(err, cluster.Stop()) }()
 
 	for _, each := range installed {
-		stop, err := each.Start(ctx, cluster, nil)
-		if err != nil {
+		var stop func() error
+
+		if stop, err = each.Start(ctx, cluster, nil); err != nil {
 			return 1, err
 		}
 
-		defer func() {
-			if failed := stop(); failed != nil {
-				fmt.Fprintln(os.Stderr, failed)
-
-				code = 1
-			}
-		}()
+		defer func() { err = errors.Join(err, stop()) }()
 	}
 
 	config := cluster.Config()

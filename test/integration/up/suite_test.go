@@ -49,29 +49,26 @@ const (
 // installed is the directory that make install produces, and unpacked is a copy extracted from a release archive.
 var installed, unpacked string
 
-func TestMain(m *testing.M) {
+func TestMain(m *testing.M) { harness.Exit(run(m)) }
+
+func run(m *testing.M) (code int, err error) {
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 
 	// The tests wait for much of their time, so more of them can run than there are cores.
 	_ = flag.Set("test.parallel", "3") // The flag exists.
 
 	dir, err := scratch.Dir("install")
-	if err == nil {
-		err = install(context.Background(), dir)
+	if err != nil {
+		return 1, err
 	}
 
-	code := 1
-	if err == nil {
-		code = m.Run()
+	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
+
+	if err := install(context.Background(), dir); err != nil {
+		return 1, err
 	}
 
-	if err := errors.Join(err, scratch.Remove(dir)); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-
-		code = 1
-	}
-
-	os.Exit(code)
+	return m.Run(), nil
 }
 
 // install builds the binaries and packs them into a release archive. It uses default build flags, because a static build as for a release
