@@ -92,7 +92,7 @@ func TestProvidersWorkFromTheirInstallationToTheirDeletion(t *testing.T) {
 	}
 
 	forEachProvider("generate provider", generates)
-	g.Expect(w.InitVersion(t.Context(), clusterctl.EarlierVersion, slices.Sorted(maps.Keys(infrastructureManagers()))...)).To(Succeed())
+	g.Expect(w.Init(t.Context(), clusterctl.EarlierVersion, slices.Sorted(maps.Keys(infrastructureManagers()))...)).To(Succeed())
 	forEachProvider("init", installs)
 	forEachProvider("webhooks respond", answers)
 	forEachProvider("a process that ends is started again", restarts)
@@ -200,7 +200,7 @@ func upgrades(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 	field := clusterctl.LaterFields[s.label][s.later]
 
-	g.Expect(hasField(s.definition(t, g, w), field)).To(BeFalse(), field)
+	g.Expect(s.hasField(t, g, w, field)).To(BeFalse(), field)
 	g.Expect(s.awaitPod(t.Context(), g, w).Spec.Containers[0].Args).To(ContainElement(clusterctl.EarlierArgument))
 	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: clusterctl.EarlierRole}, &rbacv1.Role{})).To(Succeed())
 
@@ -216,7 +216,7 @@ func upgrades(t *testing.T, w *clusterctl.World, s *subject) {
 	g.Expect(container.Args).NotTo(ContainElement(clusterctl.EarlierArgument))
 	s.isVersion(t, g, w, clusterctl.Version)
 
-	g.Expect(hasField(s.definition(t, g, w), field)).To(BeTrue(), field)
+	g.Expect(s.hasField(t, g, w, field)).To(BeTrue(), field)
 	g.Expect(apierrors.IsNotFound(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: clusterctl.EarlierRole}, &rbacv1.Role{}))).
 		To(BeTrue(), "the upgrade deletes obsolete objects")
 
@@ -225,11 +225,14 @@ func upgrades(t *testing.T, w *clusterctl.World, s *subject) {
 	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-func (s *subject) definition(t *testing.T, g Gomega, w *clusterctl.World) *apiextensionsv1.CustomResourceDefinition {
-	definition := &apiextensionsv1.CustomResourceDefinition{}
-	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Name: s.later}, definition)).To(Succeed())
+// hasField reports whether the spec in the provider's later CRD has the field.
+func (s *subject) hasField(t *testing.T, g Gomega, w *clusterctl.World, field string) bool {
+	crd := &apiextensionsv1.CustomResourceDefinition{}
+	g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Name: s.later}, crd)).To(Succeed())
 
-	return definition
+	_, found := crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"].Properties[field]
+
+	return found
 }
 
 // isVersion checks the version that the running manager reports.
@@ -341,11 +344,4 @@ func line(text, word string) string {
 	}
 
 	return ""
-}
-
-// hasField reports whether a CRD's spec has the field.
-func hasField(definition *apiextensionsv1.CustomResourceDefinition, field string) bool {
-	_, found := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"].Properties[field]
-
-	return found
 }

@@ -9,13 +9,13 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
+	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 func scalesAndDeletes(t *testing.T, home *clusterctl.World) {
@@ -96,13 +96,7 @@ func (w *world) workersRun(replicas int) {
 func (w *world) workload() client.Client {
 	w.t.Helper()
 
-	secret := &corev1.Secret{}
-	w.Expect(w.Client().Get(w.t.Context(), w.key("c-kubeconfig"), secret)).To(Succeed())
-
-	config, err := clientcmd.RESTConfigFromKubeConfig(secret.Data["value"])
-	w.Expect(err).NotTo(HaveOccurred())
-
-	workload, err := client.New(config, client.Options{})
+	workload, err := stage.Kubernetes(w.t.Context(), w.Client(), w.key("c"))
 	w.Expect(err).NotTo(HaveOccurred())
 
 	return workload

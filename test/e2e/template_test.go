@@ -77,8 +77,8 @@ func generatesClusters(t *testing.T, w *clusterctl.World) {
 			}
 
 			if flavor == "" {
-				g.Expect(replicas(t, objects, "TalosControlPlane")).To(BeNumerically("==", 3))
-				g.Expect(replicas(t, objects, "MachineDeployment")).To(BeNumerically("==", 2))
+				g.Expect(objects).To(ContainElement(withReplicas("TalosControlPlane", 3)))
+				g.Expect(objects).To(ContainElement(withReplicas("MachineDeployment", 2)))
 			}
 		})
 	}
@@ -93,17 +93,8 @@ func isCluster(object *unstructured.Unstructured) int {
 	return 0
 }
 
-func replicas(t *testing.T, objects []*unstructured.Unstructured, kind string) any {
-	t.Helper()
+func withReplicas(kind string, replicas int) OmegaMatcher {
+	spec := HaveKeyWithValue("replicas", BeNumerically("==", replicas))
 
-	for _, object := range objects {
-		if object.GetKind() == kind {
-			count, _, err := unstructured.NestedFieldNoCopy(object.Object, "spec", "replicas")
-			NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-			return count
-		}
-	}
-
-	return nil
+	return And(HaveField("GetKind()", kind), HaveField("Object", HaveKeyWithValue("spec", spec)))
 }

@@ -71,23 +71,28 @@ func newCluster(t *testing.T, checkout string) *cluster {
 
 		c.Expect(c.management.Stop()).To(Succeed())
 	})
-	c.Expect(c.management.InitVersion(t.Context(), clusterctl.EarlierVersion, "sim")).To(Succeed())
+	c.Expect(c.management.Init(t.Context(), clusterctl.EarlierVersion, "sim")).To(Succeed())
 
 	admin, err := client.New(c.management.ManagementCluster.Config(), client.Options{Scheme: stage.NewScheme()})
 	c.Expect(err).NotTo(HaveOccurred())
 
 	c.client = client.NewNamespacedClient(admin, c.object.Namespace)
 
-	for _, object := range builder.Objects(
+	c.create(
 		builder.Cluster(clusterName).InMemory().ControlPlane(builder.ControlPlane(clusterName, controlPlaneName, controlPlaneCount)),
 		builder.Workers(clusterName, "workers", workerCount),
-	) {
-		c.Eventually(func() error { return c.client.Create(t.Context(), object) }).Should(Succeed())
-	}
+	)
 
 	c.Eventually(c.nodes).Should(HaveLen(nodeCount))
 
 	return c
+}
+
+// create creates the builders' objects. It retries while a webhook is starting.
+func (c *cluster) create(builders ...builder.Builder) {
+	for _, object := range builder.Objects(builders...) {
+		c.Eventually(func() error { return c.client.Create(c.t.Context(), object) }).Should(Succeed())
+	}
 }
 
 func (c *cluster) upgradeIchor() {
@@ -140,10 +145,9 @@ func (c *cluster) readNode(g Gomega, machine clusterv1.Machine) (string, []byte)
 	return boot.TypedSpec().BootID, config
 }
 
-// createPatch sets a sysctl on all nodes, which needs no reboot. It retries while the webhook is starting.
+// createPatch sets a sysctl on all nodes, which needs no reboot.
 func (c *cluster) createPatch(name, sysctl string) {
-	patch := builder.Patch(clusterName, name, builder.Sysctl(sysctl, "100")).Objects()[0]
-	c.Eventually(func() error { return c.client.Create(c.t.Context(), patch) }).Should(Succeed())
+	c.create(builder.Patch(clusterName, name, builder.Sysctl(sysctl, "100")))
 }
 
 // awaitPatch waits until all nodes have a sysctl and the operations have ended.
@@ -242,4 +246,23 @@ func (c *cluster) plan(g Gomega) schedule.Plan {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return plan
+}
+
+const emptyPool = "empty"
+
+// createEmptyPool creates a MachineDeployment without replicas, with a patch that breaks the rule kubelet-sysctl.
+func (c *cluster) createEmptyPool() {
+	c.create(
+		builder.Workers(clusterName, emptyPool, 0).Label("pool", emptyPool),
+		builder.Patch(clusterName, emptyPool, builder.Sysctl("vm.overcommit_memory", "2")).Pool("pool", emptyPool),
+	)
+}
+
+// scaleUpEmptyPool waits until the pool's first Machine has bootstrap data.
+func (c *cluster) scaleUpEmptyPool() {
+	c.patch(&clusterv1.MachineDeployment{}, emptyPool, `{"spec":{"replicas":1}}`)
+	c.Eventually(c.machines).Should(ContainElement(And(
+		HaveField("Labels", HaveKeyWithValue("pool", emptyPool)),
+		HaveField("Spec.Bootstrap.DataSecretName", Not(BeNil())),
+	)))
 }

@@ -97,7 +97,7 @@ func startManagementCluster() string {
 		providers = append(providers, "docker")
 	}
 
-	Expect(w.Init(ctx, providers...)).To(Succeed())
+	Expect(w.Init(ctx, local.Version, providers...)).To(Succeed())
 	GinkgoT().Setenv("E2E_REPOSITORY", w.Repository())
 
 	return w.KubeconfigPath()

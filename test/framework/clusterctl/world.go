@@ -233,13 +233,8 @@ func (w *World) run(ctx context.Context, arguments, flags []string) (string, err
 	return output.String(), nil
 }
 
-// Init installs Cluster API's core provider, Ichor's, and infrastructure providers by name, and waits until they are available.
-func (w *World) Init(ctx context.Context, infrastructure ...string) error {
-	return w.InitVersion(ctx, Version, infrastructure...)
-}
-
-// InitVersion is like Init, but installs the given version of Ichor.
-func (w *World) InitVersion(ctx context.Context, version string, infrastructure ...string) error {
+// Init installs Cluster API's core provider, a version of Ichor's, and infrastructure providers by name, and waits until they are available.
+func (w *World) Init(ctx context.Context, version string, infrastructure ...string) error {
 	arguments := []string{
 		"init", "--core", "cluster-api", "--bootstrap", "ichor:" + version, "--control-plane", "ichor:" + version,
 		"--wait-providers", "--wait-provider-timeout", "600",
