@@ -4,6 +4,7 @@ package builder
 
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -58,11 +59,19 @@ func configSpec() bootstrapv1.TalosConfigSpec {
 	return bootstrapv1.TalosConfigSpec{Hostname: bootstrapv1.HostnameSpec{Source: bootstrapv1.HostnameSourceMachineName}}
 }
 
-// bootstrapRef refers to an object of Ichor's bootstrap provider.
-func bootstrapRef(kind, name string) clusterv1.Bootstrap {
-	return clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
-		APIGroup: bootstrapv1.GroupVersion.Group, Kind: kind, Name: name,
-	}}
+// machineSpec returns the spec of a Machine that refers to an object of Ichor's bootstrap provider.
+func machineSpec(cluster, configKind, configName string) clusterv1.MachineSpec {
+	config := clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: configKind, Name: configName}
+
+	return clusterv1.MachineSpec{ClusterName: cluster, Version: KubernetesVersion, Bootstrap: clusterv1.Bootstrap{ConfigRef: config}}
+}
+
+func talosConfig(name string, spec bootstrapv1.TalosConfigSpec) *bootstrapv1.TalosConfig {
+	return &bootstrapv1.TalosConfig{TypeMeta: kindIn(bootstrapv1.GroupVersion, "TalosConfig"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}
+}
+
+func kindIn(version schema.GroupVersion, kind string) metav1.TypeMeta {
+	return metav1.TypeMeta{APIVersion: version.String(), Kind: kind}
 }
 
 func referenceTo(object client.Object) clusterv1.ContractVersionedObjectReference {

@@ -23,7 +23,7 @@ type ClusterBuilder struct {
 func Cluster(name string) *ClusterBuilder {
 	return &ClusterBuilder{
 		cluster: &clusterv1.Cluster{
-			TypeMeta:   metav1.TypeMeta{APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster"},
+			TypeMeta:   kindIn(clusterv1.GroupVersion, "Cluster"),
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Spec: clusterv1.ClusterSpec{ClusterNetwork: clusterv1.ClusterNetwork{
 				Pods:          clusterv1.NetworkRanges{CIDRBlocks: []string{"10.244.0.0/16"}},
@@ -32,7 +32,7 @@ func Cluster(name string) *ClusterBuilder {
 			}},
 		},
 		config: &bootstrapv1.TalosClusterConfig{
-			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosClusterConfig"},
+			TypeMeta:   kindIn(bootstrapv1.GroupVersion, "TalosClusterConfig"),
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Spec: bootstrapv1.TalosClusterConfigSpec{
 				ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: name},

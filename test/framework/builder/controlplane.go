@@ -3,7 +3,6 @@
 package builder
 
 import (
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -20,7 +19,7 @@ type ControlPlaneBuilder struct {
 func ControlPlane(cluster, name string, replicas int32) *ControlPlaneBuilder {
 	return &ControlPlaneBuilder{
 		controlPlane: &controlplanev1.TalosControlPlane{
-			TypeMeta:   metav1.TypeMeta{APIVersion: controlplanev1.GroupVersion.String(), Kind: "TalosControlPlane"},
+			TypeMeta:   kindIn(controlplanev1.GroupVersion, "TalosControlPlane"),
 			ObjectMeta: named(name, cluster),
 			Spec: controlplanev1.TalosControlPlaneSpec{
 				Replicas: &replicas, Version: KubernetesVersion, TalosConfigSpec: configSpec(),

@@ -15,7 +15,7 @@ func HealthCheck(cluster, name string) These {
 	}
 
 	return These{&clusterv1.MachineHealthCheck{
-		TypeMeta:   metav1.TypeMeta{APIVersion: clusterv1.GroupVersion.String(), Kind: "MachineHealthCheck"},
+		TypeMeta:   kindIn(clusterv1.GroupVersion, "MachineHealthCheck"),
 		ObjectMeta: named(name, cluster),
 		Spec: clusterv1.MachineHealthCheckSpec{
 			ClusterName: cluster,

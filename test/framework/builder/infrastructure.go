@@ -44,7 +44,7 @@ type Sim struct {
 // Cluster returns a SimCluster.
 func (s Sim) Cluster(name string) client.Object {
 	return &infrav1.SimCluster{
-		TypeMeta:   simKind("SimCluster"),
+		TypeMeta:   kindIn(infrav1.GroupVersion, "SimCluster"),
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec:       infrav1.SimClusterSpec{Fidelity: s.Fidelity, ControlPlaneEndpoint: s.Endpoint, FailureDomains: s.FailureDomains, Hosts: s.Hosts},
 	}
@@ -52,7 +52,7 @@ func (s Sim) Cluster(name string) client.Object {
 
 // Machine returns a SimMachine.
 func (s Sim) Machine(name string) client.Object {
-	return &infrav1.SimMachine{TypeMeta: simKind("SimMachine"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: s.MachineSpec}
+	return &infrav1.SimMachine{TypeMeta: kindIn(infrav1.GroupVersion, "SimMachine"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: s.MachineSpec}
 }
 
 // Template returns a SimMachineTemplate. It sets the default platform explicitly, because an empty spec is rejected.
@@ -60,14 +60,10 @@ func (s Sim) Template(name string) client.Object {
 	s.MachineSpec.Platform = cmp.Or(s.MachineSpec.Platform, infrav1.PlatformCloud)
 
 	return &infrav1.SimMachineTemplate{
-		TypeMeta:   simKind("SimMachineTemplate"),
+		TypeMeta:   kindIn(infrav1.GroupVersion, "SimMachineTemplate"),
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec:       infrav1.SimMachineTemplateSpec{Template: infrav1.SimMachineTemplateResource{Spec: s.MachineSpec}},
 	}
-}
-
-func simKind(kind string) metav1.TypeMeta {
-	return metav1.TypeMeta{APIVersion: infrav1.GroupVersion.String(), Kind: kind}
 }
 
 // CAPD builds objects for Cluster API's test provider. Its in-memory machines never boot.
@@ -118,7 +114,7 @@ func (Hosts) Cluster(string) client.Object { return nil }
 // Machine returns a TalosHostMachine.
 func (h Hosts) Machine(name string) client.Object {
 	return &infrastructurev1.TalosHostMachine{
-		TypeMeta: hostsKind(infrastructurev1.TalosHostMachineKind), ObjectMeta: metav1.ObjectMeta{Name: name},
+		TypeMeta: kindIn(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineKind), ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: infrastructurev1.TalosHostMachineSpec{HostSelection: infrastructurev1.HostSelection(h)},
 	}
 }
@@ -126,7 +122,7 @@ func (h Hosts) Machine(name string) client.Object {
 // Template returns a TalosHostMachineTemplate.
 func (h Hosts) Template(name string) client.Object {
 	template := &infrastructurev1.TalosHostMachineTemplate{
-		TypeMeta: hostsKind(infrastructurev1.TalosHostMachineTemplateKind), ObjectMeta: metav1.ObjectMeta{Name: name},
+		TypeMeta: kindIn(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineTemplateKind), ObjectMeta: metav1.ObjectMeta{Name: name},
 	}
 	template.Spec.Template.Spec = infrastructurev1.HostSelection(h)
 
@@ -136,10 +132,6 @@ func (h Hosts) Template(name string) client.Object {
 // Host returns a TalosHost.
 func Host(name, address string) *infrastructurev1.TalosHost {
 	return &infrastructurev1.TalosHost{
-		TypeMeta: hostsKind(infrastructurev1.TalosHostKind), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: infrastructurev1.TalosHostSpec{Address: address},
+		TypeMeta: kindIn(infrastructurev1.GroupVersion, infrastructurev1.TalosHostKind), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: infrastructurev1.TalosHostSpec{Address: address},
 	}
-}
-
-func hostsKind(kind string) metav1.TypeMeta {
-	return metav1.TypeMeta{APIVersion: infrastructurev1.GroupVersion.String(), Kind: kind}
 }

@@ -4,6 +4,7 @@ package builder
 
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,17 +23,11 @@ type MachineBuilder struct {
 func Machine(cluster, name string) *MachineBuilder {
 	return &MachineBuilder{
 		machine: &clusterv1.Machine{
-			TypeMeta:   metav1.TypeMeta{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine"},
+			TypeMeta:   kindIn(clusterv1.GroupVersion, "Machine"),
 			ObjectMeta: named(name, cluster),
-			Spec: clusterv1.MachineSpec{
-				ClusterName: cluster, Version: KubernetesVersion, Bootstrap: bootstrapRef("TalosConfig", name),
-			},
+			Spec:       machineSpec(cluster, "TalosConfig", name),
 		},
-		config: &bootstrapv1.TalosConfig{
-			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig"},
-			ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec:       configSpec(),
-		},
+		config:         talosConfig(name, configSpec()),
 		infrastructure: Sim{},
 	}
 }
@@ -109,17 +104,15 @@ type WorkersBuilder struct {
 func Workers(cluster, name string, replicas int32) *WorkersBuilder {
 	return &WorkersBuilder{
 		deployment: &clusterv1.MachineDeployment{
-			TypeMeta:   metav1.TypeMeta{APIVersion: clusterv1.GroupVersion.String(), Kind: "MachineDeployment"},
+			TypeMeta:   kindIn(clusterv1.GroupVersion, "MachineDeployment"),
 			ObjectMeta: named(name, cluster),
 			Spec: clusterv1.MachineDeploymentSpec{
 				ClusterName: cluster, Replicas: &replicas,
-				Template: clusterv1.MachineTemplateSpec{Spec: clusterv1.MachineSpec{
-					ClusterName: cluster, Version: KubernetesVersion, Bootstrap: bootstrapRef("TalosConfigTemplate", name),
-				}},
+				Template: clusterv1.MachineTemplateSpec{Spec: machineSpec(cluster, "TalosConfigTemplate", name)},
 			},
 		},
 		template: &bootstrapv1.TalosConfigTemplate{
-			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfigTemplate"},
+			TypeMeta:   kindIn(bootstrapv1.GroupVersion, "TalosConfigTemplate"),
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Spec:       bootstrapv1.TalosConfigTemplateSpec{Template: bootstrapv1.TalosConfigTemplateResource{Spec: configSpec()}},
 		},
@@ -136,11 +129,7 @@ func (b *WorkersBuilder) On(infrastructure Infrastructure) *WorkersBuilder {
 
 // Label sets a label of the Machines, which patches may select.
 func (b *WorkersBuilder) Label(key, value string) *WorkersBuilder {
-	if b.deployment.Spec.Template.Labels == nil {
-		b.deployment.Spec.Template.Labels = map[string]string{}
-	}
-
-	b.deployment.Spec.Template.Labels[key] = value
+	b.deployment.Spec.Template.Labels = labels.Merge(b.deployment.Spec.Template.Labels, labels.Set{key: value})
 
 	return b
 }
@@ -179,29 +168,20 @@ type PoolBuilder struct {
 func Pool(cluster, name string, replicas int32) *PoolBuilder {
 	return &PoolBuilder{
 		pool: &clusterv1.MachinePool{
-			TypeMeta:   metav1.TypeMeta{APIVersion: clusterv1.GroupVersion.String(), Kind: "MachinePool"},
+			TypeMeta:   kindIn(clusterv1.GroupVersion, "MachinePool"),
 			ObjectMeta: named(name, cluster),
 			Spec: clusterv1.MachinePoolSpec{
 				ClusterName: cluster, Replicas: &replicas,
-				Template: clusterv1.MachineTemplateSpec{Spec: clusterv1.MachineSpec{
-					ClusterName: cluster, Version: KubernetesVersion, Bootstrap: bootstrapRef("TalosConfig", name),
-				}},
+				Template: clusterv1.MachineTemplateSpec{Spec: machineSpec(cluster, "TalosConfig", name)},
 			},
 		},
-		config: &bootstrapv1.TalosConfig{
-			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig"},
-			ObjectMeta: metav1.ObjectMeta{Name: name},
-		},
+		config: talosConfig(name, bootstrapv1.TalosConfigSpec{}),
 	}
 }
 
 // Label sets a label of the machines, which patches may select.
 func (b *PoolBuilder) Label(key, value string) *PoolBuilder {
-	if b.pool.Spec.Template.Labels == nil {
-		b.pool.Spec.Template.Labels = map[string]string{}
-	}
-
-	b.pool.Spec.Template.Labels[key] = value
+	b.pool.Spec.Template.Labels = labels.Merge(b.pool.Spec.Template.Labels, labels.Set{key: value})
 
 	return b
 }
@@ -215,7 +195,7 @@ func (b *PoolBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *PoolBui
 
 // Objects returns the infrastructure, the TalosConfig and the MachinePool.
 func (b *PoolBuilder) Objects() []client.Object {
-	infrastructure := &infrav1.SimMachinePool{TypeMeta: simKind("SimMachinePool"), ObjectMeta: metav1.ObjectMeta{Name: b.pool.Name}}
+	infrastructure := &infrav1.SimMachinePool{TypeMeta: kindIn(infrav1.GroupVersion, "SimMachinePool"), ObjectMeta: metav1.ObjectMeta{Name: b.pool.Name}}
 
 	pool := b.pool.DeepCopy()
 	pool.Spec.Template.Spec.InfrastructureRef = referenceTo(infrastructure)

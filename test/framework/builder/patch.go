@@ -18,7 +18,7 @@ type PatchBuilder struct {
 // Patch returns a builder for a Cluster-layer patch with the given documents.
 func Patch(cluster, name string, documents ...machineconfigv1alpha1.Document) *PatchBuilder {
 	return &PatchBuilder{patch: &bootstrapv1.TalosConfigPatch{
-		TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfigPatch"},
+		TypeMeta:   kindIn(bootstrapv1.GroupVersion, "TalosConfigPatch"),
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: bootstrapv1.TalosConfigPatchSpec{
 			ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: cluster},

@@ -39,7 +39,7 @@ func References(cluster, role string) These {
 		})
 
 	storage := &bootstrapv1.TalosStorage{
-		TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosStorage"},
+		TypeMeta:   kindIn(bootstrapv1.GroupVersion, "TalosStorage"),
 		ObjectMeta: metav1.ObjectMeta{Name: "longhorn"},
 		Spec: bootstrapv1.TalosStorageSpec{
 			ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: cluster},
