@@ -27,30 +27,18 @@ func Specs() map[string]string {
 // numerous returns patch specs with as many list elements and map keys as possible.
 func numerous() map[string]string {
 	return map[string]string{
-		"10,000 keys": documents(1, func(int) string {
-			return `{"kind":"SysctlConfig","sysctlConfig":{"params":{` + manyKeys(10000, "1") + `}}}`
-		}),
-		"as many keys as fit": documents(1, func(int) string {
-			return `{"kind":"SysctlConfig","sysctlConfig":{"params":{` + manyKeys(ManyValues-10, strings.Repeat("v", 30)) + `}}}`
-		}),
-		"10,000 labels": documents(1, func(int) string {
-			return `{"kind":"KubeNodeConfig","kubeNodeConfig":{"labels":{` + manyKeys(10000, "1") + `}}}`
-		}),
-		"10,000 bad labels": documents(1, func(int) string {
-			return `{"kind":"KubeNodeConfig","kubeNodeConfig":{"labels":{` + manyKeys(10000, "a b") + `}}}`
-		}),
+		"10,000 keys":         document(`{"kind":"SysctlConfig","sysctlConfig":{"params":{` + manyKeys(10000, "1") + `}}}`),
+		"as many keys as fit": document(`{"kind":"SysctlConfig","sysctlConfig":{"params":{` + manyKeys(ManyValues-10, strings.Repeat("v", 30)) + `}}}`),
+		"10,000 labels":       document(`{"kind":"KubeNodeConfig","kubeNodeConfig":{"labels":{` + manyKeys(10000, "1") + `}}}`),
+		"10,000 bad labels":   document(`{"kind":"KubeNodeConfig","kubeNodeConfig":{"labels":{` + manyKeys(10000, "a b") + `}}}`),
 		"128 large documents": documents(128, func(int) string {
 			return `{"kind":"SysctlConfig","sysctlConfig":{"params":{` + manyKeys(150, strings.Repeat("v", 30)) + `}}}`
 		}),
 		"deletions":     `{"layer":"Cluster","clusterName":"a","deletions":[` + strings.TrimSuffix(strings.Repeat(`{"kind":"Config","path":"`+strings.Repeat("/a", 255)+`"},`, 128), ",") + `]}`,
 		"unknown kinds": `{"layer":"Cluster","clusterName":"a","deletions":[` + strings.TrimSuffix(strings.Repeat(`{"kind":"`+strings.Repeat("A", 63)+`","name":"`+strings.Repeat("a", 253)+`"},`, 128), ",") + `]}`,
-		"variables": documents(1, func(int) string {
-			return `{"kind":"Config","config":{"machine":{"env":{` + manyKeys(10000, "token") + `}}}}`
-		}),
-		"many files": documents(1, func(int) string {
-			return `{"kind":"Config","config":{"machine":{"files":[` + strings.TrimSuffix(strings.Repeat(`{"op":"x","path":"/opt","permissions":1,"content":"a"},`, 1000), ",") + `]}}}`
-		}),
-		"selector": `{"layer":"Cluster","clusterSelector":{"matchExpressions":[` + strings.TrimSuffix(strings.Repeat(`{"key":"a b","operator":"Is","values":["a b"]},`, 6000), ",") + `]},"deletions":[{"kind":"Config","path":"/machine/sysctls"}]}`,
+		"variables":     document(`{"kind":"Config","config":{"machine":{"env":{` + manyKeys(10000, "token") + `}}}}`),
+		"many files":    document(`{"kind":"Config","config":{"machine":{"files":[` + strings.TrimSuffix(strings.Repeat(`{"op":"x","path":"/opt","permissions":1,"content":"a"},`, 1000), ",") + `]}}}`),
+		"selector":      `{"layer":"Cluster","clusterSelector":{"matchExpressions":[` + strings.TrimSuffix(strings.Repeat(`{"key":"a b","operator":"Is","values":["a b"]},`, 6000), ",") + `]},"deletions":[{"kind":"Config","path":"/machine/sysctls"}]}`,
 	}
 }
 
@@ -67,26 +55,22 @@ func expressions() map[string]string {
 		"nested regular expressions": volumes(`disk.model.matches('` + strings.Repeat("(", 500) + "x" + strings.Repeat(")*", 500) + `')`),
 		"repeated regular expressions": volumes(
 			`disk.model.matches('` + fill("(((x{1,9}){1,9}){1,9})|", 1700) + `y')`),
-		"one long expression": documents(1, func(int) string {
-			return `{"kind":"OOMConfig","oomConfig":{"triggerExpression":"` + fill("true||", Largest-1000) + `true"}}`
-		}),
+		"one long expression": document(`{"kind":"OOMConfig","oomConfig":{"triggerExpression":"` + fill("true||", Largest-1000) + `true"}}`),
 	}
 }
 
 // texts returns specs whose file contents are expensive to scan.
 func texts() map[string]string {
 	return map[string]string{
-		"a long text":          documents(1, func(int) string { return file(fill("a", Largest-1000)) }),
-		"addresses":            documents(1, func(int) string { return file(fill("a://", Largest-1000)) }),
-		"addresses with users": documents(1, func(int) string { return file(fill("a:b:c:", Largest-1000)) }),
-		"at signs":             documents(1, func(int) string { return file(fill("x://a:@", Largest-1000)) }),
-		"Secrets":              documents(1, func(int) string { return file(fill("kind: Secret\n---\n", Largest-200000)) }),
-		"lists in a manifest":  documents(1, func(int) string { return file("kind: Secret\na: " + fill("[", Largest-1000)) }),
-		"aliases in a manifest": documents(1, func(int) string {
-			return file("kind: Secret\na: &a [x,x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b]\nd: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c]\ne: &e [*d,*d,*d,*d,*d,*d,*d,*d,*d]\nf: &f [*e,*e,*e,*e,*e,*e,*e,*e,*e]\ng: [*f,*f,*f,*f,*f,*f,*f,*f,*f]")
-		}),
-		"a list of itself":   documents(1, func(int) string { return file("&a {kind: List, items: [*a, *a, {kind: Secret}]}") }),
-		"keys in a manifest": documents(1, func(int) string { return file("kind: Secret\ndata:\n" + manyLines(40000)) }),
+		"a long text":           document(file(fill("a", Largest-1000))),
+		"addresses":             document(file(fill("a://", Largest-1000))),
+		"addresses with users":  document(file(fill("a:b:c:", Largest-1000))),
+		"at signs":              document(file(fill("x://a:@", Largest-1000))),
+		"Secrets":               document(file(fill("kind: Secret\n---\n", Largest-200000))),
+		"lists in a manifest":   document(file("kind: Secret\na: " + fill("[", Largest-1000))),
+		"aliases in a manifest": document(file("kind: Secret\na: &a [x,x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b]\nd: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c]\ne: &e [*d,*d,*d,*d,*d,*d,*d,*d,*d]\nf: &f [*e,*e,*e,*e,*e,*e,*e,*e,*e]\ng: [*f,*f,*f,*f,*f,*f,*f,*f,*f]")),
+		"a list of itself":      document(file("&a {kind: List, items: [*a, *a, {kind: Secret}]}")),
+		"keys in a manifest":    document(file("kind: Secret\ndata:\n" + manyLines(40000))),
 	}
 }
 
@@ -99,14 +83,16 @@ func manyKeys(n int, value string) string {
 	return strings.TrimSuffix(b.String(), ",")
 }
 
-func documents(n int, document func(int) string) string {
+func documents(n int, nth func(int) string) string {
 	all := make([]string, n)
 	for i := range all {
-		all[i] = document(i)
+		all[i] = nth(i)
 	}
 
 	return `{"layer":"Cluster","clusterName":"a","documents":[` + strings.Join(all, ",") + `]}`
 }
+
+func document(content string) string { return documents(1, func(int) string { return content }) }
 
 // volumes returns a spec of 128 volumes that use expression as their disk selector.
 func volumes(expression string) string {
