@@ -8,7 +8,6 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // Repeating Bootstrap on the same node is allowed if it does not create a second etcd cluster.
@@ -30,14 +29,8 @@ func TestBootstrapMayTakeEffectOnlyOnce(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			watch := invariants.Start(t.Context(), invariants.Options{
-				Nodes: func() []*talossim.Node { return nil }, Transcript: func() string { return test.transcript },
-				Bootstraps: func() int { return test.made },
-			})
-			defer watch.Stop()
-
 			g := NewWithT(t)
-			err := watch.Check(t.Context())
+			err := startWithoutNodes(t, test.transcript, test.made, invariants.Options{}).Check(t.Context())
 
 			if test.faults == 0 {
 				g.Expect(err).NotTo(HaveOccurred())

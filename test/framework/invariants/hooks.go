@@ -40,12 +40,9 @@ func (w *Watch) followMachines(ctx context.Context) {
 
 func (w *Watch) seeMachines(events watch.Interface) {
 	for event := range events.ResultChan() {
-		machine, ok := event.Object.(*clusterv1.Machine)
-		if !ok || event.Type != watch.Added {
-			continue
+		if machine, ok := event.Object.(*clusterv1.Machine); ok && event.Type == watch.Added {
+			w.seeBirth(machine)
 		}
-
-		w.seeBirth(machine)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // Only Cluster API may delete Nodes. test/integration/controlplane verifies that the user agents match the real managers.
@@ -44,11 +43,9 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 			log := filepath.Join(t.TempDir(), "cp1.log")
 			g.Expect(os.WriteFile(log, []byte(test.log), 0o600)).To(Succeed())
 
-			watch := invariants.Start(t.Context(), invariants.Options{
-				Nodes: func() []*talossim.Node { return nil }, Transcript: func() string { return "" }, Bootstraps: func() int { return 0 },
+			watch := startWithoutNodes(t, "", 0, invariants.Options{
 				AuditLogs: func() ([]string, error) { return []string{log, log + ".gone"}, nil },
 			})
-			defer watch.Stop()
 
 			g.Expect(brokenOf(t, watch.Check(t.Context()))).To(violating(invariants.Nodes, test.fault))
 			g.Expect(watch.NodeDeletedBy("cp1")).To(Equal(test.by))

@@ -56,13 +56,13 @@ func (w *Watch) sampleQuorum(ctx context.Context) {
 		return
 	}
 
-	voters, answered := askVoters(ctx, nodes)
+	view, answered := askEtcd(ctx, nodes)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	if answered {
-		w.quorum = quorum{voters: voters, asked: time.Now()}
+		w.quorum = quorum{voters: votersOf(view), asked: time.Now()}
 	}
 
 	lost := missing(w.quorum.voters, w.options.Nodes())
@@ -93,16 +93,6 @@ func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 	}
 
 	return strings.Join(slices.Sorted(maps.Values(absent)), ", ")
-}
-
-// askVoters queries the running members for the list of voters.
-func askVoters(ctx context.Context, nodes []*talossim.Node) (map[uint64]string, bool) {
-	view, answered := askEtcd(ctx, nodes)
-	if !answered {
-		return nil, false
-	}
-
-	return votersOf(view), true
 }
 
 // askEtcd queries the running members until a voter responds.

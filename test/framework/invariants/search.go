@@ -211,14 +211,10 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 func leaksIn(places map[string]string, texts Texts) []string {
 	var leaks []string
 
-	f := texts.finder()
+	originsIn := texts.Finder()
 
 	for _, place := range slices.Sorted(maps.Keys(places)) {
-		var origins []string
-		for _, text := range f.find(places[place]) {
-			origins = append(origins, texts[text])
-		}
-
+		origins := originsIn(places[place])
 		slices.Sort(origins)
 
 		for _, origin := range slices.Compact(origins) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -100,18 +101,10 @@ func (q Quiet) next() ([]string, error) {
 
 		for _, request := range requests {
 			if request.Namespace == q.Namespace && IsWrite(request) {
-				written = append(written, fmt.Sprintf("%s: %s %s %s", manager, request.Verb, resource(request), request.Name))
+				written = append(written, fmt.Sprintf("%s: %s %s %s", manager, request.Verb, path.Join(request.Resource, request.Subresource), request.Name))
 			}
 		}
 	}
 
 	return written, nil
-}
-
-func resource(request harness.Request) string {
-	if request.Subresource == "" {
-		return request.Resource
-	}
-
-	return request.Resource + "/" + request.Subresource
 }

@@ -103,41 +103,23 @@ func (t Texts) Origins() []string {
 	return slices.Compact(slices.Sorted(maps.Values(t)))
 }
 
-// finder indexes strings by prefix to find all of them in one pass.
-type finder map[string][]string
-
-func (t Texts) finder() finder {
-	f := finder{}
-	for text := range t {
-		f[text[:shortest]] = append(f[text[:shortest]], text)
-	}
-
-	return f
-}
-
-// find returns the distinct strings that occur in content.
-func (f finder) find(content string) []string {
-	var found []string
-
-	for i := 0; i+shortest <= len(content); i++ {
-		for _, text := range f[content[i:i+shortest]] {
-			if strings.HasPrefix(content[i:], text) && !slices.Contains(found, text) {
-				found = append(found, text)
-			}
-		}
-	}
-
-	return found
-}
-
-// Finder returns a function that lists the origins of the secret values in a text.
+// Finder returns a function that lists the origins of the secret values in a text, once for each value.
 func (t Texts) Finder() func(content string) []string {
-	index := t.finder()
+	// Index the values by prefix to find all of them in one pass.
+	byPrefix := map[string][]string{}
+	for text := range t {
+		byPrefix[text[:shortest]] = append(byPrefix[text[:shortest]], text)
+	}
 
 	return func(content string) []string {
-		var origins []string
-		for _, text := range index.find(content) {
-			origins = append(origins, t[text])
+		var found, origins []string
+
+		for i := 0; i+shortest <= len(content); i++ {
+			for _, text := range byPrefix[content[i:i+shortest]] {
+				if strings.HasPrefix(content[i:], text) && !slices.Contains(found, text) {
+					found, origins = append(found, text), append(origins, t[text])
+				}
+			}
 		}
 
 		return origins

@@ -3,7 +3,9 @@
 package invariants_test
 
 import (
+	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,9 +14,11 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apiwatch "k8s.io/apimachinery/pkg/watch"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/management"
@@ -71,6 +75,18 @@ func (c *cluster) rewatch(objects client.WithWatch) {
 	})
 	c.t.Cleanup(c.watch.Stop)
 	c.Expect(c.watch.Check(c.t.Context())).To(Succeed())
+}
+
+// startWithoutNodes starts a Watch of a cluster that has only a past: a transcript, and a number of etcd bootstraps.
+func startWithoutNodes(t *testing.T, transcript string, bootstraps int, options invariants.Options) *invariants.Watch {
+	options.Nodes = func() []*talossim.Node { return nil }
+	options.Transcript = func() string { return transcript }
+	options.Bootstraps = func() int { return bootstraps }
+
+	watch := invariants.Start(t.Context(), options)
+	t.Cleanup(watch.Stop)
+
+	return watch
 }
 
 func holding(objects ...client.Object) *fake.ClientBuilder {
@@ -270,16 +286,19 @@ func TestHookAddedAfterMachineCreationViolatesAnInvariant(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			c := holding().Build()
-			seen := make(chan struct{}, 1)
-			watch := invariants.Start(t.Context(), invariants.Options{
-				Client: &watchedClient{WithWatch: c, watched: seen}, Namespace: "ns",
-				Nodes: func() []*talossim.Node { return nil }, Transcript: func() string { return "" }, Bootstraps: func() int { return 0 },
-			})
 
-			defer watch.Stop()
+			var watching atomic.Bool
 
-			g.Eventually(seen, waitTimeout).Should(Receive())
+			c := holding().WithInterceptorFuncs(interceptor.Funcs{
+				Watch: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) (apiwatch.Interface, error) {
+					defer watching.Store(true)
+
+					return c.Watch(ctx, list, options...)
+				},
+			}).Build()
+			watch := startWithoutNodes(t, "", 0, invariants.Options{Client: c, Namespace: "ns"})
+
+			g.Eventually(watching.Load, waitTimeout).Should(BeTrue())
 			g.Expect(c.Create(t.Context(), test.machine)).To(Succeed())
 
 			// This Machine gets the pre-terminate hook only after it was created.

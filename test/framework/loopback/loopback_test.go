@@ -5,7 +5,6 @@ package loopback_test
 import (
 	"context"
 	"net"
-	"strconv"
 	"testing"
 	"time"
 
@@ -18,11 +17,7 @@ func reservations(t *testing.T) *loopback.Reservations {
 	t.Helper()
 
 	r := &loopback.Reservations{}
-	t.Cleanup(func() {
-		if err := r.Release(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { NewWithT(t).Expect(r.Release()).To(Succeed()) })
 
 	return r
 }
@@ -51,11 +46,7 @@ func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
 
 	defer everywhere.Close() //nolint:errcheck // nothing is sent
 
-	_, text, err := net.SplitHostPort(everywhere.Addr().String())
-	g.Expect(err).NotTo(HaveOccurred())
-
-	taken, err := strconv.Atoi(text)
-	g.Expect(err).NotTo(HaveOccurred())
+	taken := everywhere.Addr().(*net.TCPAddr).Port
 
 	port, err := r.Port()
 	g.Expect(err).NotTo(HaveOccurred())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -63,18 +64,13 @@ func (r Permission) grants(request harness.Request) bool {
 	}
 
 	if r.URL != "" {
-		path, _, _ := strings.Cut(request.URI, "?")
+		requested, _, _ := strings.Cut(request.URI, "?")
 
-		return request.Resource == "" && path == r.URL
-	}
-
-	resource := request.Resource
-	if request.Subresource != "" {
-		resource += "/" + request.Subresource
+		return request.Resource == "" && requested == r.URL
 	}
 
 	return (r.Namespace == "" || r.Namespace == request.Namespace) && (r.Name == "" || r.Name == request.Name) &&
-		r.Group == request.Group && r.Resource == resource
+		r.Group == request.Group && r.Resource == path.Join(request.Resource, request.Subresource)
 }
 
 // Granted lists the permissions that the components grant to the ServiceAccount, and any problems with the roles and
