@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // sleeper returns a process that does nothing.
@@ -31,16 +31,12 @@ func sleeper(t *testing.T) *process.Process {
 	t.Helper()
 
 	path, err := exec.LookPath("sleep")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	p, err := process.Start(t.Context(), t.TempDir(), process.Program{
 		Name: "sleeper", Path: path, Args: []string{"600"}, Grace: 10 * time.Second, Ready: func(context.Context) error { return nil },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	t.Cleanup(func() { _ = p.Kill() })
 
@@ -62,15 +58,7 @@ func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 	}))
 	t.Cleanup(server.Close)
 
-	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	number, err := strconv.Atoi(port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := server.Listener.Addr().(*net.TCPAddr).Port
 
 	probe := func(path string) *corev1.Probe {
 		return &corev1.Probe{
@@ -80,7 +68,7 @@ func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 	}
 
 	return &corev1.Container{
-		Ports:          []corev1.ContainerPort{{Name: "healthz", ContainerPort: int32(number)}},
+		Ports:          []corev1.ContainerPort{{Name: "healthz", ContainerPort: int32(port)}},
 		ReadinessProbe: probe("/readyz"), LivenessProbe: probe("/healthz"),
 	}
 }

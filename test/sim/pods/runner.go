@@ -155,7 +155,7 @@ func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 
-	return ctrl.Result{RequeueAfter: p.next()}, r.report(ctx, object, p.run(ctx, object))
+	return ctrl.Result{RequeueAfter: p.next()}, r.report(ctx, object, p.ip, p.run(ctx, object))
 }
 
 // podOf returns the pod for an object, creating it on first use.

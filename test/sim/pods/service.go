@@ -6,10 +6,10 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -37,20 +37,13 @@ func (r *Runner) behind(ctx context.Context, service *corev1.Service, port int) 
 		return "", fmt.Errorf("service %s selects no Pods", name)
 	}
 
-	var wanted *corev1.ServicePort
-
-	for i := range service.Spec.Ports {
-		if int(service.Spec.Ports[i].Port) == port {
-			wanted = &service.Spec.Ports[i]
-		}
-	}
-
-	if wanted == nil {
+	wanted := slices.IndexFunc(service.Spec.Ports, func(each corev1.ServicePort) bool { return int(each.Port) == port })
+	if wanted < 0 {
 		return "", fmt.Errorf("service %s has no port %d", name, port)
 	}
 
 	selected := &corev1.PodList{}
-	if err := r.List(ctx, selected, client.InNamespace(service.Namespace), client.MatchingLabelsSelector{Selector: labels.SelectorFromSet(service.Spec.Selector)}); err != nil {
+	if err := r.List(ctx, selected, client.InNamespace(service.Namespace), client.MatchingLabels(service.Spec.Selector)); err != nil {
 		return "", fmt.Errorf("service %s: %w", name, err)
 	}
 
@@ -65,7 +58,7 @@ func (r *Runner) behind(ctx context.Context, service *corev1.Service, port int) 
 			continue
 		}
 
-		local, err := p.port(&object.Spec.Containers[0], wanted.TargetPort)
+		local, err := p.port(&object.Spec.Containers[0], service.Spec.Ports[wanted].TargetPort)
 		if err != nil {
 			return "", fmt.Errorf("service %s: %w", name, err)
 		}
@@ -77,11 +70,7 @@ func (r *Runner) behind(ctx context.Context, service *corev1.Service, port int) 
 }
 
 func ready(object *corev1.Pod) bool {
-	for _, condition := range object.Status.Conditions {
-		if condition.Type == corev1.PodReady {
-			return condition.Status == corev1.ConditionTrue && object.DeletionTimestamp == nil
-		}
-	}
-
-	return false
+	return object.DeletionTimestamp == nil && slices.ContainsFunc(object.Status.Conditions, func(condition corev1.PodCondition) bool {
+		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue
+	})
 }

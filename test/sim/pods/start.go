@@ -4,6 +4,7 @@ package pods
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,9 +123,7 @@ func (p *pod) arguments(image Image, object *corev1.Pod, container *corev1.Conta
 		}
 	}
 
-	if slices.ContainsFunc(container.Args, func(argument string) bool {
-		return argument == electionArgument || argument == electionArgument+"=true"
-	}) {
+	if slices.Contains(container.Args, electionArgument) || slices.Contains(container.Args, electionArgument+"=true") {
 		if image.LeaseNamespaceFlag != "" {
 			arguments = append(arguments, image.LeaseNamespaceFlag+"="+object.Namespace)
 		} else {
@@ -216,10 +215,7 @@ func writeChanged(path string, content []byte) error {
 
 // writeKubeconfig requests a token for the Pod's ServiceAccount, valid while the Pod exists.
 func (p *pod) writeKubeconfig(ctx context.Context, object *corev1.Pod) (string, error) {
-	account := object.Spec.ServiceAccountName
-	if account == "" {
-		account = "default"
-	}
+	account := cmp.Or(object.Spec.ServiceAccountName, "default")
 
 	token, err := p.runner.clientset.CoreV1().ServiceAccounts(object.Namespace).CreateToken(ctx, account, &authenticationv1.TokenRequest{
 		Spec: authenticationv1.TokenRequestSpec{

@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func manager() *corev1.Pod {
@@ -56,9 +57,7 @@ func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 				test.change(&object.Spec.Containers[0])
 			}
 
-			if diff := cmp.Diff(test.want, p.arguments(test.image, object, &object.Spec.Containers[0])); diff != "" {
-				t.Error(diff)
-			}
+			check.Equal(t, test.want, p.arguments(test.image, object, &object.Spec.Containers[0]))
 		})
 	}
 }
@@ -96,18 +95,8 @@ func TestContainerEnvVarsAreResolvedAndUnsupportedSourcesRejected(t *testing.T) 
 			object.Spec.Containers[0].Env = test.env
 			got, err := (&pod{ip: "127.200.1.2"}).environment(object, &object.Spec.Containers[0])
 
-			fault := ""
-			if err != nil {
-				fault = err.Error()
-			}
-
-			if diff := cmp.Diff(test.fault, fault); diff != "" {
-				t.Error(diff)
-			}
-
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
-			}
+			check.Error(t, err, test.fault)
+			check.Equal(t, test.want, got)
 		})
 	}
 }
@@ -119,9 +108,7 @@ func TestImageNameDropsRegistryTagAndDigest(t *testing.T) {
 		"controller:latest":                        "controller",
 		manager().Spec.Containers[0].Image:         "b-manager",
 	} {
-		if got := imageName(reference); got != want {
-			t.Errorf("%s: %s", reference, got)
-		}
+		check.EqualIn(t, reference, want, imageName(reference))
 	}
 }
 

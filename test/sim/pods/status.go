@@ -12,16 +12,11 @@ import (
 )
 
 // report writes the status of a Pod, when it has changed.
-func (r *Runner) report(ctx context.Context, object *corev1.Pod, now state) error {
+func (r *Runner) report(ctx context.Context, object *corev1.Pod, ip string, now state) error {
 	changed := object.DeepCopy()
 	status := &changed.Status
 
-	p, err := r.podOf(object)
-	if err != nil {
-		return err
-	}
-
-	status.PodIP, status.PodIPs = p.ip, []corev1.PodIP{{IP: p.ip}}
+	status.PodIP, status.PodIPs = ip, []corev1.PodIP{{IP: ip}}
 	status.Phase = corev1.PodPending
 
 	container := object.Spec.Containers[0]
