@@ -6,12 +6,17 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/onsi/gomega/gbytes"
 
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -34,9 +39,7 @@ func fakeCatalog(t *testing.T) *Builder {
 func TestToolIsBuiltOnceAndCached(t *testing.T) {
 	b := fakeCatalog(t)
 	path := mustPath(t, b, "small")
-	if output := run(t, path); output != "v1.2.3" {
-		t.Errorf("the program reports version %q, want v1.2.3", output)
-	}
+	check.Equal(t, "v1.2.3", run(t, path))
 	first := modified(t, path)
 
 	b.Progress.(*bytes.Buffer).Reset()
@@ -52,9 +55,7 @@ func TestToolIsBuiltOnceAndCached(t *testing.T) {
 	if changed == path {
 		t.Fatal("a changed source did not change the path")
 	}
-	if output := run(t, changed); output != "changed" {
-		t.Errorf("the changed program prints %q", output)
-	}
+	check.Equal(t, "changed", run(t, changed))
 	if !isFile(path) {
 		t.Error("the earlier build is gone, although another checkout may use it")
 	}
@@ -62,8 +63,8 @@ func TestToolIsBuiltOnceAndCached(t *testing.T) {
 
 func TestConcurrentBuildsShareOneResult(t *testing.T) {
 	b := fakeCatalog(t)
-	var progress lockedBuffer
-	b.Progress = &progress
+	progress := gbytes.NewBuffer() // safe for concurrent writes
+	b.Progress = progress
 	paths := make([]string, 4)
 	var group sync.WaitGroup
 	for i := range paths {
@@ -76,13 +77,9 @@ func TestConcurrentBuildsShareOneResult(t *testing.T) {
 		})
 	}
 	group.Wait()
-	for _, p := range paths {
-		if p != paths[0] {
-			t.Errorf("different paths: %v", paths)
-		}
-	}
-	if n := strings.Count(progress.String(), "built small"); n != 1 {
-		t.Errorf("built %d times, want once:\n%s", n, progress.String())
+	check.Equal(t, paths[:1], slices.Compact(slices.Clone(paths)))
+	if n := bytes.Count(progress.Contents(), []byte("built small")); n != 1 {
+		t.Errorf("built %d times, want once:\n%s", n, progress.Contents())
 	}
 }
 
@@ -90,12 +87,12 @@ func TestFailedBuildLeavesNoFilesInTheCache(t *testing.T) {
 	b := fakeCatalog(t)
 	write(t, filepath.Join(b.Sources, "small", "main.go"), "package main\n\nfunc main() { missing() }\n")
 	_, err := b.Path(t.Context(), "small")
-	if err == nil || !strings.Contains(err.Error(), "test tool small v1.2.3") || !strings.Contains(err.Error(), "undefined: missing") {
-		t.Errorf("error %v, want the tool and the compiler's output", err)
-	}
-	if left := entries(t, b.Cache); len(left) != 1 || left[0] != ".small.lock" {
-		t.Errorf("the cache holds %v, want the lock alone", left)
-	}
+	check.ErrorContains(t, err, "test tool small v1.2.3")
+	check.ErrorContains(t, err, "undefined: missing")
+
+	left, err := fs.Glob(os.DirFS(b.Cache), "*")
+	check.NoError(t, err)
+	check.Equal(t, []string{".small.lock"}, left)
 }
 
 func TestNextBuildDeletesFilesLeftByAKilledBuild(t *testing.T) {
@@ -119,16 +116,13 @@ func TestWaitingForLockEndsWithContext(t *testing.T) {
 	if _, err := b.Path(ctx, "small"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v, want a deadline that passed", err)
 	}
-	if progress := b.Progress.(*bytes.Buffer).String(); !strings.Contains(progress, "waiting for another process that builds small") {
-		t.Errorf("progress %q does not tell what is waited for", progress)
-	}
+	check.Contains(t, b.Progress.(*bytes.Buffer).String(), "waiting for another process that builds small")
 }
 
 func TestUnknownToolErrorListsTheValidNames(t *testing.T) {
 	_, err := Path(t.Context(), "kube-scheduler")
-	if err == nil || !strings.Contains(err.Error(), `"kube-scheduler"`) || !strings.Contains(err.Error(), Etcd) {
-		t.Errorf("error %v, want the name and the valid names", err)
-	}
+	check.ErrorContains(t, err, `"kube-scheduler"`)
+	check.ErrorContains(t, err, Etcd)
 }
 
 // The test compares the tool catalog with the go.mod files, and builds no tool.
@@ -159,4 +153,24 @@ func mustPath(t *testing.T, b *Builder, name string) string {
 	path, err := b.Path(t.Context(), name)
 	check.NoError(t, err)
 	return path
+}
+
+func write(t *testing.T, path, content string) {
+	t.Helper()
+	check.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	check.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+}
+
+func run(t *testing.T, path string) string {
+	t.Helper()
+	output, err := exec.Command(path).CombinedOutput()
+	check.NoError(t, err, path, output)
+	return string(output)
+}
+
+func modified(t *testing.T, path string) time.Time {
+	t.Helper()
+	info, err := os.Stat(path)
+	check.NoError(t, err)
+	return info.ModTime()
 }

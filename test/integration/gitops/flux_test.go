@@ -78,9 +78,7 @@ func evaluate(t *testing.T, expression string, variables map[string]any) (bool, 
 	check.NoError(t, err)
 
 	parsed, issues := env.Parse(expression)
-	if issues.Err() != nil {
-		t.Fatal(issues.Err())
-	}
+	check.NoError(t, issues.Err())
 
 	program, err := env.Program(parsed)
 	check.NoError(t, err)

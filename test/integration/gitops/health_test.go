@@ -143,18 +143,11 @@ func others() map[string]state {
 func (s state) object(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 
-	content := map[string]any{}
-
 	text := fmt.Sprintf("apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: %s\nmetadata: {name: x, namespace: default, generation: 2, %s}\n%s\n", s.kind, s.metadata, s.status)
-	check.NoError(t, yaml.Unmarshal([]byte(text), &content, yaml.DisallowUnknownFields))
 
 	// Decode the object as a client would, keeping integers as integers.
 	object := &unstructured.Unstructured{}
-
-	data, err := (&unstructured.Unstructured{Object: content}).MarshalJSON()
-	check.NoError(t, err)
-
-	check.NoError(t, object.UnmarshalJSON(data))
+	check.NoError(t, yaml.Unmarshal([]byte(text), object))
 
 	return object
 }
