@@ -31,7 +31,7 @@ func serveLonghorn(ctx context.Context, s state, farm *machines.Farm) error {
 		return err
 	}
 
-	c, err := newClient(s.kubeconfig())
+	c, err := s.client()
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ type show struct {
 
 func (s *show) run() error {
 	var err error
-	if s.client, err = newClient(s.state.kubeconfig()); err != nil {
+	if s.client, err = s.state.client(); err != nil {
 		return err
 	}
 

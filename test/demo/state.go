@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,6 +14,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/tools"
 )
 
 // state is the directory in which a running demo keeps the files that `demo down` and the user need.
@@ -24,14 +28,9 @@ type state struct {
 }
 
 func findState() (state, error) {
-	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
-	if err != nil {
-		return state{}, fmt.Errorf("find the repository: %w", err)
-	}
+	root, err := tools.RepositoryRoot()
 
-	root := strings.TrimSpace(string(out))
-
-	return state{root: root, dir: filepath.Join(root, ".demo")}, nil
+	return state{root: root, dir: filepath.Join(root, ".demo")}, err
 }
 
 func (s state) path(name string) string { return filepath.Join(s.dir, name) }
@@ -40,6 +39,16 @@ func (s state) kubeconfig() string { return s.path("kubeconfig") }
 
 // workloadKubeconfig gives access to the cluster that the demo's machines form.
 func (s state) workloadKubeconfig() string { return s.path("demo.kubeconfig") }
+
+// client returns an admin client of the management cluster.
+func (s state) client() (client.WithWatch, error) {
+	config, err := clientcmd.BuildConfigFromFlags("", s.kubeconfig())
+	if err != nil {
+		return nil, err
+	}
+
+	return client.NewWithWatch(config, client.Options{Scheme: stage.NewScheme()})
+}
 
 // pid returns the demo's process ID, and whether it is running. The process writes the PID file itself and removes it on exit.
 func (s state) pid() (int, bool) {

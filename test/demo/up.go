@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"strings"
@@ -147,17 +146,7 @@ func startWorld(ctx context.Context, s state) error {
 		case err := <-ended:
 			return false, fmt.Errorf("the management cluster exited: %w\n%s", err, tail(s.path("world.log")))
 		default:
-		}
-
-		_, err := os.Stat(s.path("ready"))
-
-		switch {
-		case err == nil:
-			return true, nil
-		case errors.Is(err, fs.ErrNotExist):
-			return false, nil
-		default:
-			return false, err
+			return exists(s.path("ready"))(ctx)
 		}
 	})
 }
