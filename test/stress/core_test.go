@@ -35,10 +35,6 @@ type fakeCore struct {
 	seen map[types.UID]handedOver // by Machine
 }
 
-func newFakeCore(c client.Client) *fakeCore {
-	return &fakeCore{client: c, seen: map[types.UID]handedOver{}}
-}
-
 // run ends with the context running. ctx bounds each pass, so that the last one completes.
 func (c *fakeCore) run(ctx, running context.Context) error {
 	for scale.Pause(running, 100*time.Millisecond) == nil {

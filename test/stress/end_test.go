@@ -194,20 +194,13 @@ func (e *endState) checkMachine(now objects, machine *clusterv1.Machine, bundle 
 		return fmt.Errorf("machine %s: secret %s is not what it was when the Machine got its name", machine.Name, secret.Name)
 	}
 
-	if err := checkOwner(secret, now.configs[machine.Name].UID); err != nil {
-		return err
+	config := now.configs[machine.Name].UID
+	if owners := secret.OwnerReferences; len(owners) != 1 || owners[0].UID != config {
+		return fmt.Errorf("secret %s has the owners %v, want the TalosConfig %s alone", secret.Name, owners, config)
 	}
 
 	if err := checkConfig(secret.Data["value"], bundle); err != nil {
 		return fmt.Errorf("secret %s: %w", secret.Name, err)
-	}
-
-	return nil
-}
-
-func checkOwner(secret *corev1.Secret, config types.UID) error {
-	if owners := secret.OwnerReferences; len(owners) != 1 || owners[0].UID != config {
-		return fmt.Errorf("secret %s has the owners %v, want the TalosConfig %s alone", secret.Name, secret.OwnerReferences, config)
 	}
 
 	return nil

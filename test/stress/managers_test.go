@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -74,7 +75,7 @@ func fight(t *testing.T, seed uint64) {
 	history, err := recordSecrets(t.Context(), watching)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	core := newFakeCore(world.Admin)
+	core := &fakeCore{client: world.Admin, seen: map[types.UID]handedOver{}}
 	kills := disturb(t, world, core, history, seed)
 	made := history.versions()
 
