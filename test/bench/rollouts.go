@@ -154,7 +154,7 @@ func (o *operations) restartManager(ctx context.Context) error {
 		probes[node] = node.CallCount("Version")
 	}
 
-	if err := o.StartControlPlane(ctx, nil); err != nil {
+	if err := o.StartControlPlane(ctx); err != nil {
 		return err
 	}
 

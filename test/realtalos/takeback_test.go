@@ -166,7 +166,7 @@ func (r *run) managerDown() {
 func (r *run) withoutManager(do func()) {
 	r.Expect(suite.StopControlPlane()).To(Succeed())
 
-	defer func() { r.Expect(suite.StartControlPlane(context.WithoutCancel(r.Ctx), nil)).To(Succeed()) }()
+	defer func() { r.Expect(suite.StartControlPlane(context.WithoutCancel(r.Ctx))).To(Succeed()) }()
 
 	do()
 }

@@ -4,6 +4,7 @@ package stage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -24,18 +25,35 @@ import (
 
 // Talos returns a Talos client for the node at address, using the cluster's admin talosconfig. The caller must close it.
 func Talos(ctx context.Context, c client.Client, cluster client.ObjectKey, address string) (*talosclient.Client, error) {
+	config, err := Talosconfig(ctx, c, cluster)
+	if err != nil {
+		return nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
+	}
+
+	return talosclient.New(ctx, talosclient.WithConfig(config), talosclient.WithEndpoints(address),
+		talosclient.WithGRPCDialOptions(talossim.QuickReconnect()))
+}
+
+// Talosconfig downloads a cluster's admin talosconfig.
+func Talosconfig(ctx context.Context, c client.Client, cluster client.ObjectKey) (*clientconfig.Config, error) {
 	secret := &corev1.Secret{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.TalosconfigName(cluster.Name)}, secret); err != nil {
 		return nil, err
 	}
 
-	config, err := clientconfig.FromBytes(secret.Data[secrets.TalosconfigKey])
+	return clientconfig.FromBytes(secret.Data[secrets.TalosconfigKey])
+}
+
+// CallTalos makes one call to the node at address over a new connection.
+func CallTalos(ctx context.Context, config *clientconfig.Config, address string) error {
+	talosctl, err := talosclient.New(ctx, talosclient.WithConfig(config), talosclient.WithEndpoints(address))
 	if err != nil {
-		return nil, fmt.Errorf("secret %s: %w", secret.Name, err)
+		return err
 	}
 
-	return talosclient.New(ctx, talosclient.WithConfig(config), talosclient.WithEndpoints(address),
-		talosclient.WithGRPCDialOptions(talossim.QuickReconnect()))
+	_, err = talosctl.Version(ctx)
+
+	return errors.Join(err, talosctl.Close())
 }
 
 // CreateKubeconfig creates the Secret CLUSTER-kubeconfig, signed by the CA in CLUSTER-ca, for a cluster without a

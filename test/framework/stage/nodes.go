@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -67,11 +68,7 @@ func triggerReconcile(ctx context.Context, c client.Client, machine *clusterv1.M
 	// A missing annotation counts as zero.
 	count, _ := strconv.Atoi(machine.Annotations[reconcilesAnnotation])
 
-	if machine.Annotations == nil {
-		machine.Annotations = map[string]string{}
-	}
-
-	machine.Annotations[reconcilesAnnotation] = strconv.Itoa(count + 1)
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, reconcilesAnnotation, strconv.Itoa(count+1))
 
 	return client.IgnoreNotFound(c.Patch(ctx, machine, client.MergeFrom(before)))
 }

@@ -207,8 +207,8 @@ func (s *Stage) StopManager(provider installation.Provider) error {
 }
 
 // StartControlPlane starts the control-plane manager again after StopControlPlane.
-func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) error {
-	return s.RestartManager(ctx, installation.ControlPlane, wrap)
+func (s *Stage) StartControlPlane(ctx context.Context) error {
+	return s.RestartManager(ctx, installation.ControlPlane, nil)
 }
 
 // StopControlPlane stops the control-plane manager if it is running.

@@ -190,7 +190,7 @@ func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testin
 		e.Expect(uninstall("--include-deleting")).To(Equal(cli.ExitFine))
 		e.gone("w2")
 		e.Expect(e.Machines(2)).NotTo(ContainElement(HaveField("Annotations", HaveKey(ContainSubstring("delete.hook")))))
-		e.must(e.StartControlPlane(e.Ctx, nil))
+		e.must(e.StartControlPlane(e.Ctx))
 	})
 
 	e.DeleteCluster()
