@@ -8,7 +8,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -22,10 +21,7 @@ func (r *run) rotateCA() {
 	r.Expect(err).NotTo(HaveOccurred())
 
 	request := fmt.Sprint(time.Now().Unix())
-	object := &controlplanev1.TalosControlPlane{}
-	r.Patch(object, controlPlane, func() {
-		metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateTalosCAAnnotation, request)
-	})
+	r.Annotate(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.RotateTalosCAAnnotation, request)
 
 	r.Eventually(func() (string, error) {
 		bundle := &corev1.Secret{}

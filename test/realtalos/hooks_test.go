@@ -11,7 +11,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -25,7 +24,7 @@ func (r *run) hooks() {
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "hook"},
 		StringData: map[string]string{"PASSWORD": "not-for-conditions"},
 	}
-	r.Expect(r.workload().Create(r.Ctx, secret)).To(Succeed())
+	r.Expect(r.Workload().Create(r.Ctx, secret)).To(Succeed())
 
 	r.setHooks(controlplanev1.RebootHooks{
 		BeforeDrain: r.addCronJob("before", `echo "$ICHOR_OPERATION of $ICHOR_NODE_NAME with $PASSWORD"; exit 3`),
@@ -33,9 +32,6 @@ func (r *run) hooks() {
 	})
 
 	machine, name := &clusterv1.Machine{}, r.MachineOn(node)
-	annotate := func(key string) {
-		r.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, key, "hooks") })
-	}
 
 	// Later steps need a worker without a pending reboot, even if this one fails.
 	defer func() {
@@ -47,11 +43,11 @@ func (r *run) hooks() {
 		r.settle()
 	}()
 
-	annotate(controlplanev1.RebootAnnotation)
+	r.Annotate(machine, name, controlplanev1.RebootAnnotation, "hooks")
 	r.reportsHook(controlplanev1.OperationStuckReason, `exited with code 3, and its log ends with "Reboot of `+node+` with ********"`)
 	r.Expect(r.hookJobs(nodeops.HookAfterReboot)).To(BeEmpty())
 
-	r.withoutManager(func() { annotate(controlplanev1.AbortOperationAnnotation) })
+	r.withoutManager(func() { r.Annotate(machine, name, controlplanev1.AbortOperationAnnotation, "hooks") })
 	r.reportsHook(controlplanev1.OperationFailedReason, "aborted at step BeforeDrainHook")
 	r.Expect(r.hookJobs(nodeops.HookBeforeDrain)).To(ConsistOf(HaveField("Status.Failed", int32(1))))
 	r.Expect(r.hookJobs(nodeops.HookAfterReboot)).To(ConsistOf(HaveField("Status.Succeeded", int32(1))))
@@ -70,8 +66,7 @@ func (r *run) setHooks(hooks controlplanev1.RebootHooks) {
 
 func (r *run) reportsHook(reason, message string) {
 	r.Eventually(func(g Gomega) {
-		summary, err := disruption.ReadSummary(r.Ctx, r.Client, r.cluster())
-		g.Expect(err).NotTo(HaveOccurred())
+		summary := r.Summary(g)
 		g.Expect(summary.Reason).To(Equal(reason), summary.Message)
 		g.Expect(summary.Message).To(ContainSubstring(message))
 	}).Should(Succeed())
@@ -92,14 +87,14 @@ func (r *run) addCronJob(name, script string) controlplanev1.CronJobReference {
 		}},
 	}
 
-	r.Expect(r.workload().Create(r.Ctx, cronJob)).To(Succeed())
+	r.Expect(r.Workload().Create(r.Ctx, cronJob)).To(Succeed())
 
 	return controlplanev1.CronJobReference{Namespace: cronJob.Namespace, Name: name}
 }
 
 func (r *run) hookJobs(hook nodeops.Hook) []batchv1.Job {
 	jobs := &batchv1.JobList{}
-	r.Expect(r.workload().List(r.Ctx, jobs, client.MatchingLabels{controlplanev1.HookLabel: string(hook)})).To(Succeed())
+	r.Expect(r.Workload().List(r.Ctx, jobs, client.MatchingLabels{controlplanev1.HookLabel: string(hook)})).To(Succeed())
 
 	return jobs.Items
 }

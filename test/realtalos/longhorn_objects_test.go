@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -20,10 +19,9 @@ import (
 // longhorn returns a client for the workload cluster that knows Longhorn's kinds.
 func (r *run) longhorn() client.Client {
 	if r.longhornClient == nil {
-		config, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster))
-		r.Expect(err).NotTo(HaveOccurred())
+		var err error
 
-		r.longhornClient, err = client.New(config, client.Options{Scheme: longhornsim.NewScheme()})
+		r.longhornClient, err = client.New(r.WorkloadConfig(), client.Options{Scheme: longhornsim.NewScheme()})
 		r.Expect(err).NotTo(HaveOccurred())
 	}
 

@@ -29,7 +29,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -95,7 +94,7 @@ func (l *realLonghorn) startWriting(claim string, replicas int) {
 		l.Expect(l.longhorn().Create(l.Ctx, object)).To(Succeed())
 	}
 
-	clientset := l.clientset()
+	clientset := kubernetes.NewForConfigOrDie(l.WorkloadConfig())
 	ctx := l.whole.Context()
 
 	var collector sync.WaitGroup
@@ -133,7 +132,7 @@ func (l *realLonghorn) verify(claim string) {
 	l.stopWriting(claim)
 	l.Eventually(l.pods).WithArguments(metav1.NamespaceDefault, "writer", claim).Should(BeEmpty())
 
-	written, clientset := l.written(claim), l.clientset()
+	written, clientset := l.written(claim), kubernetes.NewForConfigOrDie(l.WorkloadConfig())
 
 	var log string
 
@@ -170,13 +169,6 @@ func (l *realLonghorn) pods(namespace, label, value string) ([]corev1.Pod, error
 	err := l.longhorn().List(l.Ctx, list, client.InNamespace(namespace), client.MatchingLabels{label: value})
 
 	return list.Items, err
-}
-
-func (l *realLonghorn) clientset() *kubernetes.Clientset {
-	config, err := stage.KubernetesConfig(l.Ctx, l.Client, l.Key(cluster))
-	l.Expect(err).NotTo(HaveOccurred())
-
-	return kubernetes.NewForConfigOrDie(config)
 }
 
 // writerLogs returns the logs that can be read now. Those of a node that is down cannot.

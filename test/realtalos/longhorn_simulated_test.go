@@ -14,7 +14,6 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -57,11 +56,8 @@ type simulatedLonghorn struct {
 }
 
 func (l *simulatedLonghorn) install() {
-	config, err := stage.KubernetesConfig(l.Ctx, l.Client, l.Key(cluster))
-	l.Expect(err).NotTo(HaveOccurred())
-
 	options := longhornsim.Options{
-		Config: config, Machines: l.World(), Settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
+		Config: l.WorkloadConfig(), Machines: l.World(), Settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
 		Pace: model.Pace{RebuildBytes: 1 << 30, EnginePoll: 2 * time.Second, EvictionStart: time.Second},
 	}
 

@@ -18,8 +18,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
@@ -117,17 +117,16 @@ func (r *run) rebootWorkers() {
 	r.setRebuildLimit("0")
 	r.Expect(r.longhorn().Delete(r.Ctx, r.replicaOn(busyClaim, thirdWorker))).To(Succeed())
 
-	r.annotateMachine(r.MachineOn(firstWorker), controlplanev1.RebootAnnotation, "longhorn")
-	r.annotateMachine(r.MachineOn(secondWorker), controlplanev1.RebootAnnotation, "longhorn")
+	r.Annotate(&clusterv1.Machine{}, r.MachineOn(firstWorker), controlplanev1.RebootAnnotation, "longhorn")
+	r.Annotate(&clusterv1.Machine{}, r.MachineOn(secondWorker), controlplanev1.RebootAnnotation, "longhorn")
 
-	summary := func() (any, error) { return disruption.ReadSummary(r.Ctx, r.Client, r.cluster()) }
 	degraded := And(HaveField("Reason", controlplanev1.StorageUnsafeReason), HaveField("Message", ContainSubstring("claim default/"+busyClaim)))
 
-	r.Eventually(summary).Should(degraded)
-	r.Consistently(summary).WithTimeout(r.observation).Should(degraded)
+	r.Eventually(r.Summary).Should(degraded)
+	r.Consistently(r.Summary).WithTimeout(r.observation).Should(degraded)
 
 	r.setRebuildLimit("5")
-	r.keepsTwoReplicasUntil(func(g Gomega) { g.Expect(summary()).To(HaveField("UpToDate", r.workers+1)) })
+	r.keepsTwoReplicasUntil(func(g Gomega) { g.Expect(r.Summary(g)).To(HaveField("UpToDate", r.workers+1)) })
 }
 
 func (r *run) upgradeWorkers() {
@@ -231,7 +230,7 @@ func (r *run) deleteUnreachableWorkers() {
 
 	volume, err := r.volumeOf(singleClaim)
 	r.Expect(err).NotTo(HaveOccurred())
-	r.annotateMachine(machine, bootstrapv1.AcceptDataLossAnnotation, volume.Name)
+	r.Annotate(&clusterv1.Machine{}, machine, bootstrapv1.AcceptDataLossAnnotation, volume.Name)
 	r.hooksAreRemoved(machine)
 }
 
@@ -249,14 +248,9 @@ func (r *run) needsSpareWorker() {
 
 func (r *run) deleteMachineOn(host string) (machine string) {
 	machine = r.MachineOn(host)
-	r.DeleteMachine(machine)
+	r.StartDeletion(&clusterv1.Machine{}, machine)
 
 	return machine
-}
-
-func (r *run) annotateMachine(name, key, value string) {
-	machine := &clusterv1.Machine{}
-	r.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, key, value) })
 }
 
 func (r *run) deletionWaits(name string, status metav1.ConditionStatus, words ...string) {
@@ -282,8 +276,7 @@ func (r *run) hooksAreRemoved(name string) {
 }
 
 func (r *run) workerDeployment() *clusterv1.MachineDeployment {
-	list := &clusterv1.MachineDeploymentList{}
-	r.Expect(r.Client.List(r.Ctx, list, client.InNamespace(r.Namespace))).To(Succeed())
+	list := scenario.List(r, &clusterv1.MachineDeploymentList{})
 	r.Expect(list.Items).To(HaveLen(1))
 
 	return &list.Items[0]
@@ -296,10 +289,7 @@ func (r *run) scaleWorkers(count int) {
 }
 
 func (r *run) setDeleteStrategy(strategy bootstrapv1.StorageStrategy) {
-	list := &bootstrapv1.TalosStorageList{}
-	r.Expect(r.Client.List(r.Ctx, list, client.InNamespace(r.Namespace))).To(Succeed())
-
-	for _, storage := range list.Items {
+	for _, storage := range scenario.List(r, &bootstrapv1.TalosStorageList{}).Items {
 		r.Patch(&storage, storage.Name, func() { storage.Spec.Delete.Strategy = strategy })
 	}
 }

@@ -16,7 +16,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/site"
 )
@@ -119,9 +118,9 @@ func (r *run) undoReboot() {
 documents: [{kind: Config, config: {machine: {files: [{op: append, path: /var/missing.conf, permissions: 420, content: text}]}}}]`})
 
 	r.Eventually(func(g Gomega) {
-		g.Expect(disruption.ReadSummary(r.Ctx, r.Client, r.cluster())).To(HaveField("Message", ContainSubstring("undid the change")))
+		g.Expect(r.Summary(g)).To(HaveField("Message", ContainSubstring("undid the change")))
 		g.Expect(r.configOf(r.machine.address)).To(Equal(previous))
-		g.Expect(disruption.Read(r.Ctx, r.Client, r.cluster())).To(HaveField("Entries", BeEmpty()))
+		g.Expect(r.Leases(g)).To(BeEmpty())
 		r.haveHealthyNodes(g, r.controlPlanes+2)
 	}).Should(Succeed())
 
@@ -144,8 +143,7 @@ func (r *run) upgradeMachine() {
 func (r *run) reclaimMachine() {
 	old := r.MachineOn(machineName)
 
-	r.DeleteMachine(old)
-	r.Gone(&clusterv1.Machine{}, old)
+	r.Delete(&clusterv1.Machine{}, old)
 	r.machineIsUpToDate()
 	r.Expect(r.MachineOn(machineName)).NotTo(Equal(old))
 	r.Expect(r.Host(machineName).Status.TalosVersion).To(Equal(r.toTalos))

@@ -32,7 +32,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
@@ -94,10 +93,7 @@ func (r *run) step(t *testing.T, s step) {
 		return
 	}
 
-	config, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster))
-	r.Expect(err).NotTo(HaveOccurred(), "the endpoint cannot be probed")
-
-	started, stop := time.Now(), probeEndpoint(r.Ctx, config)
+	started, stop := time.Now(), probeEndpoint(r.Ctx, r.WorkloadConfig())
 
 	defer func() {
 		outage, err := stop()
@@ -125,7 +121,7 @@ func (r *run) logPlans() (stop func()) {
 
 	logger.Go(func() {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
-			if summary, err := disruption.ReadSummary(ctx, r.Client, r.cluster()); err == nil && summary.Message != last {
+			if summary, err := disruption.ReadSummary(ctx, r.Client, r.Cluster()); err == nil && summary.Message != last {
 				last = summary.Message
 				r.T.Logf("%v %s: %s", since(started), summary.Reason, summary.Message)
 			}
@@ -175,10 +171,7 @@ func (r *run) settle() {
 }
 
 func (r *run) before114() bool {
-	config := &bootstrapv1.TalosClusterConfig{}
-	r.Expect(r.Client.Get(r.Ctx, r.Key(cluster), config)).To(Succeed())
-
-	return config.Spec.Talos.ConfigContract < "v1.14"
+	return scenario.Get(r, cluster, &bootstrapv1.TalosClusterConfig{}).Spec.Talos.ConfigContract < "v1.14"
 }
 
 // apply creates a TalosConfigPatch for a role. Its document is before114 or since114, depending on whether the cluster's config contract is
@@ -205,13 +198,6 @@ func (r *run) isUndone(name string, parts ...string) {
 	r.settle()
 }
 
-func (r *run) workload() client.Client {
-	workload, err := stage.Kubernetes(r.Ctx, r.Client, r.Key(cluster))
-	r.Expect(err).NotTo(HaveOccurred())
-
-	return workload
-}
-
 func (r *run) patch() {
 	r.apply("label", bootstrapv1.MachineRoleWorker,
 		`{kind: Config, config: {machine: {nodeLabels: {example.com/rack: r1}}}}`,
@@ -219,7 +205,7 @@ func (r *run) patch() {
 
 	r.Eventually(func() (map[string]string, error) {
 		node := &corev1.Node{}
-		err := r.workload().Get(r.Ctx, client.ObjectKey{Name: "c-worker-1"}, node)
+		err := r.Workload().Get(r.Ctx, client.ObjectKey{Name: "c-worker-1"}, node)
 
 		return node.Labels, err
 	}).Should(HaveKeyWithValue("example.com/rack", "r1"))
@@ -262,9 +248,7 @@ func (r *run) useSpare() {
 func (r *run) replaceControlPlane() {
 	r.useSpare()
 
-	old := r.MachineOn("c-cp-1")
-	r.DeleteMachine(old)
-	r.Gone(&clusterv1.Machine{}, old)
+	r.Delete(&clusterv1.Machine{}, r.MachineOn("c-cp-1"))
 	r.settle()
 }
 
@@ -297,14 +281,14 @@ func (r *run) restore() {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}}
 	}
 	find := func(name string) error {
-		return r.workload().Get(r.Ctx, client.ObjectKeyFromObject(marker(name)), marker(name))
+		return r.Workload().Get(r.Ctx, client.ObjectKeyFromObject(marker(name)), marker(name))
 	}
 
-	r.Eventually(func() error { return client.IgnoreAlreadyExists(r.workload().Create(r.Ctx, marker("before"))) }).Should(Succeed())
+	r.Eventually(func() error { return client.IgnoreAlreadyExists(r.Workload().Create(r.Ctx, marker("before"))) }).Should(Succeed())
 
 	output, exit := r.Ichor("etcd", "snapshot", file)
 	r.Expect(exit).To(BeZero(), output)
-	r.Expect(r.workload().Create(r.Ctx, marker("after"))).To(Succeed())
+	r.Expect(r.Workload().Create(r.Ctx, marker("after"))).To(Succeed())
 
 	output, _ = r.Ichor("etcd", "restore", file)
 	_, confirmation, found := strings.Cut(strings.TrimSpace(output), "again with ")

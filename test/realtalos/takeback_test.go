@@ -13,16 +13,15 @@ import (
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
 	. "github.com/onsi/gomega"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -138,11 +137,7 @@ func (r *run) managerDown() {
 	r.needsRealNodes("a simulated API server restarts too quickly")
 
 	previous := r.configs()
-	summary := func() (string, error) {
-		summary, err := disruption.ReadSummary(r.Ctx, r.Client, r.cluster())
-
-		return summary.Message, err
-	}
+	summary := func(g Gomega) string { return r.Summary(g).Message }
 
 	defer r.remove(patch)
 
@@ -159,7 +154,7 @@ func (r *run) managerDown() {
 	})
 	r.T.Logf("Talos undid the change %v after the patch was created", since(started))
 	r.Eventually(summary).Should(ContainSubstring("undid the change"))
-	r.Expect(summary()).To(ContainSubstring("the manager did not confirm it in time"))
+	r.Expect(summary(r)).To(ContainSubstring("the manager did not confirm it in time"))
 	r.returnsTo(previous, patch)
 }
 
@@ -187,8 +182,7 @@ func (r *run) lostQuorum() {
 
 	defer r.Watch.Pause(invariants.Quorum)()
 
-	endpoint, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster))
-	r.Expect(err).NotTo(HaveOccurred())
+	endpoint := r.WorkloadConfig()
 
 	previous := r.insistOn(etcdFirewall("lost-quorum"))
 
@@ -224,12 +218,11 @@ func (r *run) isTakenBack(c change, previous map[string]string) (id string) {
 	started := r.start(c)
 
 	r.Eventually(func(g Gomega) {
-		summary, err := disruption.ReadSummary(r.Ctx, r.Client, r.cluster())
-		g.Expect(err).NotTo(HaveOccurred())
+		summary := r.Summary(g)
 		g.Expect(summary.Reason).To(Equal(controlplanev1.OperationFailedReason), summary.Message)
 		g.Expect(summary.Message).To(MatchRegexp(insistID.String()))
 		g.Expect(r.readConfigs()).To(Equal(previous))
-		g.Expect(disruption.Read(r.Ctx, r.Client, r.cluster())).To(HaveField("Entries", BeEmpty()))
+		g.Expect(r.Leases(g)).To(BeEmpty())
 		r.nodesAreHealthy(g)
 
 		id = insistID.FindStringSubmatch(summary.Message)[1]
@@ -241,13 +234,13 @@ func (r *run) isTakenBack(c change, previous map[string]string) (id string) {
 
 // insistOn forces Ichor to apply a harmful change to the control-plane nodes, and returns the checksums of their previous configs.
 func (r *run) insistOn(c change) map[string]string {
-	previous, object := r.configs(), &controlplanev1.TalosControlPlane{}
+	previous := r.configs()
 
 	r.T.Cleanup(func() { r.remove(c.name) })
 
 	id := r.isTakenBack(c, previous)
 
-	r.Patch(object, controlPlane, func() { metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.InsistAnnotation, id) })
+	r.Annotate(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.InsistAnnotation, id)
 	r.Eventually(r.readConfigs).ShouldNot(Equal(previous))
 	r.reachesControlPlane(previous)
 
@@ -259,8 +252,7 @@ func (r *run) reachesControlPlane(previous map[string]string) {
 	started := time.Now()
 
 	r.Eventually(func(g Gomega) {
-		summary, err := disruption.ReadSummary(r.Ctx, r.Client, r.cluster())
-		g.Expect(err).NotTo(HaveOccurred())
+		summary := r.Summary(g)
 
 		current, err := r.readConfigs()
 		g.Expect(err).NotTo(HaveOccurred())
@@ -398,20 +390,13 @@ func (r *run) restart(address string) {
 		return
 	}
 
-	node, err := stage.Talos(r.Ctx, r.Client, r.Key(cluster), address)
-	r.Expect(err).NotTo(HaveOccurred())
-	r.Expect(node.Reboot(r.Ctx)).To(Succeed())
-	r.Expect(node.Close()).To(Succeed())
+	r.Talosctl(address, func(node *talosclient.Client) error { return node.Reboot(r.Ctx) })
 }
 
 func (r *run) needsRealNodes(reason string) {
 	if r.simulated {
 		r.T.Skip(reason)
 	}
-}
-
-func (r *run) cluster() *clusterv1.Cluster {
-	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: cluster}}
 }
 
 func since(start time.Time) time.Duration { return time.Since(start).Round(time.Second) }

@@ -111,8 +111,7 @@ func (s *Scenario) DeleteCluster() {
 	for _, list := range []client.ObjectList{
 		&controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{}, &infrav1.SimMachineList{}, &infrav1.SimClusterList{},
 	} {
-		s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
-		s.Expect(list).To(HaveField("Items", BeEmpty()))
+		s.Expect(List(s, list)).To(HaveField("Items", BeEmpty()))
 	}
 
 	s.Expect(s.Stage.Machines(s.Key(Cluster))).To(BeEmpty())

@@ -12,7 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -25,8 +24,7 @@ const graceTimeout = 8 * time.Minute
 
 // ControlPlane fetches the namespace's only TalosControlPlane.
 func (s *Scenario) ControlPlane() *controlplanev1.TalosControlPlane {
-	list := &controlplanev1.TalosControlPlaneList{}
-	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
+	list := List(s, &controlplanev1.TalosControlPlaneList{})
 	s.Expect(list.Items).To(HaveLen(1), "TalosControlPlanes in the namespace")
 
 	return &list.Items[0]
@@ -34,10 +32,7 @@ func (s *Scenario) ControlPlane() *controlplanev1.TalosControlPlane {
 
 // ControlPlaneMachines returns the control-plane Machines of the namespace, the oldest first.
 func (s *Scenario) ControlPlaneMachines() []clusterv1.Machine {
-	list := &clusterv1.MachineList{}
-	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
-
-	machines := slices.DeleteFunc(list.Items, func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) })
+	machines := ControlPlanes(List(s, &clusterv1.MachineList{}).Items)
 	slices.SortFunc(machines, func(a, b clusterv1.Machine) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})

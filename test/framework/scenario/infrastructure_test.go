@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -81,9 +82,7 @@ func TestPausedSimMachineReportsPausedAndDefersSpecChanges(t *testing.T) {
 		object.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 		object.Spec.Power = infrav1.PowerOff
 	})
-	s.Eventually(func(g Gomega) {
-		g.Expect(conditions.IsTrue(s.SimMachine(g, "cp1"), clusterv1.PausedCondition)).To(BeTrue())
-	}).Should(Succeed())
+	s.AwaitCondition(&infrav1.SimMachine{}, "cp1", clusterv1.PausedCondition, metav1.ConditionTrue)
 
 	node := s.Node("cp1")
 	// The paused SimMachine must stay on. Five seconds cover several reconciles, which run every two seconds and on each change.
@@ -111,11 +110,7 @@ func TestSimProviderIgnoresAnExternallyManagedSimCluster(t *testing.T) {
 	// Create a second cluster and wait until it is provisioned. By then, the provider has also seen the externally managed SimCluster.
 	other := suite.New(t)
 	other.Create(builder.Cluster(scenario.Cluster).Light())
-	other.Eventually(func(g Gomega) {
-		served := &infrav1.SimCluster{}
-		g.Expect(s.Client.Get(s.Ctx, other.Key(scenario.Cluster), served)).To(Succeed())
-		g.Expect(conditions.IsTrue(served, infrav1.ReadyCondition)).To(BeTrue())
-	}).Should(Succeed())
+	awaitServing(other, scenario.Cluster)
 	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), object)).To(Succeed())
 	s.Expect(object.Finalizers).To(BeEmpty())
 	s.Expect(object.Status.Conditions).To(BeEmpty())
@@ -219,8 +214,7 @@ func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	before := s.Ready("cp1", infrav1.RunningReason)
 	old := s.Node("cp1")
 
-	cluster := &infrav1.SimCluster{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), cluster)).To(Succeed())
+	cluster := scenario.Get(s, scenario.Cluster, &infrav1.SimCluster{})
 
 	// Simulate the platform losing the whole cluster.
 	s.Expect(s.Farm.CloseCluster(s.Key(scenario.Cluster))).To(Succeed())
@@ -239,12 +233,7 @@ func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 
 	// Trigger a reconcile of the SimCluster, which must restore the control-plane endpoint at the same address.
 	s.Patch(cluster, scenario.Cluster, func() { cluster.Labels = map[string]string{"reconcile": "again"} })
-	s.Eventually(func(g Gomega) {
-		again := &infrav1.SimCluster{}
-		g.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), again)).To(Succeed())
-		g.Expect(again.Spec.ControlPlaneEndpoint).To(Equal(cluster.Spec.ControlPlaneEndpoint))
-		g.Expect(conditions.IsTrue(again, infrav1.ReadyCondition)).To(BeTrue(), scenario.Describe(again))
-	}).Should(Succeed())
+	s.Expect(awaitServing(s, scenario.Cluster).Spec.ControlPlaneEndpoint).To(Equal(cluster.Spec.ControlPlaneEndpoint))
 
 	s.Bootstrap(s.Machines(1))
 	s.DeleteCluster()
@@ -262,8 +251,7 @@ func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 	s.Create(builder.Cluster(scenario.Cluster).Light(), builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
 	s.Ready("cp1", infrav1.RunningReason)
 
-	object := &infrav1.SimCluster{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), object)).To(Succeed())
+	object := scenario.Get(s, scenario.Cluster, &infrav1.SimCluster{})
 
 	node, endpoint := s.Node("cp1"), object.Spec.ControlPlaneEndpoint
 
@@ -274,39 +262,15 @@ func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 		metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/test", "kept")
 	})
 
-	cluster := &clusterv1.Cluster{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), cluster)).To(Succeed())
+	cluster := scenario.Get(s, scenario.Cluster, &clusterv1.Cluster{})
 	s.Expect(s.Client.Delete(s.Ctx, cluster, client.PropagationPolicy("Orphan"))).To(Succeed())
-	s.Eventually(func(g Gomega) {
-		current := &clusterv1.Cluster{}
-		err := s.Client.Get(s.Ctx, s.Key(scenario.Cluster), current)
-		g.Expect(client.IgnoreNotFound(err)).To(Succeed())
-
-		if err == nil {
-			before := current.DeepCopy()
-			current.Finalizers = nil
-			g.Expect(client.IgnoreNotFound(s.Client.Patch(s.Ctx, current, client.MergeFrom(before)))).To(Succeed())
-		}
-
-		g.Expect(err).To(HaveOccurred())
-	}).Should(Succeed())
+	forceOut(s, cluster)
 
 	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), object)).To(Succeed(), "it is still there")
 
 	// Force the Machine's deletion first, because a remaining machine may block the deletion of the SimCluster.
-	s.Eventually(func(g Gomega) {
-		err := s.Client.Get(s.Ctx, s.Key("cp1"), machine)
-		g.Expect(client.IgnoreNotFound(err)).To(Succeed())
-
-		if err == nil {
-			before := machine.DeepCopy()
-			machine.Finalizers = nil
-			g.Expect(client.IgnoreNotFound(s.Client.Patch(s.Ctx, machine, client.MergeFrom(before)))).To(Succeed())
-			g.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, machine))).To(Succeed())
-		}
-
-		g.Expect(err).To(HaveOccurred())
-	}).Should(Succeed())
+	s.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, machine))).To(Succeed())
+	forceOut(s, machine)
 
 	simulated := &infrav1.SimMachine{}
 	simulated.Namespace, simulated.Name = s.Namespace, "cp1"
@@ -319,9 +283,19 @@ func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 
 	// Check that the deleted cluster's load balancer is gone: a new cluster must be able to use the same endpoint address.
 	s.Create(builder.Cluster("next").On(builder.Sim{Fidelity: infrav1.FidelityLight, Endpoint: endpoint}))
-	s.Eventually(func(g Gomega) {
-		next := &infrav1.SimCluster{}
-		g.Expect(s.Client.Get(s.Ctx, s.Key("next"), next)).To(Succeed())
-		g.Expect(conditions.IsTrue(next, infrav1.ReadyCondition)).To(BeTrue(), scenario.Describe(next))
-	}).Should(Succeed())
+	awaitServing(s, "next")
+}
+
+// awaitServing waits until a SimCluster is ready, and returns it.
+func awaitServing(s *scenario.Scenario, name string) *infrav1.SimCluster {
+	object := &infrav1.SimCluster{}
+	s.AwaitCondition(object, name, infrav1.ReadyCondition, metav1.ConditionTrue)
+
+	return object
+}
+
+// forceOut removes the finalizers of an object that is being deleted, until it is gone.
+func forceOut(s *scenario.Scenario, object client.Object) {
+	withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+	s.Eventually(func() error { return s.Client.Patch(s.Ctx, object, withoutFinalizers) }).Should(Satisfy(apierrors.IsNotFound))
 }

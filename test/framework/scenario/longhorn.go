@@ -8,7 +8,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -25,10 +24,7 @@ type Longhorn struct {
 func (s *Scenario) StartLonghorn(settings map[string]string, nodes ...string) *Longhorn {
 	s.t.Helper()
 
-	config, err := stage.KubernetesConfig(s.Ctx, s.Client, s.Key(Cluster))
-	s.Expect(err).NotTo(HaveOccurred())
-
-	l := &Longhorn{s: s}
+	l, config := &Longhorn{s: s}, s.WorkloadConfig()
 
 	// Retry, because the endpoint of a cluster that has just started can still drop connections.
 	s.Eventually(func() (err error) {

@@ -18,23 +18,28 @@ import (
 
 // purge removes the cluster without asking its controllers. In virtual time, whatever keeps running costs every later scenario CPU time.
 func (s *Scenario) purge() {
-	ctx := context.WithoutCancel(s.Ctx)
-	withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
-
 	for _, kind := range []schema.GroupVersionKind{
 		clusterv1.GroupVersion.WithKind("Cluster"), controlplanev1.GroupVersion.WithKind("TalosControlPlane"),
 		clusterv1.GroupVersion.WithKind("MachineDeployment"), clusterv1.GroupVersion.WithKind("MachineSet"), clusterv1.GroupVersion.WithKind("Machine"),
 		infrav1.GroupVersion.WithKind("SimMachine"), infrav1.GroupVersion.WithKind("SimCluster"),
 	} {
-		list := &metav1.PartialObjectMetadataList{}
-		list.SetGroupVersionKind(kind)
-		s.Expect(s.Client.List(ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
-
-		for _, object := range list.Items {
-			s.Expect(client.IgnoreNotFound(s.Client.Delete(ctx, &object))).To(Succeed())
-			s.Expect(client.IgnoreNotFound(s.Client.Patch(ctx, &object, withoutFinalizers))).To(Succeed())
-		}
+		s.ForceDelete(kind)
 	}
 
 	s.Expect(s.Farm.CloseCluster(s.Key(Cluster))).To(Succeed())
+}
+
+// ForceDelete deletes the namespace's objects of a kind, and removes their finalizers. It also works after the test has ended.
+func (s *Scenario) ForceDelete(kind schema.GroupVersionKind) {
+	ctx := context.WithoutCancel(s.Ctx)
+	withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(kind)
+	s.Expect(s.Client.List(ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
+
+	for _, object := range list.Items {
+		s.Expect(client.IgnoreNotFound(s.Client.Delete(ctx, &object))).To(Succeed())
+		s.Expect(client.IgnoreNotFound(s.Client.Patch(ctx, &object, withoutFinalizers))).To(Succeed())
+	}
 }

@@ -10,6 +10,7 @@ import (
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli"
@@ -32,6 +33,15 @@ func Get[T client.Object](holder Holder, name string, object T) T {
 	s.Expect(s.Client.Get(s.Ctx, s.Key(name), object)).To(Succeed())
 
 	return object
+}
+
+// List fills a list with the objects in the scenario's namespace.
+func List[T client.ObjectList](holder Holder, list T) T {
+	s := holder.scenario()
+	s.t.Helper()
+	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
+
+	return list
 }
 
 // Annotate sets an annotation on an object.
@@ -60,6 +70,16 @@ func (s *Scenario) Workload() client.Client {
 	s.Expect(err).NotTo(HaveOccurred())
 
 	return kubernetes
+}
+
+// WorkloadConfig returns the admin REST config of the workload cluster.
+func (s *Scenario) WorkloadConfig() *rest.Config {
+	s.t.Helper()
+
+	config, err := stage.KubernetesConfig(s.Ctx, s.Client, s.Key(Cluster))
+	s.Expect(err).NotTo(HaveOccurred())
+
+	return config
 }
 
 // Talosctl calls a node as an administrator. The call must succeed.

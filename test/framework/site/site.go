@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -59,11 +59,6 @@ func CLI(args ...string) (string, int) {
 	exit := cli.Main(append([]string{"clusterctl-ichor"}, args...), "test", streams)
 
 	return out.String() + messages.String(), exit
-}
-
-// Ichor runs a command of clusterctl-ichor against the scenario's namespace.
-func (s *Site) Ichor(args ...string) (string, int) {
-	return CLI(slices.Concat(args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})...)
 }
 
 // Init runs clusterctl-ichor init for the scenario's Cluster, and returns the directory that holds the generated manifests.
@@ -126,18 +121,12 @@ func (s *Site) Apply(paths ...string) {
 
 // Host reads a TalosHost.
 func (s *Site) Host(name string) *infrastructurev1.TalosHost {
-	host := &infrastructurev1.TalosHost{}
-	s.Expect(s.Client.Get(s.Ctx, s.Key(name), host)).To(Succeed())
-
-	return host
+	return scenario.Get(s, name, &infrastructurev1.TalosHost{})
 }
 
 // Hosts lists the TalosHosts.
 func (s *Site) Hosts() []infrastructurev1.TalosHost {
-	list := &infrastructurev1.TalosHostList{}
-	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
-
-	return list.Items
+	return scenario.List(s, &infrastructurev1.TalosHostList{}).Items
 }
 
 // HostIs waits until a TalosHost has the given phase, and its Ready condition has the reason and contains all the parts.
@@ -158,17 +147,30 @@ func (s *Site) HostIs(name string, phase infrastructurev1.HostPhase, reason stri
 // MachineOn returns the name of the Machine that holds a host.
 func (s *Site) MachineOn(host string) string { return s.Host(host).Status.Claim.MachineName }
 
-// DeleteMachine starts the deletion of a Machine.
-func (s *Site) DeleteMachine(name string) {
-	s.T.Helper()
-	s.Expect(s.Client.Delete(s.Ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}})).To(Succeed())
+// Cluster returns a Cluster that has only the namespace and name of the scenario's.
+func (s *Site) Cluster() *clusterv1.Cluster {
+	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: scenario.Cluster}}
+}
+
+// Summary reads the summary of the node operations.
+func (s *Site) Summary(g Gomega) schedule.Summary {
+	summary, err := disruption.ReadSummary(s.Ctx, s.Client, s.Cluster())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return summary
+}
+
+// Leases reads the entries of the disruption lease, by Machine.
+func (s *Site) Leases(g Gomega) map[string]disruption.Entry {
+	lease, err := disruption.Read(s.Ctx, s.Client, s.Cluster())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return lease.Entries
 }
 
 // UpToDate waits until there are exactly count Machines, all with a ready Node and nothing to change.
 func (s *Site) UpToDate(count int) {
 	s.T.Helper()
-
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: scenario.Cluster}}
 
 	s.Eventually(func(g Gomega) {
 		machines := &clusterv1.MachineList{}
@@ -179,8 +181,8 @@ func (s *Site) UpToDate(count int) {
 			g.Expect(conditions.IsTrue(&machine, clusterv1.MachineNodeReadyCondition) && machine.DeletionTimestamp.IsZero()).To(BeTrue(), machine.Name)
 		}
 
-		g.Expect(disruption.ReadSummary(s.Ctx, s.Client, cluster)).To(And(HaveField("Total", count), HaveField("UpToDate", count)))
-		g.Expect(disruption.Read(s.Ctx, s.Client, cluster)).To(HaveField("Entries", BeEmpty()))
+		g.Expect(s.Summary(g)).To(And(HaveField("Total", count), HaveField("UpToDate", count)))
+		g.Expect(s.Leases(g)).To(BeEmpty())
 	}).Should(Succeed())
 }
 

@@ -3,7 +3,6 @@
 package hosts_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,7 +26,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
@@ -238,11 +236,7 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 		}
 
 		r.Plans(controlplanev1.PlanAdoptionIncompleteReason, reason)
-		r.Consistently(func(g Gomega) {
-			list := &clusterv1.MachineList{}
-			g.Expect(r.Client.List(r.Ctx, list, client.InNamespace(r.Namespace))).To(Succeed())
-			g.Expect(list.Items).To(HaveLen(machines))
-		}, scenario.Quiet).Should(Succeed())
+		r.Consistently(func() []clusterv1.Machine { return scenario.List(r, &clusterv1.MachineList{}).Items }, scenario.Quiet).Should(HaveLen(machines))
 	}
 
 	in := func(name string) string { return filepath.Join(r.folder, name) }
@@ -311,11 +305,7 @@ func (r *running) manageItself() {
 	config, err := r.generator.RESTConfig(r.Ctx, r.addresses[0])
 	r.Expect(err).NotTo(HaveOccurred())
 
-	itself, err := stage.Start(context.WithoutCancel(r.Ctx), stage.Options{Farm: suite.Farm, Hosts: true, Existing: config})
-	r.Expect(err).NotTo(HaveOccurred())
-	r.T.Cleanup(func() { r.Expect(itself.Stop()).To(Succeed()) })
-
-	r.Site = &site.Site{Scenario: r.At(itself), T: r.T}
+	r.Site = &site.Site{Scenario: r.At(r.startManagersIn(config)), T: r.T}
 	r.Expect(r.Client.Create(r.Ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Namespace}})).To(Succeed())
 }
 

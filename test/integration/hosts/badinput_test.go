@@ -114,7 +114,7 @@ func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
 	l.editHost("h", func(host *infrastructurev1.TalosHost) { host.Spec.Address = l.nodes["h"].Address() })
 	l.HostIs("h", provisioning, infrastructurev1.ConfigRejectedReason, "Talos rejected the config", "delete Machine m")
 
-	l.DeleteMachine("m")
+	l.StartDeletion(&clusterv1.Machine{}, "m")
 	l.HostIs("h", available, infrastructurev1.AvailableReason)
 	l.Expect(l.nodes["h"].CallCount("Reset")).To(BeZero())
 }

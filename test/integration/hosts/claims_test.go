@@ -10,7 +10,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -51,10 +50,9 @@ func (l *lab) holders() map[string]string {
 func (l *lab) expectExclusiveClaims() {
 	l.T.Helper()
 
-	machines, labeled := &clusterv1.MachineList{}, map[string]string{}
-	l.Expect(l.Client.List(l.Ctx, machines, client.InNamespace(l.Namespace))).To(Succeed())
+	labeled := map[string]string{}
 
-	for _, machine := range machines.Items {
+	for _, machine := range scenario.List(l, &clusterv1.MachineList{}).Items {
 		if host := machine.Labels[infrastructurev1.HostLabel]; host != "" {
 			l.Expect(labeled).NotTo(HaveKey(host))
 			l.Expect(string(l.nodes[host].Config())).To(ContainSubstring("hostname: " + machine.Name + "\n"))
@@ -83,7 +81,7 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 
 	old := l.holders()
 	for _, host := range []string{"h0", "h1", "h2"} {
-		l.DeleteMachine(old[host])
+		l.StartDeletion(&clusterv1.Machine{}, old[host])
 	}
 
 	for _, host := range []string{"h0", "h1", "h2"} {
@@ -139,7 +137,7 @@ func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
 	l.expectExclusiveClaims()
 
 	old := l.holders()["h0"]
-	l.DeleteMachine(old)
+	l.StartDeletion(&clusterv1.Machine{}, old)
 	l.Expect(crashUntil(func() bool { return l.holders()["h0"] != "" && l.holders()["h0"] != old })).To(BeNumerically(">=", 4))
 
 	manager.Release()

@@ -3,7 +3,6 @@
 package hosts_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -24,7 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -153,12 +151,7 @@ func (l *lab) changes() (count int) {
 func (l *lab) movesIntoItself() {
 	before := l.changes()
 
-	config, err := stage.KubernetesConfig(l.Ctx, l.Client, l.Key(cluster))
-	l.Expect(err).NotTo(HaveOccurred())
-
-	itself, err := stage.Start(context.WithoutCancel(l.Ctx), stage.Options{Farm: suite.Farm, Hosts: true, Existing: config})
-	l.Expect(err).NotTo(HaveOccurred())
-	l.T.Cleanup(func() { l.Expect(itself.Stop()).To(Succeed()) })
+	itself := l.startManagersIn(l.WorkloadConfig())
 
 	l.Move(itself)
 	l.Expect(l.Hosts()).To(BeEmpty())

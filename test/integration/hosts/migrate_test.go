@@ -129,10 +129,9 @@ func (o *old) mustMigrate(flags ...string) string {
 }
 
 func (o *old) machineUIDs() map[string]string {
-	list, uids := &clusterv1.MachineList{}, map[string]string{}
-	o.Expect(o.Client.List(o.Ctx, list, client.InNamespace(o.Namespace))).To(Succeed())
+	uids := map[string]string{}
 
-	for _, machine := range list.Items {
+	for _, machine := range scenario.List(o, &clusterv1.MachineList{}).Items {
 		if machine.DeletionTimestamp.IsZero() {
 			uids[machine.Name] = string(machine.UID)
 		}
@@ -172,11 +171,10 @@ func (o *old) wiring() string {
 	} {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
-		o.Expect(o.Client.List(o.Ctx, list, client.InNamespace(o.Namespace))).To(Succeed())
 
 		printer := jsonpath.New("wiring").AllowMissingKeys(true)
 		o.Expect(printer.Parse(fields)).To(Succeed())
-		o.Expect(printer.Execute(&printed, list.UnstructuredContent())).To(Succeed())
+		o.Expect(printer.Execute(&printed, scenario.List(o, list).UnstructuredContent())).To(Succeed())
 	}
 
 	return printed.String()

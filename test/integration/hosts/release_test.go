@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -62,8 +61,7 @@ func TestControlPlaneHostIsResetAfterLeavingEtcd(t *testing.T) {
 			}
 		})
 
-		l.DeleteMachine(old)
-		l.Gone(&clusterv1.Machine{}, old)
+		l.Delete(&clusterv1.Machine{}, old)
 		l.Settled(3)
 		l.UpToDate(3)
 		l.Expect(node.CallCount("Reset")).To(Equal(1))
@@ -96,9 +94,7 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	l.Apply(filepath.Join(folder, "host-c-cp-2.yaml"))
 	l.HostIs("c-cp-2", provisioned, infrastructurev1.ProvisionedReason)
 
-	old := l.MachineOn("c-cp-2")
-	l.DeleteMachine(old)
-	l.Gone(&clusterv1.Machine{}, old)
+	l.Delete(&clusterv1.Machine{}, l.MachineOn("c-cp-2"))
 	l.Expect(node.CallCount("Shutdown")).To(BeZero())
 	l.Expect(node.CallCount("Reset")).To(Equal(1))
 }
@@ -111,7 +107,7 @@ func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	l.create(1, 1)
 
 	machine := l.MachineOn(firstWorker)
-	l.Expect(l.Client.Delete(l.Ctx, &infrastructurev1.TalosHostMachine{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: machine}})).To(Succeed())
+	l.StartDeletion(&infrastructurev1.TalosHostMachine{}, machine)
 	l.HostIs(firstWorker, provisioned, infrastructurev1.WaitingForMachineDeletionReason, machine)
 
 	l.removeWorker(firstWorker, 0)
@@ -168,7 +164,7 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 		l.nodes["dead"].PowerOff()
 
 		for _, name := range []string{"wiped", "kept", "typo", "dead"} {
-			l.DeleteMachine(name)
+			l.StartDeletion(&clusterv1.Machine{}, name)
 		}
 
 		l.HostIs("wiped", available, infrastructurev1.AvailableReason)

@@ -16,7 +16,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -164,11 +163,10 @@ func (s *sequence) breakNode() {
 
 // disruptedHosts returns the claimed hosts that hold the disruption lease or are not ready.
 func (s *sequence) disruptedHosts() (names []string) {
-	lease, err := disruption.Read(s.Ctx, s.Client, s.cluster())
-	s.Expect(err).NotTo(HaveOccurred())
+	leases := s.Leases(s)
 
 	for _, host := range s.Hosts() {
-		_, leased := lease.Entries[host.Status.Claim.MachineName]
+		_, leased := leases[host.Status.Claim.MachineName]
 
 		if leased || host.Status.Phase != available && s.nodes[host.Name].State() != talossim.NodeReady {
 			names = append(names, host.Name)

@@ -13,12 +13,8 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
@@ -160,9 +156,7 @@ func (s *sequence) createCluster() {
 	s.log("%d control-plane nodes, Longhorn: %t", s.controlPlanes, withLonghorn)
 
 	if withLonghorn {
-		storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-		storage.Spec.ClusterName, storage.Spec.Preset, storage.Spec.Volume.Type = cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
-		s.Create(builder.These{storage})
+		s.Create(builder.These{scenario.LonghornStorage()})
 	}
 
 	s.Apply(s.Init(flags...))
@@ -186,18 +180,13 @@ func (s *sequence) restartManager() {
 	s.managers[provider].Restart()
 }
 
-func (s *sequence) cluster() *clusterv1.Cluster {
-	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: cluster}}
-}
-
 // converged asserts that every node runs what the user has asked for, and that nothing is left to do.
 func (s *sequence) converged(g Gomega) {
-	plan, err := disruption.ReadSummary(s.Ctx, s.Client, s.cluster())
-	g.Expect(err).NotTo(HaveOccurred())
+	plan := s.Summary(g)
 	g.Expect(plan.Reason).To(Equal(controlplanev1.PlanUpToDateReason), plan.Message)
 	g.Expect(plan.UpToDate).To(Equal(s.controlPlanes + s.workers))
 	g.Expect(plan.Total).To(Equal(plan.UpToDate))
-	g.Expect(disruption.Read(s.Ctx, s.Client, s.cluster())).To(HaveField("Entries", BeEmpty()))
+	g.Expect(s.Leases(g)).To(BeEmpty())
 
 	for _, host := range s.Hosts() {
 		g.Expect(host.Status.Phase).To(BeElementOf(provisioned, available), host.Name)
@@ -222,8 +211,7 @@ func (s *sequence) converge() {
 	advice := 0
 
 	s.await(func(g Gomega) {
-		plan, err := disruption.ReadSummary(s.Ctx, s.Client, s.cluster())
-		g.Expect(err).NotTo(HaveOccurred())
+		plan := s.Summary(g)
 
 		if plan.Reason == controlplanev1.OperationFailedReason && !plan.TakingBack {
 			s.log("the plan says: %s", plan.Message)

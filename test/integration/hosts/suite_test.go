@@ -8,8 +8,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -65,24 +64,24 @@ func newLab(t *testing.T, fidelity infrav1.Fidelity) *lab {
 	l.endpoint = l.Simulate(fidelity)
 
 	// Remove the hosts when the test ends, because later scenarios reuse their addresses.
-	t.Cleanup(l.forgetHosts)
+	home := l.Site // A self-hosted cluster replaces it.
+	t.Cleanup(func() { forgetHosts(home) })
 
 	return l
 }
 
-func (l *lab) forgetHosts() {
-	ctx, hosts := context.WithoutCancel(l.Ctx), &infrastructurev1.TalosHostList{}
-	l.Expect(suite.Client.List(ctx, hosts, client.InNamespace(l.Namespace))).To(Succeed())
+func forgetHosts(s *site.Site) {
+	s.ForceDelete(infrastructurev1.GroupVersion.WithKind(infrastructurev1.TalosHostKind))
+	s.Expect(client.IgnoreNotFound(s.Client.Delete(context.WithoutCancel(s.Ctx), s.Cluster()))).To(Succeed())
+}
 
-	for _, host := range hosts.Items {
-		withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+// startManagersIn turns a workload cluster into a management cluster until the test ends.
+func (l *lab) startManagersIn(config *rest.Config) *stage.Stage {
+	itself, err := stage.Start(context.WithoutCancel(l.Ctx), stage.Options{Farm: suite.Farm, Hosts: true, Existing: config})
+	l.Expect(err).NotTo(HaveOccurred())
+	l.T.Cleanup(func() { l.Expect(itself.Stop()).To(Succeed()) })
 
-		l.Expect(client.IgnoreNotFound(suite.Client.Delete(ctx, &host))).To(Succeed())
-		l.Expect(client.IgnoreNotFound(suite.Client.Patch(ctx, &host, withoutFinalizers))).To(Succeed())
-	}
-
-	object := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: cluster}}
-	l.Expect(client.IgnoreNotFound(suite.Client.Delete(ctx, object))).To(Succeed())
+	return itself
 }
 
 // boot starts the machines that `clusterctl ichor init` names c-ROLE-1, c-ROLE-2 and so on, and returns their addresses.

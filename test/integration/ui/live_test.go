@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -25,7 +24,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/webui"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
-	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -46,7 +44,7 @@ func TestMain(m *testing.M) { scenario.Main(m, &suite, stage.Options{}) }
 type world struct {
 	*scenario.Scenario
 
-	longhorn      *longhornsim.Sim
+	longhorn      *scenario.Longhorn
 	controlPlanes []string
 
 	ui *webui.Client
@@ -110,9 +108,8 @@ func (w *world) create(snapshots string, controlPlanes int) {
 		return &metav1.LabelSelector{MatchLabels: map[string]string{"pool": name}}
 	}
 
-	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-	storage.Spec.ClusterName, storage.Spec.Preset, storage.Spec.MachineSelector = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1, pool("db")
-	storage.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
+	storage := scenario.LonghornStorage()
+	storage.Spec.MachineSelector = pool("db")
 
 	w.Create(
 		builder.These{storage, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": registryPassword}}},
@@ -137,20 +134,8 @@ func (w *world) create(snapshots string, controlPlanes int) {
 func (w *world) installLonghorn(t *testing.T) {
 	t.Helper()
 
-	config, err := stage.KubernetesConfig(w.Ctx, w.Client, w.Key(scenario.Cluster))
-	w.Expect(err).NotTo(HaveOccurred())
-
-	w.longhorn, err = longhornsim.Start(w.Ctx, longhornsim.Options{Config: config, Machines: w.World(), Pace: model.Pace{RebuildBytes: 1 << 30}})
-	w.Expect(err).NotTo(HaveOccurred())
+	w.longhorn = w.StartLonghorn(nil, slices.Concat(workers, w.controlPlanes)...)
 	t.Cleanup(func() { _ = w.longhorn.Stop() })
-
-	for _, name := range slices.Concat(workers, w.controlPlanes) {
-		w.Eventually(func() (*lh.Node, error) {
-			node := &lh.Node{}
-
-			return node, w.longhorn.Client().Get(w.Ctx, client.ObjectKey{Namespace: w.longhorn.Namespace(), Name: name}, node)
-		}).Should(HaveField("Status.DiskStatus", HaveLen(1)))
-	}
 
 	w.Expect(w.longhorn.Create(w.Ctx, longhornsim.NewVolume("pvc-orders").Size(256<<20, 64<<20).On(workers...).Claim(metav1.NamespaceDefault, "orders"))).To(Succeed())
 	w.Eventually(func() (*corev1.Pod, error) {
@@ -171,6 +156,7 @@ func (w *world) shows(t *testing.T, ui *webui.Client, path, id, pattern string) 
 	w.Eventually(w.panel).WithTimeout(*waitTimeout).WithArguments(ui, path, id).Should(MatchRegexp(pattern))
 }
 
+// stallRebuilds reports a failure to the running subtest, unlike Longhorn.StallRebuilds.
 func (w *world) stallRebuilds(stall bool) {
 	w.Expect(w.longhorn.SetFaults(w.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
 }
@@ -274,13 +260,10 @@ func (w *world) hideSecrets(*testing.T) {
 
 // secrets returns the registry password, and the keys and tokens of the secrets bundle and the kubeconfig, in base64 and as lines of PEM.
 func (w *world) secrets() []string {
-	list := &corev1.SecretList{}
-	w.Expect(w.Client.List(w.Ctx, list, client.InNamespace(w.Namespace))).To(Succeed())
-
 	field := regexp.MustCompile(`(?mi)^\s*(?:key|\w*token|\w*secret|client-key-data): (\S{16,})$`)
 	values := []string{registryPassword}
 
-	for _, secret := range list.Items {
+	for _, secret := range scenario.List(w, &corev1.SecretList{}).Items {
 		for _, data := range secret.Data {
 			for _, match := range field.FindAllStringSubmatch(string(data), -1) {
 				if strings.Contains(match[1], "/") && len(match[1]) < 44 {
