@@ -3,7 +3,6 @@
 package admission_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -104,11 +103,11 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 					create(t, config)
 
 					if rendered {
-						status := []byte(`{"status": {"dataSecretName": "running", "configContract": "v1.13"}}`)
-						g.Expect(admin.Status().Patch(t.Context(), config.DeepCopy(), client.RawPatch("application/merge-patch+json", status))).To(Succeed())
+						status := mergePatch("{status: {dataSecretName: running, configContract: v1.13}}")
+						g.Expect(admin.Status().Patch(t.Context(), config.DeepCopy(), status)).To(Succeed())
 					}
 
-					err := admin.Patch(t.Context(), config, client.RawPatch("application/merge-patch+json", jsonOf(t, test.patch)), client.DryRunAll)
+					err := admin.Patch(t.Context(), config, mergePatch(test.patch), client.DryRunAll)
 
 					want := ""
 					if running := rendered && owner.Kind == "Machine"; running || test.want == "not known to this release" {
@@ -122,6 +121,21 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 	}
 }
 
+// updater returns a function that reads the stored object as a T, changes it, and updates it.
+func updater[T any](t *testing.T, stored client.Object) func(change func(*T)) error {
+	return func(change func(*T)) error {
+		// Retry, because the manager updates the status concurrently.
+		return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+			typed := new(T)
+			current := any(typed).(client.Object)
+			NewWithT(t).Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), current)).To(Succeed())
+			change(typed)
+
+			return admin.Update(t.Context(), current)
+		})
+	}
+}
+
 // An object stored before a rule existed can still be labeled, have its status updated, be partly fixed, and be deleted.
 func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 	g := NewWithT(t)
@@ -131,23 +145,14 @@ func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 		{kind: SysctlConfig, sysctlConfig: {params: {a.b: "1"}}},
 		{kind: KubeNodeConfig, kubeNodeConfig: {labels: {"my label": x}}}]}`)
 	stored.SetFinalizers([]string{"example.com/keep"})
-	withoutWebhook(t, "talosconfigpatches", func() { create(t, stored) })
+	createWithoutWebhook(t, "talosconfigpatches", stored)
 
-	update := func(change func(*bootstrapv1.TalosConfigPatch)) error {
-		// Retry, because the manager updates the status concurrently.
-		return retry.RetryOnConflict(retry.DefaultRetry, func() error {
-			patch := &bootstrapv1.TalosConfigPatch{}
-			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), patch)).To(Succeed())
-			change(patch)
-
-			return admin.Update(t.Context(), patch)
-		})
-	}
+	update := updater[bootstrapv1.TalosConfigPatch](t, stored)
 
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Labels = map[string]string{"a": "b"} })).To(Succeed(), "metadata")
 
-	status := []byte(`{"status": {"observedGeneration": 1}}`)
-	g.Expect(admin.Status().Patch(t.Context(), stored.DeepCopy(), client.RawPatch("application/merge-patch+json", status))).To(Succeed(), "status")
+	status := mergePatch("{status: {observedGeneration: 1}}")
+	g.Expect(admin.Status().Patch(t.Context(), stored.DeepCopy(), status)).To(Succeed(), "status")
 
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Priority = new(int32(5)) })).To(Succeed(), "another field")
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Documents[1].SysctlConfig.Params["a.b"] = "2" })).To(Succeed(), "another document")
@@ -173,18 +178,9 @@ func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) 
 	g := NewWithT(t)
 
 	stored := object("TalosClusterConfig", "stored", `{clusterName: a, registries: [{host: ghcr.io, authSecretRef: {name: Old_Name}}]}`)
-	withoutWebhook(t, "talosclusterconfigs", func() { create(t, stored) })
+	createWithoutWebhook(t, "talosclusterconfigs", stored)
 
-	update := func(change func(*bootstrapv1.TalosClusterConfig)) error {
-		// Retry, because the manager updates the status concurrently.
-		return retry.RetryOnConflict(retry.DefaultRetry, func() error {
-			config := &bootstrapv1.TalosClusterConfig{}
-			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), config)).To(Succeed())
-			change(config)
-
-			return admin.Update(t.Context(), config)
-		})
-	}
+	update := updater[bootstrapv1.TalosClusterConfig](t, stored)
 
 	g.Expect(update(func(c *bootstrapv1.TalosClusterConfig) {
 		c.Spec.Registries = append([]bootstrapv1.Registry{{Host: "docker.io"}}, c.Spec.Registries...)
@@ -206,21 +202,9 @@ func TestTalosStorageVolumeChangeWarnsThatOnlyNewMachinesAreAffected(t *testing.
 
 	const want = "the change only affects new machines"
 
-	patch := client.RawPatch("application/merge-patch+json", []byte(`{"spec": {"nodeTags": ["a"]}}`))
-	g.Expect(admin.Patch(t.Context(), storage, patch)).To(Succeed())
-	g.Expect(warnings.all()).NotTo(ContainSubstring(want))
+	g.Expect(admin.Patch(t.Context(), storage, mergePatch("{spec: {nodeTags: [a]}}"))).To(Succeed())
+	g.Expect(warnings()).NotTo(ContainSubstring(want))
 
-	patch = client.RawPatch("application/merge-patch+json", []byte(`{"spec": {"volume": {"minSize": "10GiB"}}}`))
-	g.Expect(admin.Patch(t.Context(), storage, patch)).To(Succeed())
-	g.Expect(warnings.all()).To(ContainSubstring(want))
-}
-
-func jsonOf(t *testing.T, text string) []byte {
-	t.Helper()
-
-	// Convert the YAML to JSON by parsing it as the spec of a placeholder object.
-	data, err := json.Marshal(object("", "", text).Object["spec"])
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-	return data
+	g.Expect(admin.Patch(t.Context(), storage, mergePatch("{spec: {volume: {minSize: 10GiB}}}"))).To(Succeed())
+	g.Expect(warnings()).To(ContainSubstring(want))
 }

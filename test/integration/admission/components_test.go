@@ -93,14 +93,9 @@ func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 		referenced := slices.Clone(referencedKinds[p])
-		count := 0
+		crds := p.all("CustomResourceDefinition")
 
-		for _, component := range p.components {
-			if component.GetKind() != "CustomResourceDefinition" {
-				continue
-			}
-
-			count++
+		for _, component := range crds {
 			crd := convert[apiextensionsv1.CustomResourceDefinition](t, component)
 			kind := crd.Spec.Names.Kind
 
@@ -122,7 +117,7 @@ func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 		}
 
 		g.Expect(referenced).To(BeEmpty())
-		g.Expect(count).To(Equal(map[*provider]int{bootstrap: 5, control: 2}[p]))
+		g.Expect(crds).To(HaveLen(map[*provider]int{bootstrap: 5, control: 2}[p]))
 	})
 }
 
@@ -133,8 +128,8 @@ func TestAggregatedRoleGrantsClusterAPIAccessToTheReferencedKinds(t *testing.T) 
 
 		var aggregated []*rbacv1.ClusterRole
 
-		for _, component := range p.components {
-			if component.GetKind() == "ClusterRole" && component.GetLabels()["cluster.x-k8s.io/aggregate-to-manager"] == "true" {
+		for _, component := range p.all("ClusterRole") {
+			if component.GetLabels()["cluster.x-k8s.io/aggregate-to-manager"] == "true" {
 				aggregated = append(aggregated, convert[rbacv1.ClusterRole](t, component))
 			}
 		}
@@ -169,11 +164,7 @@ func TestAggregatedRoleGrantsClusterAPIAccessToTheReferencedKinds(t *testing.T) 
 func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	g := NewWithT(t)
 
-	for _, component := range bootstrap.components {
-		if component.GetKind() != "CustomResourceDefinition" {
-			continue
-		}
-
+	for _, component := range bootstrap.all("CustomResourceDefinition") {
 		crd := convert[apiextensionsv1.CustomResourceDefinition](t, component)
 		root := crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 

@@ -24,13 +24,15 @@ func controlPlane(more string) string {
 	return "{version: v1.36.1, " + machines("") + more + "}"
 }
 
+// operations returns the YAML of a TalosControlPlane spec, with the fields in more as its nodeOperations.
+func operations(more string) string { return controlPlane(", nodeOperations: {" + more + "}") }
+
 // Each case creates a control plane or its template. The API server must accept the cases that have no expected error.
 //
 // contract: invalid versions, names, labels and taints are rejected, in templates too.
 func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 	const template = "TalosControlPlaneTemplate"
 
-	operations := func(more string) string { return controlPlane(", nodeOperations: {" + more + "}") }
 	gate := func(object, expression string) string {
 		return operations("gates: [{name: g, object: " + object + ", expression: '" + expression + "', message: m}]")
 	}
@@ -111,7 +113,7 @@ func TestControlPlaneSettingsThatMayHaveNoEffectCauseWarnings(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			g := NewWithT(t)
 			g.Expect(admin.Create(t.Context(), object("TalosControlPlane", "suspicious", spec), client.DryRunAll)).To(Succeed())
-			g.Expect(warnings.all()).To(ContainSubstring(want))
+			g.Expect(warnings()).To(ContainSubstring(want))
 		})
 	}
 }
@@ -158,7 +160,7 @@ func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 			g.Expect(changeVersion(t, "v1.35.3", test.status, "", test.to)).To(Succeed())
-			g.Expect(warnings.all()).To(ContainSubstring("spec.version: machines already run or are upgrading to Kubernetes v1.35.3: this is a downgrade to " + test.to))
+			g.Expect(warnings()).To(ContainSubstring("spec.version: machines already run or are upgrading to Kubernetes v1.35.3: this is a downgrade to " + test.to))
 		})
 	}
 }
@@ -181,11 +183,10 @@ func changeVersion(t *testing.T, from, status, mark, to string) error {
 	create(t, changed)
 
 	if status != "" {
-		patch := append(append([]byte(`{"status":`), jsonOf(t, status)...), '}')
-		g.Expect(admin.Status().Patch(t.Context(), changed.DeepCopy(), client.RawPatch("application/merge-patch+json", patch))).To(Succeed())
+		g.Expect(admin.Status().Patch(t.Context(), changed.DeepCopy(), mergePatch("{status: "+status+"}"))).To(Succeed())
 	}
 
-	return admin.Patch(t.Context(), changed, client.RawPatch("application/merge-patch+json", []byte(`{"spec":{"version":"`+to+`"}}`)), client.DryRunAll)
+	return admin.Patch(t.Context(), changed, mergePatch("{spec: {version: "+to+"}}"), client.DryRunAll)
 }
 
 // Even if the control plane is invalid, its finalizers can be removed and its deletion timeouts shortened.
@@ -198,9 +199,7 @@ func TestControlPlaneBeingDeletedAcceptsUpdatesEvenIfInvalid(t *testing.T) {
 	create(t, stored)
 	g.Expect(admin.Delete(t.Context(), stored)).To(Succeed())
 
-	merge := func(patch string) error {
-		return admin.Patch(t.Context(), stored.DeepCopy(), client.RawPatch("application/merge-patch+json", []byte(patch)))
-	}
+	merge := func(patch string) error { return admin.Patch(t.Context(), stored.DeepCopy(), mergePatch(patch)) }
 
 	g.Expect(merge(`{"spec":{"version":"v1.99.0","machineTemplate":{"spec":{"deletion":{"nodeDrainTimeoutSeconds":60}}}}}`)).To(Succeed())
 	g.Expect(merge(`{"metadata":{"finalizers":null}}`)).To(Succeed())

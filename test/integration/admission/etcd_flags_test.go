@@ -26,7 +26,7 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 	t.Run("when the patch is created", func(t *testing.T) {
 		g := NewWithT(t)
 		g.Expect(admin.Create(t.Context(), object("TalosConfigPatch", "early-patch", "{layer: Role, role: ControlPlane, clusterName: early, "+flags+"}"), client.DryRunAll)).To(Succeed())
-		g.Expect(warnings.all()).To(And(MatchRegexp("early-patch.*%s", rename), MatchRegexp("early-patch.*%s", gate)))
+		g.Expect(warnings()).To(And(MatchRegexp("early-patch.*%s", rename), MatchRegexp("early-patch.*%s", gate)))
 
 		// These patches must cause no warning: one is for workers, which run no etcd, and the other pins its own etcd image.
 		for name, spec := range map[string]string{
@@ -34,7 +34,7 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 			"early-image":  "{layer: Role, role: ControlPlane, clusterName: early, documents: [{kind: Config, config: {cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.6.8', extraArgs: {experimental-memory-mlock: ['true']}}}}}]}",
 		} {
 			g.Expect(admin.Create(t.Context(), object("TalosConfigPatch", name, spec), client.DryRunAll)).To(Succeed())
-			g.Expect(warnings.all()).NotTo(ContainSubstring(name))
+			g.Expect(warnings()).NotTo(ContainSubstring(name))
 		}
 	})
 
@@ -75,8 +75,6 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 			g := NewWithT(t)
 			stage(t, name, test.patched)
 
-			spec := test.after
-
 			if test.before != "" {
 				before := object(test.kind, name, test.before)
 				before.SetAnnotations(map[string]string{clusterv1.PausedAnnotation: ""})
@@ -88,13 +86,12 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 			// itself.
 			ask := func() string {
 				if test.before == "" {
-					g.Expect(admin.Create(t.Context(), object(test.kind, name, spec), client.DryRunAll)).To(Succeed())
+					g.Expect(admin.Create(t.Context(), object(test.kind, name, test.after), client.DryRunAll)).To(Succeed())
 				} else {
-					patch := append(append([]byte(`{"spec":`), jsonOf(t, spec)...), '}')
-					g.Expect(admin.Patch(t.Context(), object(test.kind, name, "{}"), client.RawPatch("application/merge-patch+json", patch), client.DryRunAll)).To(Succeed())
+					g.Expect(admin.Patch(t.Context(), object(test.kind, name, "{}"), mergePatch("{spec: "+test.after+"}"), client.DryRunAll)).To(Succeed())
 				}
 
-				return warnings.all()
+				return warnings()
 			}
 
 			if test.warned {
@@ -113,6 +110,6 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 		create(t, object("TalosConfigPatch", "referred", "{layer: Pool, "+flags+"}"))
 		g.Expect(admin.Create(t.Context(), object("TalosControlPlane", "referring",
 			controlPlane(", talosConfigSpec: {configContract: v1.14, patchRefs: [{name: referred}]}")), client.DryRunAll)).To(Succeed())
-		g.Expect(warnings.all()).To(MatchRegexp("spec.talosConfigSpec.configContract: .* because of .*" + warningFor("referred")))
+		g.Expect(warnings()).To(MatchRegexp("spec.talosConfigSpec.configContract: .* because of .*" + warningFor("referred")))
 	})
 }

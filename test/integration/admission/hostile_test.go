@@ -119,9 +119,7 @@ func TestWebhookSurvivesConcurrentHostilePatches(t *testing.T) {
 	}
 
 	for range sent {
-		if err := <-answers; err != nil {
-			answered(g, err)
-		}
+		answered(g, <-answers)
 	}
 
 	g.Eventually(func() error {

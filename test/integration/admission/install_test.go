@@ -95,12 +95,10 @@ func TestEveryKindHasAValidatingAndNoMutatingWebhook(t *testing.T) {
 
 		var kinds, checked []string
 
-		for _, component := range p.components {
-			if component.GetKind() == "CustomResourceDefinition" {
-				kinds = append(kinds, strings.TrimSuffix(component.GetName(), "."+p.group))
-			}
+		g.Expect(p.all("MutatingWebhookConfiguration")).To(BeEmpty())
 
-			g.Expect(component.GetKind()).NotTo(Equal("MutatingWebhookConfiguration"))
+		for _, crd := range p.all("CustomResourceDefinition") {
+			kinds = append(kinds, strings.TrimSuffix(crd.GetName(), "."+p.group))
 		}
 
 		for _, webhook := range convert[admissionregistrationv1.ValidatingWebhookConfiguration](t, p.one(t, "ValidatingWebhookConfiguration")).Webhooks {
@@ -115,9 +113,7 @@ func TestEveryKindHasAValidatingAndNoMutatingWebhook(t *testing.T) {
 			checked = append(checked, webhook.Rules[0].Resources...)
 		}
 
-		slices.Sort(kinds)
-		slices.Sort(checked)
-		g.Expect(checked).To(Equal(kinds))
+		g.Expect(checked).To(ConsistOf(kinds))
 	})
 }
 
@@ -125,17 +121,15 @@ func TestManagerHasTheRBACPermissionsItNeeds(t *testing.T) {
 	NewWithT(t).Expect(string(logs.Contents())).NotTo(ContainSubstring("is forbidden: User "))
 }
 
+// all returns the provider's components of a kind.
+func (p *provider) all(kind string) []*unstructured.Unstructured {
+	return slices.DeleteFunc(slices.Clone(p.components), func(component *unstructured.Unstructured) bool { return component.GetKind() != kind })
+}
+
 func (p *provider) one(t *testing.T, kind string) *unstructured.Unstructured {
 	t.Helper()
 
-	var found []*unstructured.Unstructured
-
-	for _, component := range p.components {
-		if component.GetKind() == kind {
-			found = append(found, component)
-		}
-	}
-
+	found := p.all(kind)
 	NewWithT(t).Expect(found).To(HaveLen(1), kind)
 
 	return found[0]
@@ -150,8 +144,8 @@ func convert[T any](t *testing.T, object *unstructured.Unstructured) *T {
 	return into
 }
 
-// withoutWebhook runs a function with the webhook for a bootstrap resource disabled, to create objects that predate it.
-func withoutWebhook(t *testing.T, resource string, do func()) {
+// createWithoutWebhook creates an invalid object of a bootstrap resource while its webhook is disabled, as if the object predated it.
+func createWithoutWebhook(t *testing.T, resource string, invalid *unstructured.Unstructured) {
 	t.Helper()
 
 	g := NewWithT(t)
@@ -170,29 +164,19 @@ func withoutWebhook(t *testing.T, resource string, do func()) {
 		g.Expect(admin.Update(t.Context(), configuration)).To(Succeed())
 	}
 
+	probe := invalid.DeepCopy()
+	probe.SetName("probe")
+
+	submit := func() error { return admin.Create(t.Context(), probe.DeepCopy(), client.DryRunAll) }
+
 	set(admissionregistrationv1.Update)
 	defer set(admissionregistrationv1.Create)
 
 	// Wait for the change to take effect, because the API server learns of webhook configuration changes through a watch.
-	g.Eventually(func() error {
-		return admin.Create(t.Context(), wrongOf(resource), client.DryRunAll)
-	}, time.Minute, 50*time.Millisecond).Should(Succeed())
+	g.Eventually(submit, time.Minute, 50*time.Millisecond).Should(Succeed())
 
-	do()
+	create(t, invalid)
 
 	set(admissionregistrationv1.Create)
-	g.Eventually(func() error {
-		return admin.Create(t.Context(), wrongOf(resource), client.DryRunAll)
-	}, time.Minute, 50*time.Millisecond).ShouldNot(Succeed())
-}
-
-func wrongOf(resource string) *unstructured.Unstructured {
-	switch resource {
-	case "talosconfigpatches":
-		return object("TalosConfigPatch", "probe", "{layer: Cluster, clusterName: A, deletions: [{kind: SysctlsConfig}]}")
-	case "talosclusterconfigs":
-		return object("TalosClusterConfig", "probe", "{clusterName: A}")
-	default:
-		panic("no wrong object of " + resource)
-	}
+	g.Eventually(submit, time.Minute, 50*time.Millisecond).ShouldNot(Succeed())
 }

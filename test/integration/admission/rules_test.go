@@ -111,10 +111,10 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			g.Expect(warnings.all()).NotTo(ContainSubstring(test.want))
+			g.Expect(warnings()).NotTo(ContainSubstring(test.want))
 			g.Expect(admin.Create(t.Context(), object(test.kind, "warned", test.spec), client.DryRunAll)).To(Succeed())
-			g.Expect(warnings.all()).To(ContainSubstring(test.want))
-			g.Expect(warnings.all()).NotTo(ContainSubstring("hunter2"))
+			g.Expect(warnings()).To(ContainSubstring(test.want))
+			g.Expect(warnings()).NotTo(ContainSubstring("hunter2"))
 		})
 	}
 }

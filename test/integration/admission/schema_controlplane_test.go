@@ -12,7 +12,6 @@ import (
 	. "github.com/onsi/gomega"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -30,7 +29,6 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 	rolling := func(replicas, surge string) string {
 		return controlPlane(", replicas: " + replicas + ", rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: " + surge + "}}}")
 	}
-	operations := func(more string) string { return controlPlane(", nodeOperations: {" + more + "}") }
 	snapshot := func(more string) string { return operations("etcdSnapshot: {mode: BeforeUpgrade, " + more + "}") }
 
 	cases := map[string]struct {
@@ -117,9 +115,7 @@ func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 		spec := "{template: {spec: {" + field + "}}}"
 
 		err := admin.Create(t.Context(), object("TalosControlPlaneTemplate", "topology", spec), client.FieldValidation("Strict"), client.DryRunAll)
-		if err == nil || !strings.Contains(err.Error(), "unknown field") {
-			t.Errorf("%s: got %v, want an error about an unknown field", field, err)
-		}
+		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("unknown field")), field)
 	}
 }
 
@@ -144,21 +140,17 @@ func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 		expectVerdict(NewWithT(t), err, want)
 	}
 
-	status := client.RawPatch(types.MergePatchType, []byte(`{"status": {"replicas": 0, "selector": "a=b"}}`))
+	status := mergePatch("{status: {replicas: 0, selector: a=b}}")
 	NewWithT(t).Expect(admin.Status().Patch(t.Context(), scaled, status)).To(Succeed())
 
 	scale := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "autoscaling/v1", "kind": "Scale"}}
 	NewWithT(t).Expect(admin.SubResource("scale").Get(t.Context(), scaled.DeepCopy(), scale)).To(Succeed())
 
-	replicas, _, _ := unstructured.NestedInt64(scale.Object, "spec", "replicas")
-	if selector, _, _ := unstructured.NestedString(scale.Object, "status", "selector"); replicas != 3 || selector != "a=b" {
-		t.Errorf("the scale subresource says %v", scale.Object)
-	}
+	NewWithT(t).Expect(scale.Object["spec"]).To(HaveKeyWithValue("replicas", int64(3)))
+	NewWithT(t).Expect(scale.Object["status"]).To(HaveKeyWithValue("selector", "a=b"))
 
 	// A status counter must be present even when it is zero, because Cluster API reads zero values too.
-	if got, found, err := unstructured.NestedInt64(scaled.Object, "status", "replicas"); err != nil || !found || got != 0 {
-		t.Errorf("status.replicas is %d, found %t, %v; want 0", got, found, err)
-	}
+	NewWithT(t).Expect(scaled.Object["status"]).To(HaveKeyWithValue("replicas", int64(0)))
 }
 
 // Users and their scripts expect kubectl get to print the same columns as for Cluster API's own control planes.
@@ -177,9 +169,7 @@ func TestPrinterColumnsMatchClusterAPI(t *testing.T) {
 
 	want := "Cluster string, Available string, Desired integer, Current integer, Ready integer, Available integer, Up-to-date integer, Version string, Plan string, " +
 		"Talos string, Progress string, Age date"
-	if text := strings.Join(got, ", "); text != want {
-		t.Errorf("columns %s; want %s", text, want)
-	}
+	NewWithT(t).Expect(strings.Join(got, ", ")).To(Equal(want))
 }
 
 // contract: the specs of the control plane CRDs have no defaults.

@@ -9,6 +9,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -35,17 +36,13 @@ func TestKubectlExplainDescribesTheFields(t *testing.T) {
 			t.Parallel()
 
 			out, err := exec.CommandContext(t.Context(), kubectl, "--kubeconfig", cluster.KubeconfigPath(), "explain", "talosconfigpatches.spec.documents."+path).CombinedOutput()
-			if err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
+			check.NoError(t, err, out)
 
 			// Normalize whitespace, because kubectl wraps lines.
 			output := strings.Join(strings.Fields(string(out)), " ")
 
 			for _, text := range want {
-				if !strings.Contains(output, text) {
-					t.Errorf("want %q in\n%s", text, out)
-				}
+				check.Contains(t, output, text)
 			}
 		})
 	}

@@ -13,9 +13,9 @@ import (
 
 	. "github.com/onsi/gomega"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/management"
 )
 
 // Size limits. A CRD is stored and served whole, and client-side apply duplicates it in an annotation.
@@ -118,9 +118,7 @@ func TestUnknownFieldsAreErrors(t *testing.T) {
 	spec := "{layer: Cluster, clusterName: a, documents: [{kind: SysctlConfig, sysctlConfig: {sysctls: {a: b}}}]}"
 
 	err := admin.Create(t.Context(), object("TalosConfigPatch", "unknown-field", spec), client.FieldValidation("Strict"), client.DryRunAll)
-	if err == nil || !strings.Contains(err.Error(), `unknown field "spec.documents[0].sysctlConfig.sysctls"`) {
-		t.Errorf("got %v, want an error that names the field", err)
-	}
+	NewWithT(t).Expect(err).To(MatchError(ContainSubstring(`unknown field "spec.documents[0].sysctlConfig.sysctls"`)))
 }
 
 func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
@@ -135,12 +133,10 @@ func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
 		data, err := os.ReadFile(file)
 		NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-		for document := range strings.SplitSeq(string(data), "\n---\n") {
-			example := &unstructured.Unstructured{}
-			if err = yaml.Unmarshal([]byte(document), &example.Object); err != nil {
-				t.Fatalf("%s: %v", file, err)
-			}
+		examples, err := management.DecodeYAML(data)
+		NewWithT(t).Expect(err).NotTo(HaveOccurred(), file)
 
+		for _, example := range examples {
 			if !strings.HasPrefix(example.GetAPIVersion(), "bootstrap.ichor.maesh.dev/") {
 				continue
 			}
@@ -153,9 +149,7 @@ func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
 		}
 	}
 
-	if accepted == 0 {
-		t.Error("no example found")
-	}
+	NewWithT(t).Expect(accepted).NotTo(BeZero(), "no example found")
 }
 
 // The test also logs the size of each served CRD.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,7 +15,10 @@ import (
 	"github.com/onsi/gomega/gbytes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -46,7 +48,7 @@ var (
 	bootstrap = &provider{Provider: installation.Bootstrap, label: "bootstrap-ichor", group: bootstrapv1.GroupVersion.Group}
 	control   = &provider{Provider: installation.ControlPlane, label: "control-plane-ichor", group: controlplanev1.GroupVersion.Group}
 	providers = []*provider{bootstrap, control}
-	warnings  = &warningLog{}
+	warned    = gbytes.NewBuffer()
 	logs      = gbytes.NewBuffer()
 )
 
@@ -103,7 +105,7 @@ func run(m *testing.M) (code int, err error) {
 	}
 
 	config := cluster.Config()
-	config.WarningHandlerWithContext = warnings
+	config.WarningHandler = rest.NewWarningWriter(warned, rest.WarningWriterOptions{})
 
 	if admin, err = client.New(config, client.Options{Scheme: stage.NewScheme()}); err != nil {
 		return 1, err
@@ -164,27 +166,16 @@ func create(t *testing.T, made client.Object) {
 	})
 }
 
-// warningLog records the API server's warnings.
-type warningLog struct {
-	mu   sync.Mutex
-	seen []string
+// mergePatch returns a JSON merge patch from YAML.
+func mergePatch(text string) client.Patch {
+	data, err := yaml.YAMLToJSON([]byte(text))
+	utilruntime.Must(err)
+
+	return client.RawPatch(types.MergePatchType, data)
 }
 
-func (w *warningLog) HandleWarningHeaderWithContext(_ context.Context, code int, _, text string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if code == 299 {
-		w.seen = append(w.seen, text)
-	}
-}
-
-func (w *warningLog) all() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	return strings.Join(w.seen, "\n")
-}
+// warnings returns the API server's warnings so far, one in each line.
+func warnings() string { return string(warned.Contents()) }
 
 // expectVerdict checks that an object was accepted if want is empty, and otherwise that it is invalid with want in the message.
 func expectVerdict(g *WithT, err error, want string) {

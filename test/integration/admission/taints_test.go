@@ -21,9 +21,7 @@ func TestUnsupportedWorkerTaintIsRejectedUnlessAlreadyStored(t *testing.T) {
 		return "{layer: Role, role: Worker, clusterName: tainted, documents: [{kind: Config, config: {machine: {nodeTaints: {gpu: '" + value + ":NoSchedule'}}}}]" + more + "}"
 	}
 	update := func(spec string) error {
-		patch := client.RawPatch("application/merge-patch+json", jsonOf(t, "{spec: "+spec+"}"))
-
-		return admin.Patch(t.Context(), object("TalosConfigPatch", "tainted", "{}"), patch, client.DryRunAll)
+		return admin.Patch(t.Context(), object("TalosConfigPatch", "tainted", "{}"), mergePatch("{spec: "+spec+"}"), client.DryRunAll)
 	}
 
 	create(t, object("TalosConfigPatch", "tainted", spec("a", "")))
