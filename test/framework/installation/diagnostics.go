@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -91,4 +93,28 @@ func (d *Diagnostics) Get(ctx context.Context, manager *harness.Provider, path s
 	}
 
 	return io.ReadAll(response.Body)
+}
+
+// Reconciles returns how many reconciles of each controller have ended, from a manager's metrics.
+func Reconciles(metrics string) (map[string]int, error) {
+	ended := map[string]int{}
+
+	for line := range strings.Lines(metrics) {
+		series, text, _ := strings.Cut(line, "} ")
+
+		labels, ok := strings.CutPrefix(series, `controller_runtime_reconcile_total{controller="`)
+		if !ok {
+			continue
+		}
+
+		value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+		if err != nil {
+			return nil, fmt.Errorf("metrics: %w", err)
+		}
+
+		controller, _, _ := strings.Cut(labels, `"`)
+		ended[controller] += int(value)
+	}
+
+	return ended, nil
 }

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/discovery"
 
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -182,26 +183,7 @@ func (w *World) Reconciles(ctx context.Context, manager *harness.Provider) (map[
 		return nil, err
 	}
 
-	ended := map[string]int{}
-
-	for line := range strings.Lines(string(metrics)) {
-		series, text, _ := strings.Cut(line, "} ")
-
-		labels, ok := strings.CutPrefix(series, `controller_runtime_reconcile_total{controller="`)
-		if !ok {
-			continue
-		}
-
-		value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-		if err != nil {
-			return nil, fmt.Errorf("metrics: %w", err)
-		}
-
-		controller, _, _ := strings.Cut(labels, `"`)
-		ended[controller] += int(value)
-	}
-
-	return ended, nil
+	return installation.Reconciles(string(metrics))
 }
 
 // Pause sleeps for d. If ctx ends first, it returns the context's error.

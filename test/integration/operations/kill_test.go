@@ -8,7 +8,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -26,12 +25,10 @@ func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing
 			first := start(t, "first-"+last, managerUser, "--leader-elect=false", "--insecure-diagnostics")
 			w.machine("w-1")
 
-			key := client.ObjectKey{Namespace: w.namespace, Name: last}
-			w.Eventually(func() error { return admin.Get(t.Context(), key, &corev1.Secret{}) }).WithPolling(time.Millisecond).Should(Succeed())
+			w.Eventually(func() error { return admin.Get(t.Context(), w.key(last), &corev1.Secret{}) }).WithPolling(time.Millisecond).Should(Succeed())
 			w.Expect(first.Kill()).To(Succeed())
 
-			before := &corev1.Secret{}
-			w.get(before, secrets.BundleName("c"))
+			before := get(w, secrets.BundleName("c"), &corev1.Secret{})
 
 			bundle, _, err := secrets.FromSecret(before, nil)
 			w.Expect(err).NotTo(HaveOccurred())
@@ -40,13 +37,10 @@ func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing
 			w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring(bundle.TrustdInfo.Token))
 
 			for _, name := range secrets.AuthorityNames("c") {
-				secret := &corev1.Secret{}
-				w.get(secret, name)
-				w.Expect(secrets.CheckSupplied(bundle, "c", secret)).To(Succeed(), name)
+				w.Expect(secrets.CheckSupplied(bundle, "c", get(w, name, &corev1.Secret{}))).To(Succeed(), name)
 			}
 
-			after := &corev1.Secret{}
-			w.get(after, secrets.BundleName("c"))
+			after := get(w, secrets.BundleName("c"), &corev1.Secret{})
 			w.Expect(after.UID).To(Equal(before.UID))
 			w.Expect(after.Data).To(Equal(before.Data))
 			w.Expect(second.Kill()).To(Succeed())

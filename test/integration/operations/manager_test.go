@@ -4,7 +4,6 @@ package operations_test
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -169,8 +168,7 @@ func repeatEvent(w *tenant) {
 
 	// Retry until the admission policy that blocks status writes has taken effect.
 	w.Eventually(func() error {
-		config := &bootstrapv1.TalosConfig{}
-		w.get(config, "w-1")
+		config := get(w, "w-1", &bootstrapv1.TalosConfig{})
 
 		return admin.Status().Update(w.t.Context(), config, client.DryRunAll)
 	}).Should(MatchError(ContainSubstring("this status is frozen")))
@@ -271,28 +269,7 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 }
 
 // reconciles returns the number of completed reconciles per controller.
-func (m *manager) reconciles() map[string]int {
-	m.t.Helper()
-
-	found := map[string]int{}
-
-	for line := range strings.Lines(m.metrics()) {
-		labels, ok := strings.CutPrefix(line, `controller_runtime_reconcile_total{controller="`)
-		if !ok {
-			continue
-		}
-
-		controller, rest, _ := strings.Cut(labels, `"`)
-		_, value, _ := strings.Cut(rest, "} ")
-
-		count, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-		NewWithT(m.t).Expect(err).NotTo(HaveOccurred(), line)
-
-		found[controller] += int(count)
-	}
-
-	return found
-}
+func (m *manager) reconciles() (map[string]int, error) { return installation.Reconciles(m.metrics()) }
 
 // waitForReports waits until the TalosConfigPatches' status is stable for longer than the batching delay.
 func waitForReports(t *testing.T, w *tenant) {

@@ -3,12 +3,12 @@
 package operations_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,8 +44,7 @@ func newTenant(t *testing.T, namespace string) *tenant {
 		}}
 	}))
 
-	owner := &clusterv1.Cluster{}
-	w.get(owner, "c")
+	owner := get(w, "c", &clusterv1.Cluster{})
 
 	// Use a patch, because a manager may write to the Cluster at the same time.
 	before := owner.DeepCopy()
@@ -72,9 +71,16 @@ func (w *tenant) create(builders ...builder.Builder) {
 	}
 }
 
-func (w *tenant) get(object client.Object, name string) {
+// get reads an object that must exist in the tenant's namespace.
+func get[T client.Object](w *tenant, name string, object T) T {
 	w.t.Helper()
-	w.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object)).To(Succeed())
+	w.Expect(admin.Get(w.t.Context(), w.key(name), object)).To(Succeed())
+
+	return object
+}
+
+func (w *tenant) key(name string) client.ObjectKey {
+	return client.ObjectKey{Namespace: w.namespace, Name: name}
 }
 
 // secret creates a Secret, or replaces its values.
@@ -151,10 +157,7 @@ func (w *tenant) ready(name string) *corev1.Secret {
 	config := &bootstrapv1.TalosConfig{}
 	w.awaitCondition(config, name, "Ready", "Ready")
 
-	secret := &corev1.Secret{}
-	w.get(secret, config.Status.DataSecretName)
-
-	return secret
+	return get(w, config.Status.DataSecretName, &corev1.Secret{})
 }
 
 // awaitCondition waits until the condition of an object has the reason and a message with all the strings.
@@ -173,7 +176,7 @@ func (w *tenant) awaitCondition(object client.Object, name, conditionType, reaso
 	}
 
 	w.Eventually(func() (client.Object, error) {
-		return object, admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object)
+		return object, admin.Get(w.t.Context(), w.key(name), object)
 	}).Should(HaveField("Status.Conditions", ContainElement(fields)))
 }
 
@@ -187,11 +190,6 @@ func (w *tenant) faulty(name, reason, words string) {
 func (w *tenant) untouched(name string) {
 	w.t.Helper()
 
-	config := &bootstrapv1.TalosConfig{}
-	w.get(config, name)
-	w.Expect(config.Status).To(Equal(bootstrapv1.TalosConfigStatus{}), name)
-
-	err := admin.Get(context.WithoutCancel(w.t.Context()), client.ObjectKey{Namespace: w.namespace, Name: name}, &corev1.Secret{})
-	w.Expect(client.IgnoreNotFound(err)).To(Succeed())
-	w.Expect(err).To(HaveOccurred(), name)
+	w.Expect(get(w, name, &bootstrapv1.TalosConfig{}).Status).To(Equal(bootstrapv1.TalosConfigStatus{}), name)
+	w.Expect(admin.Get(w.t.Context(), w.key(name), &corev1.Secret{})).To(Satisfy(apierrors.IsNotFound), name)
 }

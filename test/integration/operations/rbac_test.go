@@ -78,8 +78,7 @@ func (w *tenant) steady(objects ...client.Object) {
 
 	versions := func() (all []string) {
 		for _, object := range objects {
-			w.get(object, object.GetName())
-			all = append(all, object.GetResourceVersion())
+			all = append(all, get(w, object.GetName(), object).GetResourceVersion())
 		}
 
 		return all
@@ -100,11 +99,8 @@ func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w.pool("pool")
 	w.ready("pool")
 
-	bundle := &corev1.Secret{}
-	w.get(bundle, secrets.BundleName("c"))
-
-	machine := &bootstrapv1.TalosConfig{}
-	w.get(machine, "w-1")
+	bundle := get(w, secrets.BundleName("c"), &corev1.Secret{})
+	machine := get(w, "w-1", &bootstrapv1.TalosConfig{})
 
 	w.withoutReads()
 	w.withoutCreates()
@@ -112,15 +108,13 @@ func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w.withoutStatus()
 	w.withoutTheRest()
 
-	after := &corev1.Secret{}
-	w.get(after, "w-1")
-	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion), "a machine keeps what it was given")
-	w.get(after, secrets.BundleName("c"))
+	w.Expect(get(w, "w-1", &corev1.Secret{}).ResourceVersion).To(Equal(before.ResourceVersion), "a machine keeps what it was given")
+
+	after := get(w, secrets.BundleName("c"), &corev1.Secret{})
 	w.Expect(after.UID).To(Equal(bundle.UID))
 	w.Expect(after.Data).To(Equal(bundle.Data))
 
-	now := &bootstrapv1.TalosConfig{}
-	w.get(now, "w-1")
+	now := get(w, "w-1", &bootstrapv1.TalosConfig{})
 	w.Expect(now.ResourceVersion).To(Equal(machine.ResourceVersion), "%v", now.Status.Conditions)
 	w.Expect(m.Stop()).To(Succeed())
 }
@@ -137,7 +131,7 @@ func (w *tenant) startWithoutLists() *manager {
 
 	w.Eventually(m.Log).Should(And(ContainSubstring("Failed to watch"), ContainSubstring("cannot list resource")))
 	w.Consistently(func() error {
-		return admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "w-1"}, &corev1.Secret{})
+		return admin.Get(w.t.Context(), w.key("w-1"), &corev1.Secret{})
 	}, "3s", "200ms").Should(MatchError(ContainSubstring("not found")))
 
 	give()
@@ -195,8 +189,7 @@ func (w *tenant) withoutStatus() {
 	w.machine("w-4")
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)))
 
-	config := &bootstrapv1.TalosConfig{}
-	w.get(config, "w-4")
+	config := get(w, "w-4", &bootstrapv1.TalosConfig{})
 	w.Expect(config.Status.Conditions).To(BeEmpty())
 	give()
 	w.awaitCondition(config, "w-4", "Ready", "Ready")
