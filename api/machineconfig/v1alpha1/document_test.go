@@ -7,7 +7,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/gomega"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
@@ -17,23 +17,9 @@ func decode(t *testing.T, source string) *machineconfigv1alpha1.Document {
 	t.Helper()
 
 	doc := &machineconfigv1alpha1.Document{}
-	if err := json.Unmarshal([]byte(source), doc); err != nil {
-		t.Fatalf("test document: %v", err)
-	}
+	NewWithT(t).Expect(json.Unmarshal([]byte(source), doc)).To(Succeed())
 
 	return doc
-}
-
-func asTree(t *testing.T, source string) any {
-	t.Helper()
-
-	var tree any
-
-	if err := json.Unmarshal([]byte(source), &tree); err != nil {
-		t.Fatal(err)
-	}
-
-	return tree
 }
 
 func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
@@ -84,25 +70,10 @@ func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			doc := decode(t, tc.document)
+			g, doc := NewWithT(t), decode(t, tc.document)
 
-			written, err := json.Marshal(doc)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			if diff := cmp.Diff(asTree(t, tc.document), asTree(t, string(written))); diff != "" {
-				t.Errorf("what the API server gets (-want +got):\n%s", diff)
-			}
-
-			got, err := doc.TalosJSON(nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			if diff := cmp.Diff(tc.want, string(got)); diff != "" {
-				t.Errorf("TalosJSON (-want +got):\n%s", diff)
-			}
+			g.Expect(json.Marshal(doc)).To(MatchJSON(tc.document), "what the API server gets")
+			g.Expect(doc.TalosJSON(nil)).To(BeEquivalentTo(tc.want))
 		})
 	}
 }
@@ -133,18 +104,13 @@ func TestTalosJSONEncodingReportsErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := decode(t, tc.document).TalosJSON(nil)
-			if err == nil {
-				t.Fatal("got no error")
-			}
-
-			if diff := cmp.Diff(tc.want, err.Error()); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
+			NewWithT(t).Expect(err).To(MatchError(tc.want))
 		})
 	}
 }
 
 func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
+	g := NewWithT(t)
 	doc := decode(t, `{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"data"}}`)
 
 	kind, body, ok := doc.Body()
@@ -152,9 +118,7 @@ func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
 		t.Errorf("Body() = %q, %v, %v; want the kind, the member and true", kind, body, ok)
 	}
 
-	if got := doc.Name(); got != "data" {
-		t.Errorf("Name() = %q, want data", got)
-	}
+	g.Expect(doc.Name()).To(Equal("data"))
 
 	doc.Kind = machineconfigv1alpha1.KindOOMConfig
 
@@ -162,39 +126,21 @@ func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
 		t.Errorf("Body() of the wrong kind = %q, %v, %v; want OOMConfig, nil, false", kind, body, ok)
 	}
 
-	if got := doc.Name(); got != "" {
-		t.Errorf("Name() of the wrong kind = %q, want none", got)
-	}
+	g.Expect(doc.Name()).To(BeEmpty(), "the wrong kind has no name")
 }
 
 func TestForbiddenFieldIsEmptiedOnDecodeAndBlocksConversionToTalosConfig(t *testing.T) {
+	g := NewWithT(t)
 	doc := decode(t, `{"kind":"Config","config":{"machine":{"token":"hunter2","ca":{"key":"hunter2"},"acceptedCAs":[{"crt":"hunter2"}]}}}`)
-
-	got, err := json.Marshal(doc)
-	if err != nil {
-		t.Fatal(err)
-	}
 
 	// Re-encoding keeps the forbidden fields with empty values, so that the API server rejects them instead of the client dropping them
 	// silently.
 	want := `{"kind":"Config","config":{"machine":{"token":"","ca":{},"acceptedCAs":[{}]}}}`
-	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Errorf("JSON (-want +got):\n%s", diff)
-	}
+	g.Expect(json.Marshal(doc)).To(BeEquivalentTo(want))
 
-	_, err = doc.TalosJSON(nil)
+	_, err := doc.TalosJSON(nil)
 
 	refused, ok := errors.AsType[*machineconfigv1alpha1.RefusedError](err)
-	if !ok {
-		t.Fatalf("got %v, want a RefusedError", err)
-	}
-
-	var paths []string
-	for _, f := range refused.Fields {
-		paths = append(paths, f.Path)
-	}
-
-	if diff := cmp.Diff([]string{"machine.token", "machine.ca", "machine.acceptedCAs"}, paths); diff != "" {
-		t.Errorf("refused (-want +got):\n%s", diff)
-	}
+	g.Expect(ok).To(BeTrue(), "got %v, want a RefusedError", err)
+	g.Expect(refused.Fields).To(HaveExactElements(HaveField("Path", "machine.token"), HaveField("Path", "machine.ca"), HaveField("Path", "machine.acceptedCAs")))
 }

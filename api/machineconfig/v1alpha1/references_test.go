@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/gomega"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
@@ -24,30 +24,24 @@ func inSecret(name string, data map[string]string) machineconfigv1alpha1.Values 
 	}
 }
 
-func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
-	doc := decode(t, wireguard)
+// errorWithoutValue matches an error that has exactly the given text and shows no value of a Secret.
+func errorWithoutValue(want string) OmegaMatcher {
+	return And(MatchError(want), Not(MatchError(ContainSubstring("hunter"))))
+}
 
-	got, err := doc.TalosJSON(inSecret("wg", map[string]string{"private": "hunter2\n", "psk": "hunter3\r\n"}))
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
+	g, doc := NewWithT(t), decode(t, wireguard)
+	values := inSecret("wg", map[string]string{"private": "hunter2\n", "psk": "hunter3\r\n"})
 
 	want := `{"apiVersion":"v1alpha1","kind":"WireguardConfig","name":"wg0","peers":[{"publicKey":"a"},{"presharedKey":"hunter3"}],"privateKey":"hunter2"}`
-	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Errorf("TalosJSON (-want +got):\n%s", diff)
-	}
+	g.Expect(doc.TalosJSON(values)).To(BeEquivalentTo(want))
 
 	references := []machineconfigv1alpha1.Reference{
 		{Path: "privateKeySecretRef", Field: "/privateKey", Source: machineconfigv1alpha1.Source{Kind: "Secret", Name: "wg", Key: "private"}, Credential: true},
 		{Path: "peers[1].presharedKeySecretRef", Field: "/peers/1/presharedKey", Source: machineconfigv1alpha1.Source{Kind: "Secret", Name: "wg", Key: "psk"}, Credential: true},
 	}
-	if diff := cmp.Diff(references, doc.References()); diff != "" {
-		t.Errorf("References (-want +got):\n%s", diff)
-	}
-
-	if diff := cmp.Diff([]string{"/privateKey", "/peers/1/presharedKey"}, doc.ResolvedSecrets()); diff != "" {
-		t.Errorf("ResolvedSecrets (-want +got):\n%s", diff)
-	}
+	g.Expect(doc.References()).To(Equal(references))
+	g.Expect(doc.ResolvedSecrets()).To(Equal([]string{"/privateKey", "/peers/1/presharedKey"}))
 }
 
 func TestUnresolvableReferencesAreErrors(t *testing.T) {
@@ -76,17 +70,7 @@ func TestUnresolvableReferencesAreErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := decode(t, tc.document).TalosJSON(inSecret("wg", tc.data))
-			if err == nil {
-				t.Fatal("got no error")
-			}
-
-			if diff := cmp.Diff(tc.want, err.Error()); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
-
-			if strings.Contains(err.Error(), "hunter") {
-				t.Error("the error shows a value")
-			}
+			NewWithT(t).Expect(err).To(errorWithoutValue(tc.want))
 
 			if _, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); !ok {
 				t.Errorf("got a %T, want a ReferenceError", err)
@@ -116,6 +100,13 @@ spec:
 const smallPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b"},"spec":{"containers":[{"image":"b","name":"b"}]}}`
 
 func TestReferencedContentIsResolved(t *testing.T) {
+	values := func(source machineconfigv1alpha1.Source) (string, bool) {
+		byKey := map[string]string{"text": "text of " + source.Name + "\n", "pem": "a\nb\n", "pod": pod, "small": smallPod}
+		value, ok := byKey[source.Key]
+
+		return value, ok
+	}
+
 	for name, tc := range map[string]struct {
 		document, want string
 		secrets        []string
@@ -163,35 +154,10 @@ func TestReferencedContentIsResolved(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			values := func(source machineconfigv1alpha1.Source) (string, bool) {
-				switch source.Key {
-				case "text":
-					return "text of " + source.Name + "\n", true
-				case "pem":
-					return "a\nb\n", true
-				case "pod":
-					return pod, true
-				case "small":
-					return smallPod, true
-				default:
-					return "", false
-				}
-			}
+			g, doc := NewWithT(t), decode(t, tc.document)
 
-			doc := decode(t, tc.document)
-
-			got, err := doc.TalosJSON(values)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			if diff := cmp.Diff(tc.want, string(got)); diff != "" {
-				t.Errorf("TalosJSON (-want +got):\n%s", diff)
-			}
-
-			if diff := cmp.Diff(tc.secrets, doc.ResolvedSecrets()); diff != "" {
-				t.Errorf("ResolvedSecrets (-want +got):\n%s", diff)
-			}
+			g.Expect(doc.TalosJSON(values)).To(BeEquivalentTo(tc.want))
+			g.Expect(doc.ResolvedSecrets()).To(Equal(tc.secrets))
 		})
 	}
 }
@@ -288,17 +254,7 @@ func TestInvalidReferencedContentIsAnError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := decode(t, tc.document).TalosJSON(func(machineconfigv1alpha1.Source) (string, bool) { return tc.value, true })
-			if err == nil {
-				t.Fatal("got no error")
-			}
-
-			if diff := cmp.Diff(tc.want, err.Error()); diff != "" {
-				t.Errorf("error (-want +got):\n%s", diff)
-			}
-
-			if strings.Contains(err.Error(), "hunter") {
-				t.Error("the error shows a value")
-			}
+			NewWithT(t).Expect(err).To(errorWithoutValue(tc.want))
 		})
 	}
 }
