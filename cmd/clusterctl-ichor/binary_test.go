@@ -4,7 +4,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -42,16 +41,8 @@ func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 			command := exec.CommandContext(t.Context(), binary, tc.args...)
 			command.Stdout, command.Stderr = &out, &errOut
 
-			code := 0
-
-			var exit *exec.ExitError
-			if err := command.Run(); errors.As(err, &exit) {
-				code = exit.ExitCode()
-			} else {
-				g.Expect(err).NotTo(HaveOccurred())
-			}
-
-			g.Expect(code).To(Equal(tc.code), errOut.String())
+			g.Expect(command.Run()).To(Or(Succeed(), BeAssignableToTypeOf(&exec.ExitError{})))
+			g.Expect(command.ProcessState.ExitCode()).To(Equal(tc.code), errOut.String())
 			g.Expect(out.String()).To(ContainSubstring(tc.out))
 			g.Expect(errOut.String()).To(ContainSubstring(tc.err))
 		})

@@ -107,14 +107,8 @@ func TestNoCommandPrintsASecret(t *testing.T) {
 	g.Expect(len(secrets)).To(BeNumerically(">", 25), "the fixture has less secrets than it should")
 
 	// Run every command that reads the cluster, in every format and with -v, and provoke errors near secrets.
-	calls := map[string][]string{}
-	for name, args := range commands {
-		if args[0] == "patch" {
-			continue
-		}
-
-		calls[name] = args
-	}
+	calls := maps.Clone(commands)
+	maps.DeleteFunc(calls, func(_ string, args []string) bool { return args[0] == "patch" })
 
 	for _, format := range []string{"text", "yaml", "json"} {
 		calls["render all "+format] = []string{"render", "-f", clusterFiles, "-v", "-o", format}

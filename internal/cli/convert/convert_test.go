@@ -256,9 +256,7 @@ func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 			got = strings.Join([]string{place.String(), place.Document, place.Pointer}, " ")
 		}
 
-		if got != want {
-			t.Errorf("%s: got %s, want %s", path, got, want)
-		}
+		check.EqualIn(t, path, want, got)
 	}
 }
 

@@ -62,9 +62,8 @@ func readSample(t *testing.T, file string) sample {
 		t.Error("the first line must say what the file is for")
 	}
 
-	if _, err := version.ParseContract(s.contract); err != nil {
-		t.Errorf("contract: %v", err)
-	}
+	_, err = version.ParseContract(s.contract)
+	check.NoError(t, err)
 
 	return s
 }
@@ -195,9 +194,7 @@ func checkWrong(t *testing.T, s sample) {
 		t.Errorf("got exit status %d", code)
 	}
 
-	if out != "" {
-		t.Errorf("something is printed:\n%s", out)
-	}
+	check.EqualIn(t, "standard output", "", out)
 
 	if _, err := os.Stat(secrets); !os.IsNotExist(err) {
 		t.Error("a Secret is written")
@@ -211,9 +208,7 @@ func checkWarned(t *testing.T, s sample) {
 	t.Helper()
 
 	code, _, told := s.convert(filepath.Join(t.TempDir(), "secret.yaml"))
-	if code != cli.ExitFine {
-		t.Errorf("got exit status %d", code)
-	}
+	check.EqualIn(t, "exit status", cli.ExitFine, code)
 
 	checkMessages(t, s, told)
 }

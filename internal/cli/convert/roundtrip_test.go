@@ -142,9 +142,8 @@ func apply(t *testing.T, merged *merge.Config, result *convert.Result) {
 	}
 
 	for _, deletion := range result.Patch.Spec.Deletions {
-		if _, err := merged.Delete(merge.ID{Kind: deletion.Kind, Name: deletion.Name}, deletion.Path, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err := merged.Delete(merge.ID{Kind: deletion.Kind, Name: deletion.Name}, deletion.Path, nil)
+		check.NoError(t, err)
 	}
 }
 

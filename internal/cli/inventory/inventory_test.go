@@ -81,17 +81,13 @@ func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
 	subjects, others, err := inventory.Subjects(set)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	var names, otherNames []string
+	var names []string
 	for _, subject := range subjects {
 		names = append(names, subject.Ref.Kind+" "+subject.Machine.Name)
 	}
 
-	for _, other := range others {
-		otherNames = append(otherNames, other.Name)
-	}
-
 	g.Expect(names).To(Equal([]string{"Machine m", "MachineDeployment md-template", "MachinePool pool", "MachineSet ms-template"}))
-	g.Expect(otherNames).To(Equal([]string{"kubeadm", "by-hand"}))
+	g.Expect(others).To(HaveExactElements(HaveField("Name", "kubeadm"), HaveField("Name", "by-hand")))
 
 	deployment := subjects[1]
 	g.Expect(deployment.Machine.KubernetesVersion).To(Equal("v1.36.1"), "Cluster API adds the v")

@@ -174,7 +174,6 @@ func (endless) Read(p []byte) (int, error) { return len(p), nil }
 func TestOversizedInputIsRejected(t *testing.T) {
 	t.Parallel()
 
-	if _, err := Read(Stdin, endless{}); err == nil || !strings.Contains(err.Error(), "standard input: is larger than 64 MiB") {
-		t.Errorf("got %v, want an error that names the limit", err)
-	}
+	_, err := Read(Stdin, endless{})
+	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("standard input: is larger than 64 MiB")))
 }

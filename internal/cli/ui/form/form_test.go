@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 
 	"github.com/maesh-dev/ichor/internal/cli/ui/form"
@@ -42,10 +41,7 @@ func TestFormHasAControlForEachSchemaField(t *testing.T) {
 	}
 
 	want := []string{"f/name text", "f/up choice", "f/free yaml", "f/marker flag", "f/mtu number", "f/port text", "f/labels map", "f/routes list"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Fatal(diff)
-	}
-
+	check.Equal(t, want, got)
 	check.Equal(t, "f/routes/@0@/via", fields[7].Item.Fields[0].Name)
 }
 
