@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
@@ -29,8 +31,6 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 		"created lease": {&corev1.ConfigMap{}, version(Name("c"), after), []string{"added", "kept", "replaced"}},
 		"plan":          {version(PlanName("c"), before), version(PlanName("c"), after), nil},
 	} {
-		if got := slices.Sorted(slices.Values(Granted(test.before, test.after))); !slices.Equal(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, slices.Sorted(slices.Values(Granted(test.before, test.after))))
 	}
 }

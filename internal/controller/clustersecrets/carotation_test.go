@@ -19,8 +19,7 @@ func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 	d := settled(t)
 
 	for _, trusted := range []int{2, 2, 1, 1} {
-		_, err := d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")
-		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")).Error().NotTo(HaveOccurred())
 		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 		bundle, err := d.keeper.Read(d.secret("c-talos"))
@@ -60,10 +59,9 @@ func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 
 	stale := d.secret("c-talos")
 
-	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, "1")
-	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.keeper.AdvanceCARotation(t.Context(), stale, "1")).Error().NotTo(HaveOccurred())
 
-	_, err = d.keeper.AdvanceCARotation(t.Context(), stale, "1")
+	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, "1")
 	d.Expect(err).To(Satisfy(apierrors.IsConflict))
 }
 

@@ -374,9 +374,7 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 		"data Secret deleted":            {changed.Delete(event.DeleteEvent{Object: data}), true},
 		"another cluster Secret deleted": {changed.Delete(event.DeleteEvent{Object: user}), false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			NewWithT(t).Expect(test.got).To(Equal(test.want))
-		})
+		NewWithT(t).Expect(test.got).To(Equal(test.want), name)
 	}
 
 	for _, object := range []client.Object{fresh, carrying, config, data} {

@@ -84,9 +84,7 @@ func newKeeperFixture(t *testing.T, refuse func(client.Object) error, objects ..
 	return d
 }
 
-func clusterC() *clusterv1.Cluster {
-	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c", UID: "uid-now"}}
-}
+func clusterC() *clusterv1.Cluster { return clusterNamed("c", "uid-now") }
 
 func (d *keeperFixture) newBundle() *secrets.Bundle {
 	d.t.Helper()

@@ -82,12 +82,10 @@ func TestTalosconfigStaysValidAfterClockJumps(t *testing.T) {
 }
 
 func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
-	d := newKeeperFixture(t, nil)
-	secret := d.bundle()
+	d := settled(t)
+	secret := d.secret("c-talos")
 
-	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
-
-	made, _, err := secrets.FromSecret(d.secret("c-talos"), machinerysecrets.NewFixedClock(birth))
+	made, _, err := secrets.FromSecret(secret, machinerysecrets.NewFixedClock(birth))
 	d.Expect(err).NotTo(HaveOccurred())
 
 	made.Certs.OS = d.newBundle().Certs.OS
@@ -133,9 +131,7 @@ func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
 
 	d.Expect(d.writes).To(Equal(5), "nothing is regenerated")
 
-	notice, err := d.keeper.Notice(t.Context(), clusterC())
-	d.Expect(err).NotTo(HaveOccurred())
-	d.Expect(notice).To(And(
+	d.Expect(d.keeper.Notice(t.Context(), clusterC())).To(And(
 		HavePrefix("secret c-talos: not valid before 2026-03-01T12:00:00Z: aggregator-ca, etcd-ca, kubernetes-ca, talos-ca: "), ContainSubstring("clock")))
 
 	d.clock.SetTime(birth)

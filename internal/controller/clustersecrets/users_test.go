@@ -50,8 +50,6 @@ func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			check.Equal(t, test.want, firstUser("c", test.machines, test.pools))
-		})
+		check.EqualIn(t, name, test.want, firstUser("c", test.machines, test.pools))
 	}
 }

@@ -56,9 +56,7 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 					return ctrl.Result{}, nil
 				}),
 				func(_ context.Context, kind schema.GroupVersionKind) (string, error) {
-					if kind != podKind.GroupVersionKind {
-						t.Errorf("the cache of %s is asked", kind)
-					}
+					check.EqualIn(t, "the cache that is queried", podKind.GroupVersionKind, kind)
 
 					return test.cache, test.fault
 				})
@@ -75,13 +73,8 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 					t.Errorf("error %v, want %v", err, test.fault)
 				}
 
-				if waits := result.RequeueAfter == staleCacheDelay; waits != test.behind {
-					t.Errorf("%+v; behind: %t", result, test.behind)
-				}
-
-				if went := called > before; went != (!test.behind && test.fault == nil) {
-					t.Errorf("the reconciler was called: %t", went)
-				}
+				check.EqualIn(t, "the reconcile waits", test.behind, result.RequeueAfter == staleCacheDelay)
+				check.EqualIn(t, "the reconciler was called", !test.behind && test.fault == nil, called > before)
 			}
 
 			before := called
@@ -96,9 +89,7 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 
 			g.ClearConsistencyStore(client.ObjectKeyFromObject(node), node.UID)
 
-			if len(g.written) != 0 {
-				t.Error("an object that is gone is remembered")
-			}
+			check.EqualIn(t, "records of a deleted object", 0, len(g.written))
 		})
 	}
 }

@@ -167,8 +167,7 @@ func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 		last := stalenessChecks.byNamespace.GetOrAdd("ns", &stalenessCheck{})
 		last.number, last.found, last.err = 7, "theirs", test.err
 
-		if got, _ := stalenessChecks.after("ns", func() (string, error) { return "ours", nil }); got != test.want {
-			t.Errorf("%s: got %s", name, got)
-		}
+		got, _ := stalenessChecks.after("ns", func() (string, error) { return "ours", nil })
+		NewWithT(t).Expect(got).To(Equal(test.want), name)
 	}
 }

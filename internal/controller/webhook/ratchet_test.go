@@ -35,9 +35,7 @@ spec:
 	}
 
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			NewWithT(t).Expect(at(object, test.path)).To(Equal(test.want))
-		})
+		NewWithT(t).Expect(at(object, test.path)).To(Equal(test.want), name)
 	}
 }
 
