@@ -50,11 +50,7 @@ func TestBundleSurvivesEncodingAndDecoding(t *testing.T) {
 
 	check.Equal(t, bundle, decoded, cmp.AllowUnexported(machinerysecrets.SystemClock{}))
 
-	again := encode(t, decoded)
-
-	if !bytes.Equal(data, again) {
-		t.Error("encoded twice, the bytes differ")
-	}
+	check.EqualIn(t, "encoded twice", data, encode(t, decoded))
 
 	// Machinery, and therefore talosctl and other Talos providers, can read the encoded bundle.
 	path := t.TempDir() + "/secrets.yaml"

@@ -9,11 +9,11 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/crypto/x509"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -44,17 +44,13 @@ func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testi
 	got := map[string][]string{}
 
 	for _, object := range allSecrets(t, newBundle(t)) {
-		keys := []string{}
 		for key, value := range object.Data {
 			if len(value) == 0 {
 				t.Errorf("%s: key %s is empty", object.Name, key)
 			}
-
-			keys = append(keys, key)
 		}
 
-		slices.Sort(keys)
-		got[object.Name] = keys
+		got[object.Name] = slices.Sorted(maps.Keys(object.Data))
 
 		meta := metav1.ObjectMeta{
 			Namespace: "ns", Name: object.Name, Labels: map[string]string{clusterv1.ClusterNameLabel: "c"},
@@ -75,10 +71,7 @@ func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testi
 		}
 
 		check.Equal(t, meta, object.ObjectMeta)
-
-		if object.Type != "cluster.x-k8s.io/secret" {
-			t.Errorf("%s: type %s", object.Name, object.Type)
-		}
+		check.EqualIn(t, object.Name, "cluster.x-k8s.io/secret", object.Type)
 	}
 
 	want := map[string][]string{
@@ -144,6 +137,9 @@ func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 		t.Errorf("contract %q, error %v, want neither", pinned, err)
 	}
 
+	future := object.DeepCopy()
+	future.Annotations[secrets.ConfigContractAnnotation] = "v1.99"
+
 	tests := map[string]struct {
 		object *corev1.Secret
 		want   string
@@ -151,15 +147,7 @@ func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 		"no key":       {object: secretOf("c-talos", nil), want: `secret c-talos: key "bundle" is missing`},
 		"other format": {object: secretOf("c-talos", map[string][]byte{"certs": []byte("{}")}), want: `secret c-talos: key "bundle" is missing`},
 		"malformed":    {object: secretOf("c-talos", map[string][]byte{"bundle": []byte("hunter2")}), want: `secret c-talos: key "bundle": secrets bundle: must have the fields`},
-		"bad contract": {
-			object: func() *corev1.Secret {
-				object := object.DeepCopy()
-				object.Annotations[secrets.ConfigContractAnnotation] = "v1.99"
-
-				return object
-			}(),
-			want: `secret c-talos: annotation bootstrap.ichor.maesh.dev/config-contract: config contract "v1.99": not known`,
-		},
+		"bad contract": {object: future, want: `secret c-talos: annotation bootstrap.ichor.maesh.dev/config-contract: config contract "v1.99": not known`},
 	}
 
 	for name, tc := range tests {
@@ -192,15 +180,9 @@ func TestAdoptImportsSuppliedCAs(t *testing.T) {
 	got := [][]byte{adopted.Certs.K8s.Crt, adopted.Certs.K8s.Key, adopted.Certs.Etcd.Crt, adopted.Certs.Etcd.Key, adopted.Certs.K8sServiceAccount.Key, adopted.Certs.K8sAggregator.Key, adopted.Certs.OS.Key}
 	want := [][]byte{certificate, key, etcdCertificate, etcdKey, account, bundle.Certs.K8sAggregator.Key, bundle.Certs.OS.Key}
 
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error("the adopted bundle has not the user's authorities, or has lost its own")
-	}
+	check.Equal(t, want, got)
 
-	after := encode(t, bundle)
-
-	if !bytes.Equal(before, after) {
-		t.Error("the given bundle was changed")
-	}
+	check.EqualIn(t, "the given bundle", before, encode(t, bundle))
 
 	check.NoError(t, secrets.CheckSupplied(adopted, "c", allSecrets(t, adopted)...))
 }

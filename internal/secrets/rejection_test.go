@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -113,13 +112,8 @@ func TestRejectionsAreDistinguishedFromTransientErrors(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			for what, err := range map[string]error{"whole": test.err, "text removed": secrets.WithoutWords(test.err)} {
-				if got := secrets.IsRefusal(err); got != test.want {
-					t.Errorf("%s: a refusal: got %t, want %t", what, got, test.want)
-				}
-
-				if diff := cmp.Diff(test.answer, secrets.AnswerOf(err)); diff != "" {
-					t.Errorf("%s: %s", what, diff)
-				}
+				check.EqualIn(t, what, test.want, secrets.IsRefusal(err))
+				check.EqualIn(t, what, test.answer, secrets.AnswerOf(err))
 			}
 		})
 	}

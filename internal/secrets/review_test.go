@@ -12,6 +12,7 @@ import (
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -83,12 +84,8 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 
 	annotated := func(object *corev1.Secret, values ...string) *corev1.Secret {
 		object = object.DeepCopy()
-		if object.Annotations == nil {
-			object.Annotations = map[string]string{}
-		}
-
 		for i := 0; i+1 < len(values); i += 2 {
-			object.Annotations[values[i]] = values[i+1]
+			metav1.SetMetaDataAnnotation(&object.ObjectMeta, values[i], values[i+1])
 		}
 
 		return object
@@ -269,10 +266,7 @@ func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 
 			changed := secrets.SettleRotation(object)
 			check.Equal(t, tc.want, object.Annotations)
-
-			if changed == cmp.Equal(before, object) {
-				t.Errorf("changed: %t", changed)
-			}
+			check.EqualIn(t, "changed", !cmp.Equal(before, object), changed)
 		})
 	}
 }

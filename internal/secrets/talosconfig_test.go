@@ -3,12 +3,12 @@
 package secrets_test
 
 import (
+	"crypto/x509"
 	"encoding/base64"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	corev1 "k8s.io/api/core/v1"
@@ -39,12 +39,29 @@ func clientCertificate(t *testing.T, bundle *secrets.Bundle) *corev1.Secret {
 	return tlsSecret("c-ca", pair.Crt, pair.Key)
 }
 
+// certificateOf returns the client certificate of a talosconfig for cluster c.
+func certificateOf(t *testing.T, talosconfig []byte) *x509.Certificate {
+	t.Helper()
+
+	parsed, err := clientconfig.FromBytes(talosconfig)
+	check.NoError(t, err)
+
+	data, err := base64.StdEncoding.DecodeString(parsed.Contexts["c"].Crt)
+	check.NoError(t, err)
+
+	certificate, err := certs.DecodeCertPEM(data)
+	check.NoError(t, err)
+
+	return certificate
+}
+
 func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
+	data := talosconfig(t, bundle, year)
 
-	parsed, err := clientconfig.FromBytes(talosconfig(t, bundle, year))
+	parsed, err := clientconfig.FromBytes(data)
 	check.NoError(t, err)
 
 	current := parsed.Contexts["c"]
@@ -53,17 +70,9 @@ func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	}
 
 	check.Equal(t, []string{"192.0.2.1", "192.0.2.2"}, current.Endpoints)
+	check.Equal(t, base64.StdEncoding.EncodeToString(bundle.Certs.OS.Crt), current.CA)
 
-	if current.CA != base64.StdEncoding.EncodeToString(bundle.Certs.OS.Crt) {
-		t.Error("the CA is not the Talos API's")
-	}
-
-	data, err := base64.StdEncoding.DecodeString(current.Crt)
-	check.NoError(t, err)
-
-	certificate, err := certs.DecodeCertPEM(data)
-	check.NoError(t, err)
-
+	certificate := certificateOf(t, data)
 	got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339), strings.Join(certificate.Subject.Organization, ",")}
 	check.Equal(t, []string{"2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z", "os:admin"}, got)
 }
@@ -86,15 +95,7 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 		data, err := secrets.Talosconfig(bundle, "c", nil, year, test.now)
 		check.NoError(t, err)
 
-		parsed, err := clientconfig.FromBytes(data)
-		check.NoError(t, err)
-
-		text, err := base64.StdEncoding.DecodeString(parsed.Contexts["c"].Crt)
-		check.NoError(t, err)
-
-		certificate, err := certs.DecodeCertPEM(text)
-		check.NoError(t, err)
-
+		certificate := certificateOf(t, data)
 		got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339)}
 		check.EqualIn(t, name, []string{test.begin, test.end}, got)
 	}
@@ -107,9 +108,8 @@ func TestCAsThatAreNotYetValidAreReported(t *testing.T) {
 	bundle := newBundle(t)
 
 	names, valid := secrets.Pending(bundle, birth.Add(-time.Second))
-	if diff := cmp.Diff([]string{"aggregator-ca", "etcd-ca", "kubernetes-ca", "talos-ca"}, names); diff != "" || !valid.Equal(birth) {
-		t.Errorf("valid from %s: %s", valid, diff)
-	}
+	check.Equal(t, []string{"aggregator-ca", "etcd-ca", "kubernetes-ca", "talos-ca"}, names)
+	check.Equal(t, birth, valid)
 
 	if names, _ := secrets.Pending(bundle, birth); len(names) > 0 {
 		t.Errorf("got %v of a bundle that is valid", names)
@@ -120,22 +120,12 @@ func TestTalosconfigDoesNotOutliveItsCA(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
-
-	parsed, err := clientconfig.FromBytes(talosconfig(t, bundle, 100*year))
-	check.NoError(t, err)
-
-	data, err := base64.StdEncoding.DecodeString(parsed.Contexts["c"].Crt)
-	check.NoError(t, err)
-
-	client, err := certs.DecodeCertPEM(data)
-	check.NoError(t, err)
+	client := certificateOf(t, talosconfig(t, bundle, 100*year))
 
 	own, err := certs.DecodeCertPEM(bundle.Certs.OS.Crt)
 	check.NoError(t, err)
 
-	if !client.NotAfter.Equal(own.NotAfter) {
-		t.Errorf("expires %s, its CA %s", client.NotAfter, own.NotAfter)
-	}
+	check.Equal(t, own.NotAfter, client.NotAfter)
 }
 
 func TestIssuingATalosconfigFailsWithoutALifetimeOrAUsableCA(t *testing.T) {
