@@ -32,8 +32,8 @@ func TestInvalidTaintsAreRejected(t *testing.T) {
 
 		var got string
 
-		for _, fault := range validation.TalosControlPlane(object).Faults {
-			if text := fault.Error().Error(); strings.HasPrefix(text, "spec.machineTemplate.spec.taints[0].key: ") {
+		for _, text := range faultsOf(validation.TalosControlPlane(object)) {
+			if strings.HasPrefix(text, "spec.machineTemplate.spec.taints[0].key: ") {
 				got = text
 			}
 		}

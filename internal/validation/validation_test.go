@@ -3,6 +3,7 @@
 package validation_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,29 @@ func look(t *testing.T, kind, spec string) validation.Report {
 
 		return validation.Report{}
 	}
+}
+
+// faultsOf returns the errors of a report as the API server words them.
+func faultsOf(report validation.Report) (texts []string) {
+	for _, fault := range report.Faults {
+		texts = append(texts, fault.Error().Error())
+	}
+
+	return texts
+}
+
+// checkPrefixes compares messages with the expected strings, each of which may be a prefix of its message.
+func checkPrefixes(t *testing.T, want, got []string) {
+	t.Helper()
+
+	got = slices.Clone(got)
+	for i := range min(len(want), len(got)) {
+		if strings.HasPrefix(got[i], want[i]) {
+			got[i] = want[i]
+		}
+	}
+
+	check.Equal(t, want, got)
 }
 
 // Validation reports every error in an object, in order and with its field path. The expected messages are worded as users see them from
@@ -216,20 +240,8 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			var got []string
-
-			report := look(t, test.kind, test.spec)
-			for i, fault := range report.Faults {
-				text := fault.Error().Error()
-				// An expected string may be a prefix of the message.
-				if i < len(test.want) && strings.HasPrefix(text, test.want[i]) {
-					text = test.want[i]
-				}
-
-				got = append(got, text)
-			}
-
-			check.Equal(t, test.want, got)
+			got := faultsOf(look(t, test.kind, test.spec))
+			checkPrefixes(t, test.want, got)
 
 			if strings.Contains(strings.Join(got, "\n"), "u:pw") {
 				t.Error("a fault shows the password")
@@ -290,14 +302,7 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 			}
 
 			got := report.Sentences()
-			for i := range got {
-				// An expected warning may be a prefix of the message.
-				if i < len(test.want) && strings.HasPrefix(got[i], test.want[i]) {
-					got[i] = test.want[i]
-				}
-			}
-
-			check.Equal(t, test.want, got)
+			checkPrefixes(t, test.want, got)
 
 			if strings.Contains(strings.Join(got, "\n"), "hunter2") {
 				t.Error("a warning shows the secret")
@@ -331,17 +336,13 @@ func TestReservedSecretNamesAreRejected(t *testing.T) {
 			object := &bootstrapv1.TalosConfig{}
 			object.Name = test.name
 
-			var want, got []string
+			var want []string
 			if test.want != "" {
 				want = []string{"metadata.name: Invalid value: the bootstrap data Secret is named after the TalosConfig, and a Cluster " + test.want + " reserves the Secret name " +
 					test.name + ": give it another name"}
 			}
 
-			for _, fault := range validation.TalosConfig(object).Faults {
-				got = append(got, fault.Error().Error())
-			}
-
-			check.Equal(t, want, got)
+			check.Equal(t, want, faultsOf(validation.TalosConfig(object)))
 		})
 	}
 }
