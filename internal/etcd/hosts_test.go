@@ -63,20 +63,15 @@ func withLeader(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
 	return hosts
 }
 
-// withMembers makes every reachable node report a different etcd member list.
-func withMembers(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd.Host {
+// withMember adds an etcd member to the list that every reachable node reports.
+func withMember(hosts []etcd.Host, m etcd.Member) []etcd.Host {
 	for i := range hosts {
-		if hosts[i].View.Answered && len(hosts[i].View.Members) > 0 {
-			hosts[i].View.Members = change(slices.Clone(hosts[i].View.Members))
+		if view := &hosts[i].View; view.Answered && len(view.Members) > 0 {
+			view.Members = append(slices.Clone(view.Members), m)
 		}
 	}
 
 	return hosts
-}
-
-// withMember adds an etcd member to the list that every node reports.
-func withMember(hosts []etcd.Host, m etcd.Member) []etcd.Host {
-	return withMembers(hosts, func(members []etcd.Member) []etcd.Member { return append(members, m) })
 }
 
 // edited applies a change to one control-plane host.

@@ -124,44 +124,33 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	t.Parallel()
 
+	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
+
+	// rejoined is a member whose node has joined again with another address.
+	rejoined := etcd.Member{ID: 4, Name: "lost", PeerURLs: []string{"https://10.0.0.44:2380"}}
+	joining := etcd.Member{ID: 4, Name: "fresh", PeerURLs: []string{"https://10.0.0.44:2380"}, Learner: true}
+
 	cases := map[string]struct {
-		host etcd.Host
-		want bool
+		others []etcd.Host
+		host   etcd.Host
+		want   bool
 	}{
-		"a member":                           {host(1, nil), true},
-		"no data":                            {etcd.Host{Name: "new", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, true},
-		"unknown whether it has data":        {etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
-		"unreachable":                        {etcd.Host{Name: "new"}, false},
-		"unreachable, though it had no data": {etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
-		"its recorded member was removed":    {etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
+		"a member":                           {healthy(3)[1:], healthy(3)[0], true},
+		"no data":                            {healthy(3), etcd.Host{Name: "new", View: empty}, true},
+		"unknown whether it has data":        {healthy(3), etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
+		"unreachable":                        {healthy(3), etcd.Host{Name: "new"}, false},
+		"unreachable, though it had no data": {healthy(3), etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
+		"its recorded member was removed":    {healthy(3), etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
 		"its recorded member was removed, and another has its name": {
-			etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, false,
+			withMember(healthy(3), rejoined), etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, false,
 		},
 		"no data, and a new learner has its name": {
-			etcd.Host{Name: "fresh", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, false,
+			withMember(healthy(3), joining), etcd.Host{Name: "fresh", View: empty}, false,
 		},
 	}
 
 	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			hosts := healthy(3)
-			if name == "a member" {
-				hosts = hosts[1:]
-				tc.host = healthy(3)[0]
-			}
-
-			if tc.host.Name == "lost" { // its node has joined again with another address
-				hosts = withMember(hosts, etcd.Member{ID: 4, Name: "lost", PeerURLs: []string{"https://10.0.0.44:2380"}})
-			}
-
-			if tc.host.Name == "fresh" {
-				hosts = withMember(hosts, etcd.Member{ID: 4, Name: "fresh", PeerURLs: []string{"https://10.0.0.44:2380"}, Learner: true})
-			}
-
-			check.Equal(t, tc.want, etcd.Assess(append(hosts, tc.host)).Accounted(tc.host.Name))
-		})
+		check.EqualIn(t, name, tc.want, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
 	}
 
 	if etcd.Assess(healthy(3)).Accounted("unknown") {
