@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,10 +64,9 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 	}
 
 	object := func(wire map[string]string) model.Tables {
-		tables := only("SpecialStruct")
-		tables.Objects = []model.ObjectRow{{Go: "registry.Size", Wire: wire, Reason: "encodes itself"}}
+		r := model.ObjectRow{Go: "registry.Size", Wire: wire, Reason: "encodes itself"}
 
-		return tables
+		return changed("SpecialStruct", func(t *model.Tables) { t.Objects = []model.ObjectRow{r} })
 	}
 
 	for name, tc := range map[string]struct {
@@ -323,13 +323,8 @@ func TestGeneratorRemovesStaleOutputFiles(t *testing.T) {
 
 	check.NoError(t, write(dir, "zz_generated.*.go", map[string][]byte{"zz_generated.union.go": []byte("new")}))
 
-	entries, err := os.ReadDir(dir)
+	got, err := fs.Glob(os.DirFS(dir), "*")
 	check.NoError(t, err)
-
-	var got []string
-	for _, e := range entries {
-		got = append(got, e.Name())
-	}
 
 	want := []string{"doc.go", "zz_generated.deepcopy.go", "zz_generated.union.go"}
 	check.Equal(t, want, got)

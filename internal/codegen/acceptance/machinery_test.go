@@ -41,6 +41,13 @@ func canonical(t *testing.T, doc talos.Document) []byte {
 	c, err := container.New(doc)
 	check.NoError(t, err)
 
+	return encodeYAML(t, c)
+}
+
+// encodeYAML returns a config as machinery writes it.
+func encodeYAML(t *testing.T, c config.Provider) []byte {
+	t.Helper()
+
 	out, err := c.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
 	check.NoError(t, err)
 
@@ -54,6 +61,14 @@ func toJSON(t *testing.T, source []byte) []byte {
 	check.NoError(t, err)
 
 	return out
+}
+
+// treeOf decodes JSON into maps, lists and scalars.
+func treeOf(t *testing.T, source []byte) (tree any) {
+	t.Helper()
+	check.NoError(t, json.Unmarshal(source, &tree))
+
+	return tree
 }
 
 // readOne loads a single document.
@@ -109,9 +124,7 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 		}
 
 		source, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
+		check.NoError(t, err)
 
 		provider, err := read(source)
 		if err != nil {
@@ -119,9 +132,7 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 		}
 
 		name, err := filepath.Rel(root, path)
-		if err != nil {
-			return err
-		}
+		check.NoError(t, err)
 
 		for i, doc := range provider.Documents() {
 			f(fmt.Sprintf("%s[%d]", filepath.ToSlash(name), i), doc)
@@ -174,9 +185,7 @@ func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 
 			check.NoError(t, err, source)
 
-			if string(typed.Kind) != kind {
-				t.Fatalf("got kind %s, want %s", typed.Kind, kind)
-			}
+			check.Equal(t, kind, string(typed.Kind))
 
 			back, err := typed.TalosJSON(values.value)
 			check.NoError(t, err)
@@ -202,9 +211,7 @@ var pathStep = regexp.MustCompile(`[^.\[\]]+|\[[^\]]*\]`)
 func without(t *testing.T, source []byte, fields []machineconfigv1alpha1.RefusedField) []byte {
 	t.Helper()
 
-	var tree any
-
-	check.NoError(t, json.Unmarshal(source, &tree))
+	tree := treeOf(t, source)
 
 	for _, f := range fields {
 		steps := pathStep.FindAllString(f.Path, -1)

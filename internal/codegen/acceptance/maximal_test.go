@@ -3,7 +3,6 @@
 package acceptance_test
 
 import (
-	"encoding/json"
 	"errors"
 	"reflect"
 	"slices"
@@ -11,9 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-	"github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -293,9 +289,7 @@ func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 
 			for ; f.turn < f.turns; f.turn++ {
 				doc, want := f.document(t, kind)
-				if errs := server.validate(t, string(encode(t, doc))); len(errs) > 0 {
-					t.Errorf("the API server refuses what Talos permits: %v", errs.ToAggregate())
-				}
+				check.NoError(t, server.validate(t, string(encode(t, doc))).ToAggregate(), "the API server rejects what Talos permits")
 
 				redactsReferencesOnly(t, doc, want)
 
@@ -305,22 +299,11 @@ func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 				again, err := fromTalosJSON(withoutRefused(t, written))
 				check.NoError(t, err, written)
 
-				if again.Kind != doc.Kind || again.Name() != doc.Name() {
-					t.Errorf("got %s %q back, want %s %q", again.Kind, again.Name(), doc.Kind, doc.Name())
-				}
+				check.Equal(t, doc.Kind, again.Kind)
+				check.Equal(t, doc.Name(), again.Name())
 			}
 		})
 	}
-}
-
-// encodeJSON returns a config as machinery writes it, in JSON.
-func encodeJSON(t *testing.T, c config.Provider) []byte {
-	t.Helper()
-
-	out, err := c.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	check.NoError(t, err)
-
-	return toJSON(t, out)
 }
 
 // withoutRefused returns the JSON document source without the fields that Ichor forbids in patches. Talos machinery writes those fields
@@ -351,19 +334,13 @@ func compareLeaves(t *testing.T, kind string, want, got []byte) {
 			}
 		}
 
-		if diff := cmp.Diff(expected, wrote[path]); diff != "" {
-			t.Errorf("%s: machinery changed the value (-typed +machinery):\n%s", path, diff)
-		}
+		check.EqualIn(t, path+" as machinery writes it", expected, wrote[path])
 	}
 }
 
 // leaves maps the paths of all scalars, empty lists and empty objects to their values.
 func leaves(t *testing.T, source []byte) map[string]any {
 	t.Helper()
-
-	var tree any
-
-	check.NoError(t, json.Unmarshal(source, &tree))
 
 	out := map[string]any{}
 
@@ -392,7 +369,7 @@ func leaves(t *testing.T, source []byte) map[string]any {
 		}
 	}
 
-	walk("", tree)
+	walk("", treeOf(t, source))
 
 	return out
 }

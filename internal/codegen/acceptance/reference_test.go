@@ -72,17 +72,13 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 				t.Fatalf("internal/codegen/reference/examples/%s.yaml has %d documents, want one", kind, len(documents))
 			}
 
-			if errs := server.validate(t, string(documents[0])); len(errs) > 0 {
-				t.Fatalf("the API server refuses the example: %v", errs.ToAggregate())
-			}
+			check.NoError(t, server.validate(t, string(documents[0])).ToAggregate())
 
 			var doc machineconfigv1alpha1.Document
 
 			check.NoError(t, yaml.UnmarshalStrict(documents[0], &doc))
 
-			if string(doc.Kind) != kind {
-				t.Fatalf("the example of %s is of kind %s", kind, doc.Kind)
-			}
+			check.Equal(t, kind, string(doc.Kind))
 
 			source, err := doc.TalosJSON(sampleValue)
 			check.NoError(t, err)
@@ -103,12 +99,10 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 func referencePages(t *testing.T, api *model.API) map[string][]byte {
 	t.Helper()
 
-	examples := reference.Examples()
-
 	decisions := tables.Talos()
 
 	pages, err := reference.Pages(reference.Input{
-		API: api, Since: firstVersions(t), Denied: decisions.Denied, Later: decisions.Later, Wants: tables.Wants(), Examples: examples,
+		API: api, Since: firstVersions(t), Denied: decisions.Denied, Later: decisions.Later, Wants: tables.Wants(), Examples: reference.Examples(),
 	})
 	check.NoError(t, err)
 
@@ -337,9 +331,7 @@ func patched(t *testing.T, full []byte, path []string, value any) []byte {
 func lookup(t *testing.T, document []byte, path []string) (any, bool) {
 	t.Helper()
 
-	var node any
-
-	check.NoError(t, json.Unmarshal(document, &node))
+	node := treeOf(t, document)
 
 	for _, step := range path {
 		object, ok := node.(map[string]any)

@@ -230,10 +230,7 @@ func redactsReferencesOnly(t *testing.T, doc *machineconfigv1alpha1.Document, so
 	check.NoError(t, err)
 
 	redacted := redactedLeaves(t, provider)
-
-	var tree any
-
-	check.NoError(t, json.Unmarshal(source, &tree))
+	tree := treeOf(t, source)
 
 	for _, pointer := range doc.ResolvedSecrets() {
 		path, there := pathOf(tree, pointer)

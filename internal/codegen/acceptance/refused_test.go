@@ -43,8 +43,7 @@ func taggedFields(tag string) []refusedField {
 			walk(t.Elem(), append(slices.Clip(path), "{}"))
 		case reflect.Struct:
 			for f := range t.Fields() {
-				name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-				at := append(slices.Clip(path), name)
+				at := append(slices.Clip(path), jsonName(f))
 
 				if message, tagged := f.Tag.Lookup(tag); tagged {
 					out = append(out, refusedField{path: at, typ: f.Type, owner: t, message: message})
@@ -107,7 +106,7 @@ func (f refusedField) document(t *testing.T, value any) string {
 	member := f.path[0]
 
 	for field := range reflect.TypeFor[machineconfigv1alpha1.Document]().Fields() {
-		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name == member {
+		if jsonName(field) == member {
 			doc["kind"] = field.Name
 
 			if named, ok := field.Type.Elem().FieldByName("Name"); ok && named.Type.Kind() == reflect.String {
@@ -179,9 +178,7 @@ func TestURLWithUserInfoIsRejected(t *testing.T) {
 		"legacy log shipper": `{"kind":"Config","config":{"machine":{"logging":{"destinations":[{"endpoint":"%s"}]}}}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if errs := server.validate(t, strings.ReplaceAll(document, "%s", "https://a.example.com:8443/b?c=%40d")); len(errs) > 0 {
-				t.Errorf("a plain URL is refused: %v", errs.ToAggregate())
-			}
+			check.NoError(t, server.validate(t, strings.ReplaceAll(document, "%s", "https://a.example.com:8443/b?c=%40d")).ToAggregate())
 
 			for _, url := range []string{"https://u:" + secret + "@a.example.com", "https://u:a/" + secret + "@a.example.com", "u:" + secret + "@a.example.com"} {
 				errs := server.validate(t, strings.ReplaceAll(document, "%s", url))

@@ -178,7 +178,8 @@ func redactedPaths(t *testing.T, doc talos.Document) []string {
 func redactedLeaves(t *testing.T, provider config.Provider) map[string]any {
 	t.Helper()
 
-	all, after := leaves(t, encodeJSON(t, provider)), leaves(t, encodeJSON(t, provider.RedactSecrets("REDACTED")))
+	all := leaves(t, toJSON(t, encodeYAML(t, provider)))
+	after := leaves(t, toJSON(t, encodeYAML(t, provider.RedactSecrets("REDACTED"))))
 	maps.DeleteFunc(all, func(path string, value any) bool { return cmp.Equal(value, after[path]) })
 
 	return all

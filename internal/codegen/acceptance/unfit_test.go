@@ -59,9 +59,7 @@ func TestBinaryOrOversizedValuesFromSecretsAndConfigMapsAreRejected(t *testing.T
 						t.Errorf("got %q, want the key, %s, and %s", got, object, want)
 					}
 
-					if !strings.Contains(refused.Faults[0].Reference.Path, f.path[len(f.path)-1]) {
-						t.Errorf("got field %s, want one at %s", refused.Faults[0].Reference.Path, strings.Join(f.path, "."))
-					}
+					check.Contains(t, refused.Faults[0].Reference.Path, f.path[len(f.path)-1])
 
 					if strings.Contains(err.Error(), secret) {
 						t.Error("the error shows the value")

@@ -47,9 +47,7 @@ func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 	check.NoError(t, utiljson.Unmarshal([]byte(`{"apiVersion":"acceptance.ichor.test/v1","kind":"Patch","spec":{"documents":[`+all+`]}}`), &object))
 
 	errs, left := server.rules.Validate(context.Background(), nil, server.structural, object, nil, celconfig.RuntimeCELCostBudget)
-	if len(errs) > 0 {
-		t.Fatal(errs.ToAggregate())
-	}
+	check.NoError(t, errs.ToAggregate())
 
 	used := celconfig.RuntimeCELCostBudget - left
 	t.Logf("%d documents cost %d of %d units", maxDocuments, used, int64(celconfig.RuntimeCELCostBudget))

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
-	"strconv"
 	"testing"
 
 	oci "github.com/opencontainers/runtime-spec/specs-go"
@@ -120,28 +120,24 @@ func present(t *testing.T, source []byte) any {
 
 	decode(t, source, &tree)
 
-	var walk func(any) any
+	dropNulls(tree)
 
-	walk = func(v any) any {
-		switch v := v.(type) {
-		case map[string]any:
-			for key, e := range v {
-				if e == nil {
-					delete(v, key)
-				} else {
-					v[key] = walk(e)
-				}
-			}
-		case []any:
-			for i, e := range v {
-				v[i] = walk(e)
-			}
+	return tree
+}
+
+func dropNulls(tree any) {
+	switch tree := tree.(type) {
+	case map[string]any:
+		maps.DeleteFunc(tree, func(_ string, value any) bool { return value == nil })
+
+		for _, value := range tree {
+			dropNulls(value)
 		}
-
-		return v
+	case []any:
+		for _, item := range tree {
+			dropNulls(item)
+		}
 	}
-
-	return walk(tree)
 }
 
 // upstreamFiller returns a random filler that generates only values which the upstream types can encode.
@@ -169,21 +165,16 @@ func upstreamFiller(data []byte) *randfill.Filler {
 
 // fillPlugin chooses a plugin and fills the arguments of its type.
 func fillPlugin(v *schedulerv1.PluginConfig, c randfill.Continue) {
-	args := []any{
-		&schedulerv1.DefaultPreemptionArgs{}, &schedulerv1.DynamicResourcesArgs{}, &schedulerv1.InterPodAffinityArgs{},
-		&schedulerv1.NodeAffinityArgs{}, &schedulerv1.NodeResourcesBalancedAllocationArgs{}, &schedulerv1.NodeResourcesFitArgs{},
-		&schedulerv1.PodTopologySpreadArgs{}, &schedulerv1.VolumeBindingArgs{},
-	}
-
 	names := slices.Sorted(maps.Keys(schedulerArgs))
+	name := names[c.Intn(len(names))]
 
-	i := c.Intn(len(args))
-	c.Fill(args[i])
+	args := reflect.New(schedulerArgs[name]).Interface()
+	c.Fill(args)
 
-	raw, err := json.Marshal(args[i])
+	raw, err := json.Marshal(args)
 	if err != nil {
-		panic("arguments " + strconv.Itoa(i) + ": " + err.Error()) // the filler generates only encodable values
+		panic("arguments of " + name + ": " + err.Error()) // the filler generates only encodable values
 	}
 
-	v.Name, v.Args = names[i], runtime.RawExtension{Raw: raw}
+	v.Name, v.Args = name, runtime.RawExtension{Raw: raw}
 }
