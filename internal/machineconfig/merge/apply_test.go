@@ -293,6 +293,15 @@ func encodeAll(t testing.TB, c *Config) string {
 	return string(b)
 }
 
+func encodeMasked(t testing.TB, c *Config) string {
+	t.Helper()
+
+	b, err := c.EncodeMasked()
+	check.NoError(t, err)
+
+	return string(b)
+}
+
 func TestMergingValuesOfDifferentTypesIsRejected(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"map and scalar": {
@@ -367,10 +376,7 @@ func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
 	}
 
 	check.Equal(t, want, got)
-
-	if pointers := c.ReachedPointers(ID{Kind: "KubePrismConfig"}); pointers != nil {
-		t.Errorf("pointers of a document that does not exist: %v", pointers)
-	}
+	check.EqualIn(t, "a document that does not exist", nil, c.ReachedPointers(ID{Kind: "KubePrismConfig"}))
 }
 
 func TestConfigLookupReturnsOnlyFieldsThatAreSet(t *testing.T) {

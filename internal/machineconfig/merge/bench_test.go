@@ -105,9 +105,8 @@ func BenchmarkLoadTalos(b *testing.B) {
 
 	for b.Loop() {
 		for _, text := range benchPatches {
-			if _, err := configpatcher.LoadPatch([]byte(text)); err != nil {
-				b.Fatal(err)
-			}
+			_, err := configpatcher.LoadPatch([]byte(text))
+			check.NoError(b, err)
 		}
 	}
 }
@@ -131,9 +130,8 @@ func BenchmarkApplyTalos(b *testing.B) {
 			out, err := configpatcher.Apply(configpatcher.WithConfig(base), patches)
 			check.NoError(b, err)
 
-			if _, err := out.Config(); err != nil {
-				b.Fatal(err)
-			}
+			_, err = out.Config()
+			check.NoError(b, err)
 		}
 	})
 }
@@ -153,9 +151,8 @@ func benchmarkApply(b *testing.B, observe Observer) {
 				mustApply(b, c, p, observe)
 			}
 
-			if _, err := c.Provider(); err != nil {
-				b.Fatal(err)
-			}
+			_, err := c.Provider()
+			check.NoError(b, err)
 
 			if observe != nil && len(c.Leaves()) == 0 {
 				b.Fatal("no leaves")

@@ -3,12 +3,10 @@
 package merge
 
 import (
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
@@ -41,9 +39,8 @@ func TestEncodedConfigEqualsTalosEncoding(t *testing.T) {
 				}
 			}
 
-			if _, err := configloader.NewFromBytes([]byte(encodeAll(t, c))); err != nil {
-				t.Errorf("the result does not load: %v", err)
-			}
+			_, err := configloader.NewFromBytes([]byte(encodeAll(t, c)))
+			check.NoError(t, err)
 		})
 	}
 }
@@ -66,15 +63,11 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 			c := New(base)
 
 			for _, p := range patches {
-				if err := c.Apply(p, func(Change) {}); err != nil {
-					t.Error(err)
-				}
+				check.Error(t, c.Apply(p, func(Change) {}), "")
 			}
 
 			b, err := c.Encode()
-			if err != nil {
-				t.Error(err)
-			}
+			check.Error(t, err, "")
 
 			results[i] = string(b)
 		})
@@ -83,9 +76,7 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	group.Wait()
 
 	for _, result := range results {
-		if result != results[0] {
-			t.Errorf("two renders differ:\n%s", cmp.Diff(results[0], result))
-		}
+		check.Equal(t, results[0], result)
 	}
 
 	check.Equal(t, before, encodeAll(t, New(base)))
@@ -96,9 +87,8 @@ func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 	c := configFrom(t, doc("LinkConfig", "eth0", "mtu: 1"))
 	mustApply(t, c, mustLoad(t, doc("DummyLinkConfig", "eth0", "mtu: 1")), nil)
 
-	if _, err := c.Provider(); err == nil || !strings.Contains(err.Error(), "eth0") {
-		t.Errorf("got %v, want an error that names the link", err)
-	}
+	_, err := c.Provider()
+	check.ErrorContains(t, err, "eth0")
 }
 
 // Talos machinery panics when it copies a config with an unquoted date. The merge must return an error instead.
@@ -108,10 +98,8 @@ func TestBaseConfigThatCannotBeCopiedIsAnError(t *testing.T) {
 
 	c := New(base)
 
-	want := "(KubeletConfig): the document has a value that cannot be copied, such as an unquoted date; quote it"
-	if _, err := c.Encode(); err == nil || err.Error() != want {
-		t.Errorf("got %v, want %s", err, want)
-	}
+	_, err = c.Encode()
+	check.Error(t, err, "(KubeletConfig): the document has a value that cannot be copied, such as an unquoted date; quote it")
 
 	if err := c.Apply(mustLoad(t, doc("KubePrismConfig", "", "port: 1")), nil); err == nil {
 		t.Error("want an error of Apply")
@@ -126,8 +114,7 @@ func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 	probe := network.NewTCPProbeConfigV1Alpha1("up")
 	probe.ProbeInterval = time.Second
 
-	patch, err := Build(kubelet, probe)
-	check.NoError(t, err)
+	patch := mustBuild(t, kubelet, probe)
 
 	// Modifying the source document must not affect the built patch.
 	kubelet.KubeletConfig.Object["maxPods"] = 1

@@ -156,11 +156,10 @@ func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
 
 	var got []string
 
-	if _, err := c.Delete(ID{Kind: LegacyKind}, "/machine/network/interfaces/eth0", func(change Change) {
+	_, err := c.Delete(ID{Kind: LegacyKind}, "/machine/network/interfaces/eth0", func(change Change) {
 		got = append(got, change.Op.String()+" "+change.From+" "+change.Pointer)
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	check.NoError(t, err)
 
 	want := []string{
 		"delete  /machine/network/interfaces/0/interface",
@@ -281,9 +280,8 @@ func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 			}
 
 			c := configFrom(t, test.base)
-			if _, err := c.Delete(test.id, got, nil); err != nil {
-				t.Fatal(err)
-			}
+			_, err = c.Delete(test.id, got, nil)
+			check.NoError(t, err)
 
 			expectConfig(t, test.rest, c)
 		})
@@ -295,9 +293,8 @@ func TestNumberInADeletionPathMatchesAVLANIDNotAListIndex(t *testing.T) {
 
 	c := configFrom(t, base)
 
-	if _, err := c.Delete(ID{Kind: LegacyKind}, "/machine/network/interfaces/e/vlans/1", nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Delete(ID{Kind: LegacyKind}, "/machine/network/interfaces/e/vlans/1", nil)
+	check.NoError(t, err)
 
 	expectConfig(t, base, c)
 }

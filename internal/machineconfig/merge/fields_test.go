@@ -4,10 +4,11 @@ package merge
 
 import (
 	"encoding"
+	"maps"
 	"reflect"
+	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
 
@@ -92,12 +93,8 @@ func checkApplied(t *testing.T, p place, base config.Document, patch *Patch, wan
 func same(t *testing.T, what string, want, got config.Document) {
 	t.Helper()
 
-	if reflect.DeepEqual(want, got) {
-		return
-	}
-
-	if diff := cmp.Diff(encode(t, want), encode(t, got)); diff != "" {
-		t.Errorf("%s: (-want +got)\n%s", what, diff)
+	if !reflect.DeepEqual(want, got) {
+		check.EqualIn(t, what, encode(t, want), encode(t, got))
 	}
 }
 
@@ -203,10 +200,5 @@ func TestEveryFieldCanBeSetToZero(t *testing.T) {
 		t.Errorf("walked %d fields, want at least 540", count)
 	}
 
-	want := map[string]bool{}
-	for name := range noZero {
-		want[name] = true
-	}
-
-	check.Equal(t, want, without)
+	check.Equal(t, slices.Sorted(maps.Keys(noZero)), slices.Sorted(maps.Keys(without)))
 }

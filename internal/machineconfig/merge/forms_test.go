@@ -74,10 +74,6 @@ func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 		"a number with names": {reflect.TypeFor[nethelpers.RoutingTable](), nil},
 		"not an enum":         {reflect.TypeFor[v1alpha1.DiskSize](), nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			check.Equal(t, test.want, namesOfEnum(test.typ))
-		})
+		check.EqualIn(t, name, test.want, namesOfEnum(test.typ))
 	}
 }

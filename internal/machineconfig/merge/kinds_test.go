@@ -178,9 +178,7 @@ func fillText(t testing.TB, v reflect.Value, variant int) bool {
 	t.Helper()
 
 	if text, ok := texts[v.Type().String()]; ok {
-		if err := yaml.Unmarshal([]byte(quoted(text[variant])), v.Addr().Interface()); err != nil {
-			t.Fatalf("type %v: %v", v.Type(), err)
-		}
+		check.NoError(t, yaml.Unmarshal([]byte(quoted(text[variant])), v.Addr().Interface()), v.Type())
 
 		return true
 	}
@@ -195,9 +193,7 @@ func fillText(t testing.TB, v reflect.Value, variant int) bool {
 		t.Fatalf("type %v reads text of a form that this test does not know", v.Type())
 	}
 
-	if err := reads.UnmarshalText([]byte(names[(len(names)-1+variant)%len(names)])); err != nil {
-		t.Fatalf("type %v: %v", v.Type(), err)
-	}
+	check.NoError(t, reads.UnmarshalText([]byte(names[(len(names)-1+variant)%len(names)])), v.Type())
 
 	return true
 }
@@ -295,6 +291,15 @@ func mustLoad(t testing.TB, text string) *Patch {
 
 	p, err := Load([]byte(text))
 	check.NoError(t, err, text)
+
+	return p
+}
+
+func mustBuild(t testing.TB, docs ...config.Document) *Patch {
+	t.Helper()
+
+	p, err := Build(docs...)
+	check.NoError(t, err)
 
 	return p
 }

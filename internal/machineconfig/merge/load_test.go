@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -241,14 +239,10 @@ func FuzzMerge(f *testing.F) {
 
 		for id, leaves := range replayed {
 			if len(leaves) > 0 || len(after[id]) > 0 {
-				if diff := cmp.Diff(after[id], leaves); diff != "" {
-					t.Errorf("%s: (-after +replayed)\n%s", id, diff)
-				}
+				check.EqualIn(t, id.String(), after[id], leaves)
 			}
 		}
 
-		if _, err := c.Encode(); err != nil {
-			t.Errorf("what was loaded cannot be written: %v", err)
-		}
+		encodeAll(t, c) // what was loaded can be written
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -57,15 +55,12 @@ func TestValuesFromSecretsStayMasked(t *testing.T) {
 		}
 
 		want := []string{"/machine/pods/1/spec/containers/0/image registry.example.com/hidden", "/pod/spec/containers/0/image registry.example.com/c"}
-		if diff := cmp.Diff(want, masked); diff != "" {
-			t.Errorf("%s: masked (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, want, masked)
 
-		text, err := each.EncodeMasked()
-		check.NoError(t, err)
+		text := encodeMasked(t, each)
 
 		for value, want := range map[string]bool{"hidden": false, "/c": false, "plain": true, "last": true} {
-			if got := strings.Contains(string(text), "registry.example.com/"+strings.TrimPrefix(value, "/")); got != want {
+			if got := strings.Contains(text, "registry.example.com/"+strings.TrimPrefix(value, "/")); got != want {
 				t.Errorf("%s: %s is shown: %t, want %t\n%s", name, value, got, want, text)
 			}
 		}

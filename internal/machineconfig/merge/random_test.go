@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -31,15 +32,10 @@ func TestRandomMergesEqualTalosStrategicMerge(t *testing.T) {
 
 			want := encode(t, patched.Documents()[0])
 
-			built, err := Build(patch)
-			check.NoError(t, err)
-
 			c := configOf(t, base)
-			mustApply(t, c, built, nil)
+			mustApply(t, c, mustBuild(t, patch), nil)
 
-			if diff := cmp.Diff(want, encode(t, c.docs[0].doc)); diff != "" {
-				t.Errorf("seed %d: built in Go: (-machinery +ours)\n%s", seed, diff)
-			}
+			check.EqualIn(t, fmt.Sprint("seed ", seed), want, encode(t, c.docs[0].doc))
 		}
 	})
 }
@@ -61,15 +57,8 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 			base, patch := f.document(empty), f.document(empty)
 
 			// Round-trip the random patch through YAML first, so that both forms of the patch hold only what YAML can express.
-			text := encode(t, patch)
-
-			loaded, err := Load([]byte(text))
-			if err != nil {
-				t.Fatalf("seed %d: %v\n%s", seed, err, text)
-			}
-
-			built, err := Build(loaded.documents[0].doc)
-			check.NoError(t, err)
+			loaded := mustLoad(t, encode(t, patch))
+			built := mustBuild(t, loaded.documents[0].doc)
 
 			dropZeros(loaded.documents[0].presence, loaded.documents[0].plan, reflect.ValueOf(loaded.documents[0].doc).Elem())
 
@@ -77,9 +66,7 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 			mustApply(t, fromText, loaded, nil)
 			mustApply(t, fromGo, built, nil)
 
-			if diff := cmp.Diff(encode(t, fromGo.docs[0].doc), encode(t, fromText.docs[0].doc)); diff != "" {
-				t.Errorf("seed %d: (-go +text)\n%s", seed, diff)
-			}
+			check.EqualIn(t, fmt.Sprint("seed ", seed), encode(t, fromGo.docs[0].doc), encode(t, fromText.docs[0].doc))
 		}
 	})
 }
@@ -131,9 +118,7 @@ func TestListedValuesMatchTheEncodedConfig(t *testing.T) {
 				got[leaf.Pointer] = true
 			}
 
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("seed %d: (-encoded +leaves)\n%s", seed, diff)
-			}
+			check.EqualIn(t, fmt.Sprint("seed ", seed), want, got)
 		}
 	})
 }
@@ -146,14 +131,11 @@ func TestReportedChangesMatchTheActualDifference(t *testing.T) {
 			f := seeded(t, seed, true)
 			base, patch := f.document(empty), f.document(empty)
 
-			built, err := Build(patch)
-			check.NoError(t, err)
-
 			c := configOf(t, base)
 			replayed := leafMap(c.Leaves())
 			observe := func(change Change) { replay(t, replayed, change) }
 
-			mustApply(t, c, built, observe)
+			mustApply(t, c, mustBuild(t, patch), observe)
 
 			if diff := cmp.Diff(leafMap(c.Leaves()), replayed); diff != "" {
 				t.Fatalf("seed %d: merge: (-after +replayed)\n%s", seed, diff)
@@ -237,31 +219,20 @@ func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 			base, patch := f.document(empty), f.document(empty)
 			baseText, patchText := encode(t, base), encode(t, patch)
 
-			built, err := Build(patch)
-			check.NoError(t, err)
-
+			built := mustBuild(t, patch)
 			inPatch := encode(t, built.documents[0].doc)
 
 			for _, c := range []*Config{configOf(t, base), configOf(t)} {
 				mustApply(t, c, built, nil)
 
 				// Apply a second patch too, because merging into values that came from the first patch could modify that patch.
-				again, err := Build(f.document(empty))
-				check.NoError(t, err)
-
-				mustApply(t, c, again, nil)
+				mustApply(t, c, mustBuild(t, f.document(empty)), nil)
 				scribble(reflect.ValueOf(c.docs[0].doc).Elem())
 			}
 
-			for what, pair := range map[string][2]string{
-				"base":            {baseText, encode(t, base)},
-				"source of patch": {patchText, encode(t, patch)},
-				"patch":           {inPatch, encode(t, built.documents[0].doc)},
-			} {
-				if diff := cmp.Diff(pair[0], pair[1]); diff != "" {
-					t.Errorf("seed %d: the %s was changed: (-before +after)\n%s", seed, what, diff)
-				}
-			}
+			check.EqualIn(t, fmt.Sprint("base of seed ", seed), baseText, encode(t, base))
+			check.EqualIn(t, fmt.Sprint("source of the patch of seed ", seed), patchText, encode(t, patch))
+			check.EqualIn(t, fmt.Sprint("patch of seed ", seed), inPatch, encode(t, built.documents[0].doc))
 		}
 	})
 }

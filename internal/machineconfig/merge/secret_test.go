@@ -141,18 +141,11 @@ func TestNoOutputFormShowsASecret(t *testing.T) {
 
 		c := configOf(t, doc)
 
-		built, err := Build(doc)
-		check.NoError(t, err)
-
 		var changes []Change
 
-		mustApply(t, c, built, func(change Change) { changes = append(changes, change) })
+		mustApply(t, c, mustBuild(t, doc), func(change Change) { changes = append(changes, change) })
 
-		encoded, err := c.Encode()
-		check.NoError(t, err)
-
-		masked, err := c.EncodeMasked()
-		check.NoError(t, err)
+		encoded, masked := encodeAll(t, c), encodeMasked(t, c)
 
 		var printed strings.Builder
 
@@ -170,14 +163,14 @@ func TestNoOutputFormShowsASecret(t *testing.T) {
 			fmt.Fprintf(&printed, "%v %+v %#v %v %v\n", change, change, change, change.Old, change.New)
 		}
 
-		for what, text := range map[string]string{"masked config": string(masked), "printed leaf or change": printed.String()} {
+		for what, text := range map[string]string{"masked config": masked, "printed leaf or change": printed.String()} {
 			if strings.Contains(text, secretText) || strings.Contains(text, fmt.Sprintf("%x", secretText)) {
 				t.Errorf("a %s shows a secret:\n%s", what, text)
 			}
 		}
 
 		// Verify that the secret was present before masking. Some kinds store it as base64.
-		if !strings.Contains(string(masked), Mask) {
+		if !strings.Contains(masked, Mask) {
 			t.Errorf("nothing is masked in\n%s", encoded)
 		}
 	})
@@ -205,11 +198,7 @@ func TestMaskingChangesOnlySecretValues(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		c := configOf(t, seeded(t, 3, true).document(empty))
 
-		encoded, err := c.Encode()
-		check.NoError(t, err)
-
-		masked, err := c.EncodeMasked()
-		check.NoError(t, err)
+		encoded, masked := encodeAll(t, c), encodeMasked(t, c)
 
 		secrets := map[string]bool{}
 		for _, leaf := range c.Leaves() {
@@ -217,8 +206,8 @@ func TestMaskingChangesOnlySecretValues(t *testing.T) {
 		}
 
 		want, got := map[string]any{}, map[string]any{}
-		plainLeaves(decode(t, string(encoded)), "", secrets, want)
-		plainLeaves(decode(t, string(masked)), "", secrets, got)
+		plainLeaves(decode(t, encoded), "", secrets, want)
+		plainLeaves(decode(t, masked), "", secrets, got)
 
 		check.Equal(t, want, got)
 	})
@@ -281,10 +270,7 @@ func TestUserInfoInAURLIsSecret(t *testing.T) {
 func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	c := configFrom(t, doc("EventSinkConfig", "", "endpoint: 'u:"+secretText+"@m.example:9000'"))
 
-	masked, err := c.EncodeMasked()
-	check.NoError(t, err)
-
-	if text := string(masked); strings.Contains(text, secretText) || !strings.Contains(text, Mask) {
+	if text := encodeMasked(t, c); strings.Contains(text, secretText) || !strings.Contains(text, Mask) {
 		t.Errorf("shown:\n%s", text)
 	}
 }
@@ -293,9 +279,8 @@ func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 func TestFieldsThatOnlySoundSecretAreNotMasked(t *testing.T) {
 	t.Parallel()
 
-	patch, err := Load([]byte("{apiVersion: v1alpha1, kind: KubeletConfig, config: {featureGates: {TokenRequestAudience: true}, " +
-		"tokenSource: {kind: Secret, apiVersion: v1, value: hunter2}, secretWord: hunter2}}"))
-	check.NoError(t, err)
+	patch := mustLoad(t, "{apiVersion: v1alpha1, kind: KubeletConfig, config: {featureGates: {TokenRequestAudience: true}, "+
+		"tokenSource: {kind: Secret, apiVersion: v1, value: hunter2}, secretWord: hunter2}}")
 
 	got := map[string]bool{}
 	for _, leaf := range LeavesOf(patch.Documents()[0].Document) {
