@@ -32,12 +32,11 @@ func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	in.Patches = []*machineconfig.Patch{allowing(t, "a", "etcd-config, host-address,typo", legacySpec("cluster: {etcd: {extraArgs: {brand-new: ['1']}}}, machine: {certSANs: ['a b']}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
 
-	rendered, err := machineconfig.Render(in)
-	g.Expect(err).NotTo(HaveOccurred())
+	rendered := mustRender(t, in)
 	g.Expect(rendered.Warnings).To(ConsistOf(HaveSuffix("[rule: etcd-config]"), HaveSuffix("[rule: host-address]"), ContainSubstring(`cannot override "typo"`)))
 
 	in.Patches = append(in.Patches, allowing(t, "b", "", legacySpec("cluster: {etcd: {extraArgs: {another-one: ['1']}}}")))
-	_, err = machineconfig.Render(in)
+	_, err := machineconfig.Render(in)
 	g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(MatchRegexp(`TalosConfigPatch b .*\[rule: etcd-config\]$`))))
 }
 
@@ -78,8 +77,7 @@ func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec("machine: {nodeTaints: {gpu: 'true:NoSchedule'}}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
 
-	rendered, err := machineconfig.Render(in)
-	g.Expect(err).NotTo(HaveOccurred())
+	rendered := mustRender(t, in)
 	g.Expect(rendered.Bytes).To(ContainSubstring("gpu: true:NoSchedule"))
 	g.Expect(rendered.Warnings).To(ConsistOf(HaveSuffix("[rule: worker-taint]")))
 
@@ -106,8 +104,7 @@ func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testin
 
 		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec(tc.legacy))}
 
-		rendered, err := machineconfig.Render(in)
-		g.Expect(err).NotTo(HaveOccurred())
+		rendered := mustRender(t, in)
 		g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
 	}
 }

@@ -3,6 +3,7 @@
 package machineconfig_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,9 +64,7 @@ func TestBadInputErrorsNameTheirSource(t *testing.T) {
 			continue
 		}
 
-		if strings.Contains(err.Error(), registryPassword) {
-			t.Errorf("%s: the error shows the password", name)
-		}
+		hides(t, err.Error(), registryPassword)
 
 		faults := machineconfig.Errors(err)
 		if len(faults) == 0 {
@@ -92,12 +91,7 @@ func TestBadInputErrorsNameTheirSource(t *testing.T) {
 func renderBad(t *testing.T, name string, each badInput) error {
 	t.Helper()
 
-	contract := each.contract
-	if contract == "" {
-		contract = "v1.14"
-	}
-
-	in := input(t, contract, each.controlPlane)
+	in := input(t, cmp.Or(each.contract, "v1.14"), each.controlPlane)
 	if each.change != nil {
 		each.change(t, &in)
 	}

@@ -18,16 +18,11 @@ const twoKeys = `{apiVersion: v1alpha1, kind: KubeEtcdEncryptionConfig, config: 
 func withKeyDocuments(t *testing.T, contract string, controlPlane bool, documents string) machineconfig.Input {
 	t.Helper()
 
-	g, in := NewWithT(t), input(t, contract, controlPlane)
+	in := input(t, contract, controlPlane)
 	clusterConfig(&in).Spec.KeyDocumentsSecretRef = ref("keys")
 
-	var err error
-
 	in.Talos = version.Newest().Talos()
-	in.Credentials, err = machineconfig.ResolveCredentials(in.ClusterConfig, map[string]machineconfig.Object{
-		"keys": secretWith(map[string][]byte{"documents": []byte(documents)}),
-	})
-	g.Expect(err).NotTo(HaveOccurred())
+	resolveFrom(t, &in, map[string]machineconfig.Object{"keys": secretWith(map[string][]byte{"documents": []byte(documents)})})
 
 	return in
 }
@@ -39,8 +34,7 @@ func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
 	for _, contract := range []string{"v1.13", "v1.14"} {
 		in := withKeyDocuments(t, contract, true, documents)
 
-		controlPlane, err := machineconfig.Render(in)
-		g.Expect(err).NotTo(HaveOccurred())
+		controlPlane := mustRender(t, in)
 		g.Expect(string(controlPlane.Bytes)).To(And(ContainSubstring("name: key3"), Not(ContainSubstring("secretboxEncryptionSecret"))))
 		g.Expect(controlPlane.Masked()).NotTo(ContainSubstring("bmV3ZXI"))
 
@@ -48,8 +42,7 @@ func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(machineconfig.Fingerprint(in)).NotTo(Equal(other))
 
-		worker, err := machineconfig.Render(withKeyDocuments(t, contract, false, documents))
-		g.Expect(err).NotTo(HaveOccurred())
+		worker := mustRender(t, withKeyDocuments(t, contract, false, documents))
 		g.Expect(string(worker.Bytes)).NotTo(ContainSubstring("key3"))
 	}
 }

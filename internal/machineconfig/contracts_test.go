@@ -49,9 +49,7 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 					withInstall(&in)
 					with(t, &in)
 
-					config := mustRender(t, in)
-
-					loadsAndValidates(t, config.Bytes)
+					loadsAndValidates(t, mustRender(t, in).Bytes)
 				})
 			}
 		}
@@ -90,9 +88,7 @@ func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 				in.Machine.ControlPlane = false
 				in.Machine.Labels = nil
 
-				if got := encryptionKeys(renderOf(t, in), in.Contract); len(got) > 0 {
-					t.Errorf("a worker has keys: %d", len(got))
-				}
+				check.EqualIn(t, "keys of a worker", nil, encryptionKeys(renderOf(t, in), in.Contract))
 			})
 		}
 	}

@@ -5,7 +5,6 @@ package machineconfig_test
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -143,9 +142,7 @@ func TestRegistryCredentialsAreResolvedOrRejected(t *testing.T) {
 			}
 
 			for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
-				if text := fmt.Sprintf(verb, credentials); strings.Contains(text, registryPassword) {
-					t.Errorf("%s shows the password", verb)
-				}
+				hides(t, fmt.Sprintf(verb, credentials), registryPassword)
 			}
 		})
 	}
@@ -162,8 +159,5 @@ func TestSecretsReferencedByRegistriesAreListed(t *testing.T) {
 	config.Spec.AcceptedCAsSecretRef = ref("roots")
 
 	check.Equal(t, []string{"ca", "client", "creds", "roots"}, machineconfig.SecretNames(config))
-
-	if names := machineconfig.SecretNames(nil); len(names) != 0 {
-		t.Errorf("names of no TalosClusterConfig: %v", names)
-	}
+	check.EqualIn(t, "names without a TalosClusterConfig", 0, len(machineconfig.SecretNames(nil)))
 }

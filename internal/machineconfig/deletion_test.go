@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Entries in spec.deletions that cannot match anything in any machine's config are reported. Otherwise a typo would look like a successful
@@ -49,9 +48,7 @@ spec:
 			got = append(got, fmt.Sprintf("%s | %s | %s | %s", fault.Source, fault.Document, fault.Field, fault.Reason))
 		}
 
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, want, got)
 	}
 }
 

@@ -25,10 +25,7 @@ func onTalos114(in machineconfig.Input, documents string) machineconfig.Input {
 func parsedConfig(t *testing.T, in machineconfig.Input) configchange.Config {
 	t.Helper()
 
-	rendered, err := machineconfig.Render(in)
-	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-
-	parsed, err := configchange.Parse(rendered.Bytes)
+	parsed, err := configchange.Parse(mustRender(t, in).Bytes)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	return parsed
@@ -68,11 +65,8 @@ func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
 		"set":     legacySpec("machine: {kubelet: {extraArgs: {v: ['2']}}}"),
 		"deleted": "deletions: [{kind: Config, path: /machine/kubelet/defaultRuntimeSeccompProfileEnabled}]",
 	} {
-		rendered, err := machineconfig.Render(onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
-
-		g := NewWithT(t)
-		g.Expect(err).NotTo(HaveOccurred(), name)
-		g.Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
+		rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
+		NewWithT(t).Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
 	}
 }
 

@@ -87,9 +87,7 @@ func TestInvalidEmbeddedConfigsAreRejected(t *testing.T) {
 						t.Fatalf("got %v, want an Error", err)
 					}
 
-					if got := faults[0].Document + " | " + faults[0].Field; got != want+tc.field {
-						t.Errorf("points at %q, want %q: %v", got, want+tc.field, err)
-					}
+					check.EqualIn(t, err.Error(), want+tc.field, faults[0].Document+" | "+faults[0].Field)
 
 					if got := faults[0].Error(); !strings.Contains(got, tc.says) || !strings.HasPrefix(got, bad+"spec.documents[0]: ") {
 						t.Errorf("says %q, want %q in it, and the patch", got, tc.says)

@@ -32,12 +32,9 @@ func fingerprinted(t *testing.T) machineconfig.Input {
 func resolvePassword(t *testing.T, in *machineconfig.Input, password string) {
 	t.Helper()
 
-	var err error
-
-	in.Credentials, err = machineconfig.ResolveCredentials(in.ClusterConfig, map[string]machineconfig.Object{
+	resolveFrom(t, in, map[string]machineconfig.Object{
 		"registry": machineconfig.SecretObject(&corev1.Secret{Data: map[string][]byte{"password": []byte(password)}}),
 	})
-	check.NoError(t, err)
 }
 
 func refer(in *machineconfig.Input, key string) {
@@ -56,9 +53,8 @@ func TestRenderInputFingerprintIsStableAcrossReleases(t *testing.T) {
 	const want = "bb50cbdc58b072879bf49e569ba35b6d0e5ed482ac3530c63a5320c713d26e45"
 
 	got, err := machineconfig.Fingerprint(fingerprinted(t))
-	if err != nil || got != want {
-		t.Errorf("got %s, %v; want %s", got, err, want)
-	}
+	check.NoError(t, err)
+	check.Equal(t, want, got)
 }
 
 func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
@@ -131,9 +127,7 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			after, err := machineconfig.Fingerprint(in)
 			check.NoError(t, err)
 
-			if same := after == before; same != test.same {
-				t.Errorf("the fingerprint is the same: %t, want %t", same, test.same)
-			}
+			check.EqualIn(t, "the fingerprint is the same", test.same, after == before)
 		})
 	}
 }

@@ -109,11 +109,18 @@ func secretWith(data map[string][]byte) machineconfig.Object {
 func resolve(t testing.TB, in *machineconfig.Input, roots map[string][]byte) {
 	t.Helper()
 
-	credentials, err := machineconfig.ResolveCredentials(in.ClusterConfig, map[string]machineconfig.Object{
+	resolveFrom(t, in, map[string]machineconfig.Object{
 		"mirror":    secretWith(map[string][]byte{"password": []byte(registryPassword + "\n")}),
 		"mirror-ca": secretWith(map[string][]byte{"ca.crt": in.Bundle.Certs.K8s.Crt}),
 		"roots":     secretWith(roots),
 	})
+}
+
+// resolveFrom sets the input's credentials from the given Secrets.
+func resolveFrom(t testing.TB, in *machineconfig.Input, secrets map[string]machineconfig.Object) {
+	t.Helper()
+
+	credentials, err := machineconfig.ResolveCredentials(in.ClusterConfig, secrets)
 	check.NoError(t, err)
 
 	in.Credentials = credentials
@@ -209,4 +216,13 @@ func mustRender(t *testing.T, in machineconfig.Input) machineconfig.Config {
 	check.NoError(t, err)
 
 	return config
+}
+
+// hides fails the test if the text shows the secret.
+func hides(t *testing.T, text, secret string) {
+	t.Helper()
+
+	if strings.Contains(text, secret) {
+		t.Errorf("%q is shown in:\n%s", secret, text)
+	}
 }

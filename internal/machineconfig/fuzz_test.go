@@ -83,9 +83,7 @@ func FuzzReferences(f *testing.F) {
 		masked, err := config.Masked()
 		check.NoError(t, err)
 
-		if shown := fmt.Sprintf("%s %+v %v %v", masked, config.Provenance, config.Warnings, config.Inputs); strings.Contains(shown, registryPassword) {
-			t.Errorf("the value is shown:\n%s", shown)
-		}
+		hides(t, fmt.Sprintf("%s %+v %v %v", masked, config.Provenance, config.Warnings, config.Inputs), registryPassword)
 
 		if again, err := machineconfig.Render(in); err != nil || again.Hash != config.Hash {
 			t.Errorf("the second render gives another config, or %v", err)

@@ -3,13 +3,11 @@
 package machineconfig_test
 
 import (
-	"bytes"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/validation"
 
@@ -49,11 +47,7 @@ func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 					golden.Compare(t, filepath.Join("testdata", "golden", name), config.Bytes)
 					loadsAndValidates(t, config.Bytes)
 
-					again := mustRender(t, in)
-
-					if !bytes.Equal(config.Bytes, again.Bytes) {
-						t.Errorf("a second render differs:\n%s", cmp.Diff(string(config.Bytes), string(again.Bytes)))
-					}
+					check.EqualIn(t, "a second render", string(config.Bytes), string(mustRender(t, in).Bytes))
 				})
 			}
 		}
@@ -96,9 +90,8 @@ func loadsAndValidates(t *testing.T, config []byte) {
 	loaded, err := configloader.NewFromBytes(config)
 	check.NoError(t, err)
 
-	if _, err = loaded.ValidateAsClient(metal{}, validation.WithLocal()); err != nil {
-		t.Fatalf("does not validate: %v", err)
-	}
+	_, err = loaded.ValidateAsClient(metal{}, validation.WithLocal())
+	check.NoError(t, err)
 }
 
 // The masked config is searched for every secret in the golden config.
@@ -116,18 +109,12 @@ func TestMaskedConfigShowsNoSecret(t *testing.T) {
 		check.NoError(t, err)
 
 		for name, secret := range secretsOf(in) {
-			if !strings.Contains(string(config.Bytes), secret) {
-				continue
-			}
-
-			if strings.Contains(string(masked), secret) {
+			if strings.Contains(string(config.Bytes), secret) && strings.Contains(string(masked), secret) {
 				t.Errorf("%s: the masked config shows %s", contract, name)
 			}
 		}
 
-		if !strings.Contains(string(config.Bytes), registryPassword) {
-			t.Errorf("%s: the password does not reach the config", contract)
-		}
+		check.Contains(t, string(config.Bytes), registryPassword)
 	}
 }
 

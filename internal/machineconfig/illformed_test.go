@@ -91,9 +91,7 @@ func TestPatchesThatAreInvalidAloneAreRejected(t *testing.T) {
 					continue
 				}
 
-				if strings.Contains(err.Error(), "hunter2") {
-					t.Errorf("%s shows a value: %v", where, err)
-				}
+				hides(t, err.Error(), "hunter2")
 			}
 		})
 	}

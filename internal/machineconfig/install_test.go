@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -127,13 +126,8 @@ func TestKernelArgumentsDisableTheUKICommandLine(t *testing.T) {
 		in.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"console=ttyS0", "quiet"}
 
 		got := renderOf(t, in).legacy().MachineConfig.MachineInstall
-		if diff := cmp.Diff([]string{"console=ttyS0", "quiet"}, got.InstallExtraKernelArgs); diff != "" {
-			t.Errorf("%s: arguments (-want +got):\n%s", contract, diff)
-		}
-
-		if got.InstallGrubUseUKICmdline == nil || *got.InstallGrubUseUKICmdline {
-			t.Errorf("%s: grubUseUKICmdline is not off", contract)
-		}
+		check.EqualIn(t, contract, []string{"console=ttyS0", "quiet"}, got.InstallExtraKernelArgs)
+		check.EqualIn(t, contract+" grubUseUKICmdline", new(false), got.InstallGrubUseUKICmdline)
 	}
 }
 
@@ -148,9 +142,7 @@ func TestDiskSelectorReachesTheInstallDocument(t *testing.T) {
 		t.Fatalf("%d documents, want one", len(documents))
 	}
 
-	if got := documents[0].ProvisioningSpec.DiskSelector.Match.String(); got != `disk.transport == "nvme"` {
-		t.Errorf("selector %q", got)
-	}
+	check.Equal(t, `disk.transport == "nvme"`, documents[0].ProvisioningSpec.DiskSelector.Match.String())
 }
 
 // Before config contract 1.14, Talos requires an install disk on the metal platform.
@@ -178,9 +170,7 @@ func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testin
 		in := input(t, "v1.14", false)
 		in.TalosConfig.Spec.Hostname.Source = source
 
-		if got := hostname(renderOf(t, in), on{}); got != "" {
-			t.Errorf("source %q: hostname %v", source, got)
-		}
+		check.EqualIn(t, "source "+string(source), "", hostname(renderOf(t, in), on{}))
 	}
 
 	for layout, document := range map[string]string{
@@ -202,9 +192,7 @@ func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testin
 			names = append(names, fmt.Sprint(modern))
 		}
 
-		if diff := cmp.Diff([]string{"mine"}, names); diff != "" {
-			t.Errorf("%s layout: hostnames (-want +got):\n%s", layout, diff)
-		}
+		check.EqualIn(t, layout, []string{"mine"}, names)
 	}
 }
 
@@ -242,12 +230,10 @@ func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 			}
 
 			_, err := machineconfig.Render(in)
+			check.ErrorContains(t, err, test.want)
 
-			switch {
-			case test.want == "" && err != nil:
-				t.Error(err)
-			case test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want) || !strings.Contains(err.Error(), "TalosConfig w1 spec.hostname")):
-				t.Errorf("got %v, want one that says %q", err, test.want)
+			if test.want != "" {
+				check.ErrorContains(t, err, "TalosConfig w1 spec.hostname")
 			}
 		})
 	}

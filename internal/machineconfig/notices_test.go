@@ -102,9 +102,7 @@ func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 			in := input(t, tc.contract, true)
 			in.Patches = append(in.Patches, documentPatch(t, tc.document))
 
-			config := mustRender(t, in)
-
-			got := strings.Join(config.Warnings, "\n")
+			got := strings.Join(mustRender(t, in).Warnings, "\n")
 			if tc.want == "" && got != "" || !strings.HasPrefix(got, tc.want) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
@@ -148,12 +146,7 @@ func TestRemovedEtcdFlagsAreReported(t *testing.T) {
 			warnings, _ := p.Review()
 
 			for what, got := range map[string][]string{"of what is gone": p.GoneFlags(), "warnings": warnings} {
-				matches := len(got) == len(tc.want)
-				for i := range tc.want {
-					matches = matches && strings.Contains(got[i], tc.want[i])
-				}
-
-				if !matches {
+				if !slices.EqualFunc(got, tc.want, strings.Contains) {
 					t.Errorf("%s: got %q, want %q", what, got, tc.want)
 				}
 			}

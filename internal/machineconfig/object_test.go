@@ -66,13 +66,6 @@ func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 			in.Patches = append(in.Patches, patch(t, strings.ReplaceAll(tunnel, "name: wg,", "name: "+tc.name+",")))
 			in.References = machineconfig.NewReferences(map[machineconfig.ObjectKey]machineconfig.Object{{Kind: machineconfig.KindSecret, Name: tc.name}: object})
 
-			said := func(err error) string {
-				if err == nil {
-					return ""
-				}
-
-				return err.Error()
-			}
 			want := func(at string) string {
 				if !tc.refused {
 					return ""
@@ -82,18 +75,16 @@ func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 			}
 
 			_, err := machineconfig.Render(in)
-			check.Equal(t, want("Cluster layer: TalosConfigPatch tunnel spec.documents[1]: WireguardConfig: /privateKeySecretRef"), said(err))
+			check.Error(t, err, want("Cluster layer: TalosConfigPatch tunnel spec.documents[1]: WireguardConfig: /privateKeySecretRef"))
 
 			config := in.ClusterConfig
 			config.Spec.ClusterName = "c1"
 			config.Spec.Registries = []bootstrapv1.Registry{{Host: "r.example.com", AuthSecretRef: ref(tc.name)}}
 
 			_, err = machineconfig.ResolveCredentials(config, map[string]machineconfig.Object{tc.name: object})
-			check.Equal(t, want("System layer: TalosClusterConfig c1 spec.registries[r.example.com]: authSecretRef"), said(err))
+			check.Error(t, err, want("System layer: TalosClusterConfig c1 spec.registries[r.example.com]: authSecretRef"))
 
-			if text := fmt.Sprintf("%v %+v %#v", object, object, object); strings.Contains(text, wireguardKey) {
-				t.Error("the value is shown")
-			}
+			hides(t, fmt.Sprintf("%v %+v %#v", object, object, object), wireguardKey)
 		})
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -145,18 +143,12 @@ func TestSecretsInPlainFieldsAreRejected(t *testing.T) {
 			for _, fault := range machineconfig.Errors(err) {
 				got = append(got, fault.Document+" | "+fault.Field)
 
-				if want := "Cluster layer: TalosConfigPatch p spec.documents[0]"; fault.Source.String() != want {
-					t.Errorf("source is %q, want %q", fault.Source, want)
-				}
+				check.Equal(t, "Cluster layer: TalosConfigPatch p spec.documents[0]", fault.Source.String())
 			}
 
-			if diff := cmp.Diff(tc.want, strings.Join(got, "\n")); diff != "" {
-				t.Errorf("(-want +got):\n%s\n%v", diff, err)
-			}
+			check.EqualIn(t, fmt.Sprint(err), tc.want, strings.Join(got, "\n"))
 
-			if err != nil && strings.Contains(err.Error(), plainValue) {
-				t.Errorf("the error shows the value: %v", err)
-			}
+			hides(t, fmt.Sprint(err), plainValue)
 		})
 	}
 }
@@ -168,9 +160,7 @@ func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 	in := input(t, "v1.14", false)
 	withRegistries(t, &in)
 
-	if _, err := machineconfig.Render(in); err != nil {
-		t.Fatalf("without the patch: %v", err)
-	}
+	mustRender(t, in) // without the patch
 
 	in.Patches = append(in.Patches, documentPatch(t, "{kind: EventSinkConfig, eventSinkConfig: {endpoint: 'u:"+plainValue+"@m.example.com:9000'}}"))
 

@@ -3,7 +3,6 @@
 package machineconfig_test
 
 import (
-	"bytes"
 	"testing"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -126,9 +125,7 @@ func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 		config := mustRender(t, in)
 
 		for at, want := range leaves {
-			if got := explain(t, config, at[0], at[1]).SetBy; got != want {
-				t.Errorf("%s: %s %s is set by %q, want %q", contract, at[0], at[1], got, want)
-			}
+			check.EqualIn(t, contract+" "+at[0]+" "+at[1], want, explain(t, config, at[0], at[1]).SetBy)
 		}
 	}
 }
@@ -149,9 +146,7 @@ func TestEveryConfigValueHasARecordedSource(t *testing.T) {
 
 		with := mustRender(t, in)
 
-		if !bytes.Equal(without.Bytes, with.Bytes) {
-			t.Errorf("%s: the config differs with provenance", contract)
-		}
+		check.EqualIn(t, contract.String(), string(without.Bytes), string(with.Bytes))
 
 		if len(with.Provenance.Leaves) < 50 {
 			t.Errorf("%s: only %d leaves", contract, len(with.Provenance.Leaves))

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -53,10 +53,7 @@ func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 
 			got := references.hide(tc.err, []*Patch{patch})
 			check.Equal(t, tc.want, got.Error())
-
-			if got := len(Errors(got)); got != tc.faults {
-				t.Errorf("%d faults, want %d", got, tc.faults)
-			}
+			check.Equal(t, tc.faults, len(Errors(got)))
 		})
 	}
 }
@@ -81,21 +78,8 @@ func TestReferencePlaceholdersAreLocatedByField(t *testing.T) {
 		"spec.documents[2]": {"/environment", "/environment"},
 	}
 	for path := range want {
-		if diff := cmp.Diff(setOf(want[path]), setOf(filled[path])); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", path, diff)
-		}
+		check.EqualIn(t, path, sets.New(want[path]...), sets.New(filled[path]...))
 	}
 
-	if len(filled) != len(want) {
-		t.Errorf("got fields of %d documents, want of %d", len(filled), len(want))
-	}
-}
-
-func setOf(items []string) map[string]bool {
-	set := map[string]bool{}
-	for _, item := range items {
-		set[item] = true
-	}
-
-	return set
+	check.EqualIn(t, "documents", len(want), len(filled))
 }

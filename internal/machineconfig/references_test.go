@@ -4,6 +4,7 @@ package machineconfig_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,13 +54,7 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 
 	check.Contains(t, string(config.Bytes), "privateKey: "+wireguardKey+"\n")
 
-	for _, input := range config.Inputs {
-		if input == (machineconfig.Source{Layer: machineconfig.LayerCluster, Kind: machineconfig.KindSecret, Name: "wg"}) {
-			want = nil
-		}
-	}
-
-	if want != nil {
+	if !slices.Contains(config.Inputs, machineconfig.Source{Layer: machineconfig.LayerCluster, Kind: machineconfig.KindSecret, Name: "wg"}) {
 		t.Errorf("the Secret is not among the inputs: %v", config.Inputs)
 	}
 
@@ -72,9 +67,7 @@ func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 		}
 	}
 
-	if text := fmt.Sprintf("%s %+v %#v %+v", masked, in.References, in.References, config.Provenance); strings.Contains(text, wireguardKey) {
-		t.Error("the key is shown")
-	}
+	hides(t, fmt.Sprintf("%s %+v %#v %+v", masked, in.References, in.References, config.Provenance), wireguardKey)
 }
 
 // The error for a missing reference names the patch, document, field, object and key.
@@ -104,10 +97,7 @@ func TestMissingReferencesAreReported(t *testing.T) {
 
 			_, err := machineconfig.Render(in)
 			check.Error(t, err, tc.want)
-
-			if reason := machineconfig.ReasonOf(err); reason != machineconfig.ReasonInvalidReference {
-				t.Errorf("reason is %q", reason)
-			}
+			check.Equal(t, machineconfig.ReasonInvalidReference, machineconfig.ReasonOf(err))
 		})
 	}
 }
@@ -134,9 +124,7 @@ func TestErrorsHideReferencedValues(t *testing.T) {
 			}
 
 			for line := range strings.Lines(value) {
-				if line = strings.TrimSpace(line); strings.Contains(err.Error(), line) {
-					t.Errorf("the error shows the value: %v", err)
-				}
+				hides(t, err.Error(), strings.TrimSpace(line))
 			}
 
 			faults := machineconfig.Errors(err)

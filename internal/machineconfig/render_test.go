@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Rendering without resolving Secrets first is a caller error, and must not yield a config that lacks their values.
@@ -20,9 +21,8 @@ func TestUnresolvedSecretsFailTheRender(t *testing.T) {
 	clusterConfig(&in).Spec.AcceptedCAsSecretRef = ref("roots")
 	in.Credentials = machineconfig.Credentials{}
 
-	if _, err := machineconfig.Render(in); err == nil || !strings.Contains(err.Error(), "have not been resolved") {
-		t.Errorf("got %v, want an error", err)
-	}
+	_, err := machineconfig.Render(in)
+	check.ErrorContains(t, err, "have not been resolved")
 }
 
 // The renders share the bundle, patches and objects, so that the race detector can find writes to them.

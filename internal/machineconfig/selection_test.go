@@ -266,10 +266,7 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 
 	got := machineconfig.NewMachine(machine)
 	check.Equal(t, want, got)
-
-	if got.Role() != bootstrapv1.MachineRoleWorker {
-		t.Errorf("role %s", got.Role())
-	}
+	check.Equal(t, bootstrapv1.MachineRoleWorker, got.Role())
 
 	// Only the presence of the control-plane label matters, not its value.
 	machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: "false"}

@@ -69,9 +69,7 @@ func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 				t.Fatal("rendered")
 			}
 
-			if reason := machineconfig.ReasonOf(err); reason != machineconfig.ReasonValidationFailed {
-				t.Errorf("reason %q, want %q", reason, machineconfig.ReasonValidationFailed)
-			}
+			check.Equal(t, machineconfig.ReasonValidationFailed, machineconfig.ReasonOf(err))
 
 			size := regexp.MustCompile(`^the machine config has 1[0-9]{6} bytes, and a Secret holds 1048576 at most; make its largest inputs smaller: `)
 			if !size.MatchString(err.Error()) {
@@ -96,11 +94,8 @@ func TestTrustRootsCountTowardTheConfigSize(t *testing.T) {
 		spec.Registries = append(spec.Registries, bootstrapv1.Registry{Host: host + ".example.com", TLS: bootstrapv1.RegistryTLS{CASecretRef: ref("ca")}})
 	}
 
-	var err error
-	if in.Credentials, err = machineconfig.ResolveCredentials(in.ClusterConfig, objects); err != nil {
-		t.Fatal(err)
-	}
+	resolveFrom(t, &in, objects)
 
-	_, err = machineconfig.Render(in)
+	_, err := machineconfig.Render(in)
 	check.ErrorContains(t, err, `make its largest inputs smaller: Secret "ca", which TalosClusterConfig c1 refers to (20`)
 }

@@ -3,13 +3,14 @@
 package machineconfig_test
 
 import (
+	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
@@ -66,18 +67,11 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 			for _, fault := range machineconfig.Errors(err) {
 				got = append(got, fault.Field)
 
-				if fault.Source != (machineconfig.Source{Layer: machineconfig.LayerSystem, Kind: machineconfig.KindTalosStorage, Name: "longhorn"}) {
-					t.Errorf("said of %s: %v", fault.Source, fault)
-				}
-
-				if fault.Reason != machineconfig.ReasonRenderFailed {
-					t.Errorf("reason %s", fault.Reason)
-				}
+				check.Equal(t, machineconfig.Source{Layer: machineconfig.LayerSystem, Kind: machineconfig.KindTalosStorage, Name: "longhorn"}, fault.Source)
+				check.Equal(t, machineconfig.ReasonRenderFailed, fault.Reason)
 			}
 
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("fields (-want +got):\n%s\n%v", diff, err)
-			}
+			check.EqualIn(t, fmt.Sprint(err), tc.want, got)
 		})
 	}
 }

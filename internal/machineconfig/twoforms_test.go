@@ -82,9 +82,8 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 
 			check.Contains(t, strings.Replace(got, "write all of it", "write it", 1), "write it as "+tc.write)
 
-			if strings.Contains(got, "p1") || strings.Contains(got, "p2") {
-				t.Errorf("shows a value: %v", got)
-			}
+			hides(t, got, "p1")
+			hides(t, got, "p2")
 		})
 	}
 }

@@ -217,9 +217,7 @@ func TestPatchThatMakesTheMergedConfigInvalidIsAdmittedButFailsToRender(t *testi
 				t.Errorf("got %v, want %q", err, tc.want)
 			}
 
-			if err := admitTalos(t, tc.document); err != nil {
-				t.Errorf("admission refuses what another patch may make right: %v", err)
-			}
+			check.NoError(t, admitTalos(t, tc.document), "admission must accept what another patch may fix")
 		})
 	}
 }

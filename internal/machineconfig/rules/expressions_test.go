@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -88,8 +89,6 @@ func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 
 	for letters, want := range map[int]int{7: 0, 6: 1, 0: 2} {
 		left := letters
-		if got := len(badExpressions(document, &left)); got != want {
-			t.Errorf("%d letters: %d findings, want %d", letters, got, want)
-		}
+		check.EqualIn(t, fmt.Sprint(letters, " characters"), want, len(badExpressions(document, &left)))
 	}
 }

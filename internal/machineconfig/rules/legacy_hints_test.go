@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -124,12 +125,7 @@ func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 				got[found.Document.String()+" "+found.Field] = found.Err.Error()
 			}
 
-			want := tc.want
-			if want == nil {
-				want = map[string]string{}
-			}
-
-			check.Equal(t, want, got)
+			check.Equal(t, tc.want, got, cmpopts.EquateEmpty())
 		})
 	}
 }

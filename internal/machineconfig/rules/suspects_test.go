@@ -58,8 +58,6 @@ func TestSuspectsTellCredentialsFromPlainContent(t *testing.T) {
 		patch, err := merge.Load(fmt.Appendf(nil, tc.form, tc.text))
 		check.NoError(t, err)
 
-		if got := rules.Suspects(patch.Documents()[0].Document); len(got) > 0 != tc.want {
-			t.Errorf("%q: got suspects %v, want any: %v", tc.text, got, tc.want)
-		}
+		check.EqualIn(t, tc.text, tc.want, len(rules.Suspects(patch.Documents()[0].Document)) > 0)
 	}
 }
