@@ -10,6 +10,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -19,9 +20,7 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 
-		if got := state.At(step, now).History.Applied; got != want {
-			t.Errorf("at %s: got %q, want %q", step, got, want)
-		}
+		check.EqualIn(t, string(step), want, state.At(step, now).History.Applied)
 	}
 }
 

@@ -3,7 +3,6 @@
 package nodeops_test
 
 import (
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
@@ -33,9 +33,8 @@ func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 		tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}, Drain: test.pool}}
 
 		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{})
-		if got.DrainTimeout != test.timeout || !reflect.DeepEqual(got.SkipSelectors, test.skip) {
-			t.Errorf("%s: got timeout %s and selectors %v", name, got.DrainTimeout, got.SkipSelectors)
-		}
+		check.EqualIn(t, name, test.timeout, got.DrainTimeout)
+		check.EqualIn(t, name, test.skip, got.SkipSelectors)
 	}
 }
 
@@ -66,9 +65,8 @@ func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 		machine.Labels = map[string]string{}
 		test.change(objects{&tcp.Spec, &tcp.Spec.NodeOperations.Pools[0], machine})
 
-		if cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";"); cause != test.hold {
-			t.Errorf("%s: got %q, want %q", name, cause, test.hold)
-		}
+		cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";")
+		check.EqualIn(t, name, test.hold, cause)
 	}
 }
 
@@ -100,8 +98,6 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
 		got.Hold = nodeops.Blocker{}
 
-		if !reflect.DeepEqual(got, test.want) {
-			t.Errorf("labels %v: got %+v, want %+v", test.labels, got, test.want)
-		}
+		check.Equal(t, test.want, got)
 	}
 }

@@ -42,16 +42,29 @@ func upToDate(bundle *secrets.Bundle) *assess.Subject {
 	return s
 }
 
+// raise requests the upgrade of Talos to the target version.
+func raise(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
+
+// record annotates the Machine as running the active config, rendered from the current inputs.
+func record(s *assess.Subject) {
+	s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
+}
+
+// patch sets the documents of the cluster's only TalosConfigPatch.
+func patch(documents string) func(*assess.Subject) {
+	return func(s *assess.Subject) {
+		object := bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "patch"}}
+		must(0, yaml.UnmarshalStrict([]byte("{clusterName: c, layer: Cluster, documents: ["+documents+"]}"), &object.Spec))
+		s.Input.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(&object)}
+	}
+}
+
 func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 	own := strings.Repeat("a", 64)
 
-	raise := func(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
-	record := func(s *assess.Subject) {
-		s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
-	}
 	differ := func(s *assess.Subject) {
-		s.Node.Active = bytes.Replace(s.Node.Active, []byte("debug: false"), []byte("debug: true"), 1)
+		s.Node.Active = withDebug(s.Node.Active)
 		s.Node.Persistent = s.Node.Active
 	}
 
@@ -120,14 +133,6 @@ func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 func TestProcedureIsChosenForEachKindOfChange(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 
-	patch := func(document string) func(*assess.Subject) {
-		return func(s *assess.Subject) {
-			patch := bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "patch"}}
-			must(0, yaml.UnmarshalStrict([]byte("{clusterName: c, layer: Cluster, documents: ["+document+"]}"), &patch.Spec))
-			s.Input.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(&patch)}
-		}
-	}
-	raise := func(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
 	raiseWithKernelArguments := func(s *assess.Subject) {
 		s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
 		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
@@ -187,10 +192,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 	} {
 		s := upToDate(bundle)
 		setKeys := func(keys string) {
-			patch := bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "keys"}}
-			must(0, yaml.UnmarshalStrict([]byte("{clusterName: c, layer: Cluster, documents: [{kind: VolumeConfig, volumeConfig: {name: "+
-				test.volume+", encryption: {provider: luks2, keys: ["+keys+"]}}}]}"), &patch.Spec))
-			s.Input.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(&patch)}
+			patch("{kind: VolumeConfig, volumeConfig: {name: " + test.volume + ", encryption: {provider: luks2, keys: [" + keys + "]}}}")(s)
 		}
 
 		setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")

@@ -3,7 +3,6 @@
 package assess_test
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"testing"
@@ -11,9 +10,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 )
 
@@ -22,19 +19,12 @@ func TestForecastPredictsTheOperationsOfANode(t *testing.T) {
 
 	type change = func(*assess.Subject)
 
-	debugging := func(config []byte) []byte {
-		return bytes.Replace(config, []byte("debug: false"), []byte("debug: true"), 1)
-	}
-	differ := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = debugging(s.Node.Active), nil }
-	stage := func(s *assess.Subject) { s.Node.Persistent = debugging(s.Node.Active) }
-	raise := func(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
+	differ := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = withDebug(s.Node.Active), nil }
+	stage := func(s *assess.Subject) { s.Node.Persistent = withDebug(s.Node.Active) }
 	extend := func(s *assess.Subject) { s.Node.HasExtensions = true }
 	otherDisk := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }
 	kernelArgs := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }
 	unsupported := func(s *assess.Subject) { s.Node.Version = "v1.2.0" }
-	record := func(s *assess.Subject) {
-		s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
-	}
 	kubernetes := func(from, to string) change {
 		return func(s *assess.Subject) {
 			s.KubeletVersion, s.Input.Machine.KubernetesVersion = from, from

@@ -16,7 +16,7 @@ import (
 
 func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
 	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
-	good := bytes.Replace(s.Node.Active, []byte("debug: false"), []byte("debug: true"), 1)
+	good := withDebug(s.Node.Active)
 
 	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(good)}
 	s.TakeBack = true

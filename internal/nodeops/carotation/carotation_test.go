@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestCARotationNamesWhatHoldsIt(t *testing.T) {
@@ -71,9 +72,7 @@ func TestCAMismatchIsReportedOnlyIfEveryControlPlaneNodeHasIt(t *testing.T) {
 		f.each(prefix, func(m *nodeops.Machine) { m.OtherCA = true })
 
 		plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decision{})
-		if got := plan.Reason == controlplanev1.TalosCAMismatchReason; got != want {
-			t.Errorf("Machines %s*: reported %t, want %t", prefix, got, want)
-		}
+		check.EqualIn(t, "Machines "+prefix+"*", want, plan.Reason == controlplanev1.TalosCAMismatchReason)
 	}
 }
 

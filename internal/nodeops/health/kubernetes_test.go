@@ -10,6 +10,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
@@ -18,7 +19,7 @@ func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 		Versions: map[string]string{"talos.dev/config-version": "2", "talos.dev/config-file-version": "1121", "talos.dev/secrets-version": "3"},
 	}
 
-	check := func(stale string) health.Check {
+	withStale := func(stale string) health.Check {
 		pod := &corev1.Pod{}
 		pod.Annotations = maps.Clone(wanted.Versions)
 		pod.Annotations[stale] = "1"
@@ -31,12 +32,12 @@ func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 	}
 
 	for annotation := range wanted.Versions {
-		if got := check(annotation); got.Severity != health.Outdated {
+		if got := withStale(annotation); got.Severity != health.Outdated {
 			t.Errorf("a ready pod with an old %s gives %+v", annotation, got)
 		}
 	}
 
-	if got := check("kubernetes.io/config.hash"); got.Problem != "" {
+	if got := withStale("kubernetes.io/config.hash"); got.Problem != "" {
 		t.Errorf("a current pod gives %+v", got)
 	}
 }
@@ -79,13 +80,11 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 		test.change(&found)
 
 		var got string
-		for _, check := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Component, test.work.Images[test.work.Component]) {
-			got += check.Problem
+		for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Component, test.work.Images[test.work.Component]) {
+			got += result.Problem
 		}
 
-		if got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, got)
 	}
 }
 
@@ -94,8 +93,6 @@ func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
 		node := &corev1.Node{}
 		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeDiskPressure, Status: status}}
 
-		if got := health.NodeProblem(node); got != want {
-			t.Errorf("DiskPressure %s: got %q, want %q", status, got, want)
-		}
+		check.EqualIn(t, "DiskPressure "+string(status), want, health.NodeProblem(node))
 	}
 }

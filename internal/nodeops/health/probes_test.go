@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
@@ -37,9 +37,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 		"a legacy mirror":               {change("Config", "machine", "registries", "mirrors", "*"), false, []string{health.ProbeImagePull}},
 		"a worker's firewall":           {change("NetworkRuleConfig"), false, []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
 	} {
-		if diff := cmp.Diff(c.want, health.ProbesFor(configchange.Changes{c.change}, c.controlPlane)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		check.EqualIn(t, name, c.want, health.ProbesFor(configchange.Changes{c.change}, c.controlPlane))
 	}
 }
 
@@ -70,9 +68,8 @@ func TestNodePressureOrANewEvictionFailsAChange(t *testing.T) {
 		"a graceful shutdown":          {calm, pod("Terminated", byKubelet, time.Second), ""},
 	} {
 		got := health.Pressure(c.node, c.pods, since)
-		if got.Problem != c.want || (got.Severity == health.Crashing) != (c.want != "") {
-			t.Errorf("%s: got %+v, want the problem %q", name, got, c.want)
-		}
+		check.EqualIn(t, name, c.want, got.Problem)
+		check.EqualIn(t, name+": crashing", c.want != "", got.Severity == health.Crashing)
 	}
 }
 
@@ -92,8 +89,7 @@ func TestPodThatTheKubeletKillsFailsAChange(t *testing.T) {
 		}
 
 		got := health.Killed(sets.New[types.UID]("ran"), []corev1.Pod{pod})
-		if got.Problem != c.want || (got.Severity == health.Crashing) != (c.want != "") {
-			t.Errorf("%s: got %+v, want the problem %q", name, got, c.want)
-		}
+		check.EqualIn(t, name, c.want, got.Problem)
+		check.EqualIn(t, name+": crashing", c.want != "", got.Severity == health.Crashing)
 	}
 }

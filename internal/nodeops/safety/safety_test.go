@@ -10,6 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -81,8 +82,6 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 			d.APIServers = append(d.APIServers, server)
 		}
 
-		if got := d.Check(); got.Reason != test.want {
-			t.Errorf("%s: got %+v, want reason %q", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, d.Check().Reason)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 var (
@@ -81,6 +82,17 @@ func (f *fleet) finished(name string, work nodeops.Work) {
 func (f *fleet) allow(workers string) { f.Spec.MaxUnavailableWorkers = new(intstr.Parse(workers)) }
 
 func (f *fleet) canaries() { f.allow("100%"); f.Spec.Order.Canary = controlplanev1.CanaryPerPool }
+
+// grantedIn returns the names of the Machines whose operation may start.
+func grantedIn(admissions []schedule.Admission) (names []string) {
+	for _, admission := range admissions {
+		if admission.Granted {
+			names = append(names, admission.Machine.Name)
+		}
+	}
+
+	return names
+}
 
 func TestSchedulerStartsOnlyOperationsThatAreSafe(t *testing.T) {
 	blocked := nodeops.Blocked("Reason", "the blocker")
@@ -175,16 +187,9 @@ func TestSchedulerStartsOnlyOperationsThatAreSafe(t *testing.T) {
 		f := newFleet()
 		test.change(f)
 
-		var granted []string
-
 		admissions := schedule.Admit(f.Input)
-		for _, admission := range admissions {
-			if admission.Granted {
-				granted = append(granted, admission.Machine.Name)
-			}
-		}
 
-		if got, plan := strings.Join(granted, " "), schedule.NewPlan(admissions); got != test.granted || !strings.Contains(plan.Message, test.message) {
+		if got, plan := strings.Join(grantedIn(admissions), " "), schedule.NewPlan(admissions); got != test.granted || !strings.Contains(plan.Message, test.message) {
 			t.Errorf("%s: granted %q with message %q, want %q and %q", name, got, plan.Message, test.granted, test.message)
 		}
 	}
@@ -224,8 +229,7 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 	} {
 		test.a.Machine, test.b.Machine = "a", "b"
 
-		if next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting); next+"/"+awaited != test.want {
-			t.Errorf("%s: got %s/%s, want %s", name, next, awaited, test.want)
-		}
+		next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting)
+		check.EqualIn(t, name, test.want, next+"/"+awaited)
 	}
 }

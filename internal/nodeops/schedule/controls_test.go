@@ -12,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // The gates are read from the examples in docs/how-to/upgrade-controls.md.
@@ -61,9 +62,7 @@ func TestRookExampleWaitsForCephAndNamesItsCronJobs(t *testing.T) {
 	cronJobs := string(must(os.ReadFile("../../../examples/rook/cronjobs.yaml")))
 
 	for _, ref := range []controlplanev1.CronJobReference{spec.Hooks.BeforeDrain, spec.Hooks.AfterReboot} {
-		if !strings.Contains(cronJobs, "  name: "+ref.Name+"\n  namespace: "+ref.Namespace+"\nspec:\n  suspend: true\n") {
-			t.Errorf("there is no suspended CronJob %+v", ref)
-		}
+		check.Contains(t, cronJobs, "  name: "+ref.Name+"\n  namespace: "+ref.Namespace+"\nspec:\n  suspend: true\n")
 	}
 
 	if strings.Contains(cronJobs, "noout") {

@@ -11,6 +11,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -38,9 +39,7 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 		"back":                 {nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, target},
 		"without an operation": {nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, target},
 	} {
-		if got := schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current; got != test.want {
-			t.Errorf("%s: got %s, want %s", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current)
 	}
 }
 

@@ -3,6 +3,7 @@
 package schedule_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
@@ -43,9 +45,7 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 		"rejected by the factory": {config(metav1.ConditionFalse, 2), "TalosClusterConfig c: no such extension"},
 		"current list registered": {config(metav1.ConditionTrue, 2), ""},
 	} {
-		if got := schedule.CheckSchematics(test.config).Message; got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		check.EqualIn(t, name, test.want, schedule.CheckSchematics(test.config).Message)
 	}
 }
 
@@ -71,35 +71,19 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 		f.get("a1").State.History.Changed, f.get("b2").State.History.Changed = now.Add(-time.Hour), now
 		f.GatesOpenAt, f.Checks.Gates = test.openAt, nodeops.Blocked("GateClosed", "Ceph is not healthy")
 
-		var granted string
-
-		for _, admission := range schedule.Admit(f.Input) {
-			if admission.Granted {
-				granted += admission.Machine.Name
-			}
-		}
-
-		if granted != test.want {
-			t.Errorf("%s: granted %q, want %q", name, granted, test.want)
-		}
+		check.EqualIn(t, name, test.want, strings.Join(grantedIn(schedule.Admit(f.Input)), " "))
 	}
 }
 
 func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 	g := NewWithT(t)
-	granted := func(change func(*nodeops.Machine)) (names []string) {
+	granted := func(change func(*nodeops.Machine)) []string {
 		f := newFleet()
 		f.Spec.MaxUnavailableWorkers = new(intstr.FromString("100%"))
 		f.each("", func(m *nodeops.Machine) { m.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}) })
 		f.each("a1", change)
 
-		for _, admission := range schedule.Admit(f.Input) {
-			if admission.Granted {
-				names = append(names, admission.Machine.Name)
-			}
-		}
-
-		return names
+		return grantedIn(schedule.Admit(f.Input))
 	}
 	running := func(canary nodeops.CanaryRecord) func(*nodeops.Machine) {
 		return func(m *nodeops.Machine) {

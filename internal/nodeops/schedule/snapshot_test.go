@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestPreUpgradeEtcdSnapshotCoversOnlyItsOwnUpgradeAndExpiresInAnHour(t *testing.T) {
@@ -19,9 +20,7 @@ func TestPreUpgradeEtcdSnapshotCoversOnlyItsOwnUpgradeAndExpiresInAnHour(t *test
 		age     time.Duration
 		want    bool
 	}{{"first", time.Minute, true}, {"first", time.Hour, false}, {"second", time.Minute, false}} {
-		if got := record.Covers(test.upgrade, now.Add(test.age)); got != test.want {
-			t.Errorf("upgrade %s after %s: got %t", test.upgrade, test.age, got)
-		}
+		check.EqualIn(t, test.upgrade+" after "+test.age.String(), test.want, record.Covers(test.upgrade, now.Add(test.age)))
 	}
 }
 
@@ -31,9 +30,7 @@ func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
 	record.LastSuccessTime.Time = now
 
 	for cron, want := range map[string]bool{"30 * * * *": true, "0 0 * * *": false, "0 0 30 2 *": false, "": false} {
-		if got := record.Due(cron, now.Add(time.Hour)); got != want {
-			t.Errorf("schedule %q: got %t", cron, got)
-		}
+		check.EqualIn(t, "schedule "+cron, want, record.Due(cron, now.Add(time.Hour)))
 	}
 }
 

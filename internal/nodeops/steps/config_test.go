@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const oldConfig, newConfig = "old", "new"
@@ -311,9 +312,8 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 		}
 
 		after := steps.After(*o, steps.Decision{State: o.State, Action: test.action}, test.result)
-		if got, _ := describe(steps.Decision{State: after}); got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		got, _ := describe(steps.Decision{State: after})
+		check.EqualIn(t, name, test.want, got)
 	}
 }
 

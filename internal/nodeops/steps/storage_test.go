@@ -8,6 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
@@ -39,8 +40,6 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 		decision := steps.Decision{Action: test.action}
 		o.Disruption.Storage, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
 
-		if got := o.NeedsFreshStorage(decision, test.evictsPods); got != test.want {
-			t.Errorf("%s: got %t", name, got)
-		}
+		check.EqualIn(t, name, test.want, o.NeedsFreshStorage(decision, test.evictsPods))
 	}
 }
