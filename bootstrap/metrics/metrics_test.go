@@ -118,27 +118,19 @@ func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 				config("w-1", condition("Ready", "True", "Ready")), cluster(true),
 				secret("c-talos", secrets.BundleKey, encoded(t, bundle)), secret("c-ca", "tls.crt", []byte("another")),
 			},
-			want: []string{
-				expiry("aggregator-ca", madeAt.Add(authorityLife)),
-				expiry("etcd-ca", madeAt.Add(authorityLife)),
-				expiry("kubernetes-ca", madeAt.Add(authorityLife)),
-				expiry("talos-ca", madeAt.Add(authorityLife)),
+			want: withCAExpiries(
 				`object_conditions{Ready,TalosConfig,Ready,True} 1`,
 				`secrets_bundle_state{c,tenant,Mismatch} 1`,
-			},
+			),
 		},
 		"incomplete bundle": {
 			objects: []client.Object{
 				config("w-1", condition("Ready", "True", "Ready")), cluster(true), secret("c-talos", secrets.BundleKey, encoded(t, crippled)),
 			},
-			want: []string{
-				expiry("aggregator-ca", madeAt.Add(authorityLife)),
-				expiry("etcd-ca", madeAt.Add(authorityLife)),
-				expiry("kubernetes-ca", madeAt.Add(authorityLife)),
-				expiry("talos-ca", madeAt.Add(authorityLife)),
+			want: withCAExpiries(
 				`object_conditions{Ready,TalosConfig,Ready,True} 1`,
 				`secrets_bundle_state{c,tenant,Invalid} 1`,
-			},
+			),
 		},
 		"invalid bundle": {
 			objects: []client.Object{config("w-1", condition("Ready", "True", "Ready")), cluster(true), secret("c-talos", secrets.BundleKey, []byte("nonsense"))},
@@ -152,15 +144,11 @@ func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 				config("w-1", condition("Ready", "True", "Ready")), cluster(true),
 				secret("c-talos", secrets.BundleKey, encoded(t, bundle)), secret("c-talosconfig", "talosconfig", talosconfig(t, bundle)),
 			},
-			want: []string{
-				expiry("aggregator-ca", madeAt.Add(authorityLife)),
-				expiry("etcd-ca", madeAt.Add(authorityLife)),
-				expiry("kubernetes-ca", madeAt.Add(authorityLife)),
-				expiry("talos-ca", madeAt.Add(authorityLife)),
+			want: withCAExpiries(
 				expiry("talosconfig", madeAt.Add(time.Hour)),
 				`object_conditions{Ready,TalosConfig,Ready,True} 1`,
 				`secrets_bundle_state{c,tenant,Available} 1`,
-			},
+			),
 		},
 		"another provider's cluster": {objects: []client.Object{cluster(true)}},
 	}
@@ -255,6 +243,13 @@ func sample(name string, value float64, labels ...string) string {
 
 func expiry(certificate string, at time.Time) string {
 	return sample("certificate_expiry_timestamp_seconds", float64(at.Unix()), certificate, "c", namespace)
+}
+
+// withCAExpiries returns the samples of the four CAs of a bundle, followed by the others.
+func withCAExpiries(others ...string) []string {
+	end := madeAt.Add(authorityLife)
+
+	return append([]string{expiry("aggregator-ca", end), expiry("etcd-ca", end), expiry("kubernetes-ca", end), expiry("talos-ca", end)}, others...)
 }
 
 func config(name string, conditions ...metav1.Condition) *bootstrapv1.TalosConfig {

@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -41,12 +40,10 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 
 	w := &world{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
-	scheme := runtime.NewScheme()
-	w.Expect(corev1.AddToScheme(scheme)).To(Succeed())
 
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "s", UID: "uid", Labels: map[string]string{"team": "a"}}}
-	w.client = fake.NewClientBuilder().WithScheme(scheme).WithObjects(secret).Build()
-	counting := interceptor.NewClient(fake.NewClientBuilder().WithScheme(scheme).Build(), interceptor.Funcs{
+	w.client = fake.NewClientBuilder().WithObjects(secret).Build()
+	counting := interceptor.NewClient(fake.NewClientBuilder().Build(), interceptor.Funcs{
 		Patch: func(ctx context.Context, _ client.WithWatch, object client.Object, patch client.Patch, options ...client.PatchOption) error {
 			w.writes++
 
@@ -77,22 +74,20 @@ func (w *world) expectMovable(writes int, status metav1.ConditionStatus, reason 
 	}
 }
 
-func (w *world) labels() map[string]string {
+func (w *world) secret() *corev1.Secret {
 	w.t.Helper()
 
 	secret := &corev1.Secret{}
 	w.Expect(w.client.Get(w.t.Context(), client.ObjectKey{Namespace: "ns", Name: "s"}, secret)).To(Succeed())
 
-	return secret.Labels
+	return secret
 }
 
 // restore resets the Secret's labels, like an operator that enforces its own.
 func (w *world) restore() {
 	w.t.Helper()
 
-	secret := &corev1.Secret{}
-	w.Expect(w.client.Get(w.t.Context(), client.ObjectKey{Namespace: "ns", Name: "s"}, secret)).To(Succeed())
-
+	secret := w.secret()
 	secret.Labels = map[string]string{"team": "a"}
 	w.Expect(w.client.Update(w.t.Context(), secret)).To(Succeed())
 }
@@ -101,7 +96,7 @@ func (w *world) restore() {
 func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	w := newWorld(t)
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
-	w.Expect(w.labels()).To(Equal(map[string]string{"team": "a", label: ""}))
+	w.Expect(w.secret().Labels).To(Equal(map[string]string{"team": "a", label: ""}))
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 
 	for range 3 {
@@ -111,19 +106,18 @@ func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	}
 
 	// Simulate a user who adds the clusterctl move label to the Secret's own manifest.
-	secret := &corev1.Secret{}
-	w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "s"}, secret)).To(Succeed())
+	secret := w.secret()
 	secret.Labels[label] = "yes"
 	w.Expect(w.client.Update(t.Context(), secret)).To(Succeed())
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
-	w.Expect(w.labels()).To(HaveKeyWithValue(label, "yes"))
+	w.Expect(w.secret().Labels).To(HaveKeyWithValue(label, "yes"))
 }
 
 // The Labeller writes nothing while a Cluster is paused, because its objects may be moving to another management cluster.
 func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w := newWorld(t)
 	w.expectMovable(0, metav1.ConditionFalse, bootstrapv1.MovePausedReason, "c")
-	w.Expect(w.labels()).NotTo(HaveKey(label))
+	w.Expect(w.secret().Labels).NotTo(HaveKey(label))
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
@@ -167,7 +161,7 @@ func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 
 	w.refusal = nil
 	w.expectMovable(3, metav1.ConditionTrue, bootstrapv1.MovableReason)
-	w.Expect(w.labels()).To(HaveKey(label))
+	w.Expect(w.secret().Labels).To(HaveKey(label))
 }
 
 // A label write that keeps failing is reported in the condition, with any other missing labels, and retried. Success clears the message.
@@ -204,7 +198,5 @@ func TestPersistentLabelFailureIsReported(t *testing.T) {
 func TestMoveLabelerReturnsNoConditionIfNoReferencedObjectExists(t *testing.T) {
 	w := newWorld(t)
 
-	got, err := w.labeller.Label(t.Context(), "ns", nil, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "none"})
-	w.Expect(err).NotTo(HaveOccurred())
-	w.Expect(got).To(BeNil())
+	w.Expect(w.labeller.Label(t.Context(), "ns", nil, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "none"})).To(BeNil())
 }

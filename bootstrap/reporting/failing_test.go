@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	testclock "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only if it persists. The message
@@ -58,14 +58,10 @@ func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 					failing.Passed("a")
 				}
 
-				if diff := cmp.Diff(each.want, failing.Say("a", each.err)); diff != "" {
-					t.Errorf("try %d: %s", i, diff)
-				}
+				check.EqualIn(t, fmt.Sprint("try ", i), each.want, failing.Say("a", each.err))
 			}
 
-			if got := failing.Say("b", down); got != "" {
-				t.Errorf("of another object: %s", got)
-			}
+			check.EqualIn(t, "another object", "", failing.Say("b", down))
 		})
 	}
 }

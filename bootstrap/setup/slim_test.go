@@ -95,9 +95,7 @@ func TestCachedTalosConfigKeepsAllUsedFields(t *testing.T) {
 	want := config.DeepCopy()
 	config.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "x"}}
 
-	stripped, err := slimmer{launch.NewSlimmer()}.talosConfig(config)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(stripped).To(Equal(want))
+	g.Expect(slimmer{launch.NewSlimmer()}.talosConfig(config)).To(Equal(want))
 	g.Expect(cap(config.Status.Conditions)).To(BeNumerically("<", 8))
 }
 

@@ -238,15 +238,7 @@ func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w.none("c-ca", "c-etcd", "c-proxy", "c-sa", "c-talosconfig")
 }
 
-const acceptedCAsYAML = `
-apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
-kind: TalosClusterConfig
-metadata: {name: c}
-spec:
-  clusterName: c
-  talos: {version: v1.14.1}
-  acceptedCAsSecretRef: {name: roots}
-`
+const acceptedCAsYAML = clusterConfigYAML + "  acceptedCAsSecretRef: {name: roots}\n"
 
 // Additional CAs that nodes must trust during a CA rotation appear in the configs of new machines. If one is invalid, the error identifies
 // it without quoting its content.

@@ -20,6 +20,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // A render that alternates between RBAC errors and timeouts does not cause a status write on every attempt.
@@ -62,9 +63,7 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 	behind := fmt.Errorf("render: %w", &staleCacheError{"TalosConfigPatch gpu"})
 
 	for i, want := range []bool{true, true, false} {
-		if got := r.isBrieflyStale(config, behind); got != want {
-			t.Errorf("try %d: got %t", i, got)
-		}
+		check.EqualIn(t, fmt.Sprint("try ", i), want, r.isBrieflyStale(config, behind))
 
 		clock.SetTime(clock.Now().Add(reporting.Patience/2 + 1))
 	}
@@ -82,9 +81,8 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
-		if got := requeueForNotice(outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
-			t.Errorf("%q: got %s", message, got.RequeueAfter)
-		}
+		got := requeueForNotice(outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, message)})
+		check.EqualIn(t, message, want, got.RequeueAfter)
 	}
 
 	if got := requeueForNotice(outcome{bundle: falseVerdict(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {

@@ -250,15 +250,7 @@ func TestInputErrorsBecomeConditions(t *testing.T) {
 	}
 }
 
-const userBundleYAML = `
-apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
-kind: TalosClusterConfig
-metadata: {name: c}
-spec:
-  clusterName: c
-  talos: {version: v1.14.1}
-  secretsRef: {name: mine}
-`
+const userBundleYAML = clusterConfigYAML + "  secretsRef: {name: mine}\n"
 
 // userBundle creates a Secret with a new bundle, and returns the bundle.
 func (w *world) userBundle(name string) *secrets.Bundle {

@@ -234,13 +234,7 @@ func TestErrorIsLoggedOnceAcrossReconciles(t *testing.T) {
 	w.Expect(occurrences(logs.lines(0), "Reconciler error", w.namespace, "Talos version is not specified")).To(Equal(1))
 }
 
-const sharedSecretYAML = `
-apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
-kind: TalosClusterConfig
-metadata: {name: c}
-spec:
-  clusterName: c
-  talos: {version: v1.14.1}
+const sharedSecretYAML = clusterConfigYAML + `
   secretsRef: {name: mine}
   registries:
   - {host: a.example.com, username: puller, authSecretRef: {name: registry}}

@@ -20,13 +20,7 @@ import (
 
 const registryPassword = "correct-horse-battery-staple"
 
-const registryYAML = `
-apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
-kind: TalosClusterConfig
-metadata: {name: c}
-spec:
-  clusterName: c
-  talos: {version: v1.14.1}
+const registryYAML = clusterConfigYAML + `
   registries:
   - host: registry.example.com
     username: puller

@@ -188,9 +188,7 @@ func TestWatchFilterSelectsByLabel(t *testing.T) {
 	g := NewWithT(t)
 	r := &Reconciler{Client: watchedWorld(t), WatchFilter: "mine"}
 
-	keys, err := r.forCluster(t.Context(), &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}})
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(keys).To(BeEmpty())
+	g.Expect(r.forCluster(t.Context(), &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}})).To(BeEmpty())
 
 	config := &bootstrapv1.TalosConfig{}
 	g.Expect(watchfilter.Selects(r.WatchFilter, config)).To(BeFalse())
@@ -250,8 +248,6 @@ func TestEventForManyClustersListsTalosConfigsOnce(t *testing.T) {
 
 	g.Expect(names).To(ConsistOf("a-cp", "a-gpu", "a-worker", "a-pool", "b-worker"))
 
-	keys, err = r.targeted(t.Context(), "ns", none, nil)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(keys).To(BeEmpty())
+	g.Expect(r.targeted(t.Context(), "ns", none, nil)).To(BeEmpty())
 	g.Expect(lists).To(Equal(1))
 }

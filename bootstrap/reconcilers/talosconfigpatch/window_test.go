@@ -295,7 +295,5 @@ func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	w.Expect(w.client.Update(t.Context(), machine)).To(Succeed())
 
 	pass := &pass{Reconciler: w.r, running: map[string]map[string]int64{}}
-	running, err := pass.runningGenerations(t.Context(), machine)
-	w.Expect(err).NotTo(HaveOccurred())
-	w.Expect(running).To(HaveKeyWithValue("a", BeEquivalentTo(1)))
+	w.Expect(pass.runningGenerations(t.Context(), machine)).To(HaveKeyWithValue("a", BeEquivalentTo(1)))
 }
