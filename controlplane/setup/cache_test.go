@@ -31,10 +31,7 @@ func TestCacheKeepsValuesOnlyOfClusterSecrets(t *testing.T) {
 				ObjectMeta: metav1.ObjectMeta{Name: test.name}, Data: map[string][]byte{"value": []byte("secret")},
 			})
 			g.Expect(err).NotTo(HaveOccurred())
-
-			secret, ok := stripped.(*corev1.Secret)
-			g.Expect(ok).To(BeTrue())
-			g.Expect(string(secret.Data["value"])).To(Equal(test.want))
+			g.Expect(stripped).To(HaveField("Data", HaveKeyWithValue("value", []byte(test.want))))
 		})
 	}
 }

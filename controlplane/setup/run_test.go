@@ -29,11 +29,8 @@ func TestRunRejectsInvalidFlags(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			g := NewWithT(t)
-			err := setup.Run(t.Context(), "test", test.args, &bytes.Buffer{})
-			g.Expect(err).To(MatchError(ContainSubstring(test.want)))
-		})
+		err := setup.Run(t.Context(), "test", test.args, &bytes.Buffer{})
+		NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.want)), name)
 	}
 }
 

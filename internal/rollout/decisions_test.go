@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -15,6 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // settled returns a control plane in steady state: Machines cp1, cp2 and so on, with etcd members 1, 2 and so on.
@@ -150,9 +150,7 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 			tc.change(&s)
 
 			d := rollout.Plan(s)
-			if diff := cmp.Diff(tc.want, decision{d.Action, d.Reason}); diff != "" {
-				t.Errorf("%s\n%s", diff, d.Message)
-			}
+			check.EqualIn(t, d.Message, tc.want, decision{d.Action, d.Reason})
 
 			if _, waits := d.Action.(rollout.Wait); waits && (d.RetryAfter <= 0 || d.Message == "") {
 				t.Errorf("the wait has no message or no requeue delay: %+v", d)

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
@@ -170,9 +171,7 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 				t.Parallel()
 
 				s, machine := passingSnapshot(list)
-				if reason := rollout.GateOf(list, i, s, machine); reason != "" {
-					t.Errorf("%q: reports %s, but nothing is wrong", why, reason)
-				}
+				check.EqualIn(t, why+", with nothing wrong", "", rollout.GateOf(list, i, s, machine))
 
 				blocks := false
 
@@ -184,9 +183,7 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 					s, machine = passingSnapshot(list)
 					tc.change(&s)
 
-					if reason := rollout.GateOf(list, i, s, machine); reason != tc.want {
-						t.Errorf("%q: reports %q, want %q", key, reason, tc.want)
-					}
+					check.EqualIn(t, key, tc.want, rollout.GateOf(list, i, s, machine))
 
 					blocks = blocks || tc.want != ""
 				}

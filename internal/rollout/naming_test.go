@@ -32,9 +32,8 @@ func TestMachineNameFollowsTheTemplate(t *testing.T) {
 			t.Parallel()
 
 			got, err := rollout.MachineName(tc.template, rollout.Naming{Cluster: tc.cluster, ControlPlane: tc.controlPlane, Random: "x7k2p"})
-			if err != nil || got != tc.want {
-				t.Errorf("got %q, %v; want %q", got, err, tc.want)
-			}
+			check.NoError(t, err)
+			check.Equal(t, tc.want, got)
 
 			check.NoError(t, rollout.CheckNaming(tc.template))
 		})

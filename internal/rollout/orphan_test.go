@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // withOrphans adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
@@ -104,9 +104,7 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 				t.Errorf("%#v: %s", removal, got.Reason)
 			}
 
-			if diff := cmp.Diff(tc.waits, map[bool]string{false: got.Reason, true: ""}[removes]); diff != "" {
-				t.Errorf("%s: %s", got.Message, diff)
-			}
+			check.EqualIn(t, got.Message, tc.waits, map[bool]string{false: got.Reason, true: ""}[removes])
 		})
 	}
 }
@@ -156,9 +154,7 @@ func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *test
 			})
 
 			got := rollout.Plan(s)
-			if diff := cmp.Diff(tc.want, got.Action); diff != "" {
-				t.Errorf("%s: %s\n%s", got.Reason, got.Message, diff)
-			}
+			check.EqualIn(t, got.Reason+": "+got.Message, tc.want, got.Action)
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
@@ -46,9 +47,7 @@ func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 			s := settled(3)
 			tc.change(&s)
 
-			if d := rollout.Plan(s); d.RetryAfter != tc.want {
-				t.Errorf("%s: requeues after %s, want %s", d.Reason, d.RetryAfter, tc.want)
-			}
+			check.Equal(t, tc.want, rollout.Plan(s).RetryAfter)
 		})
 	}
 }

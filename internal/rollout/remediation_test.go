@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // contract: remediation is forecast, limited, and deferred while it is unsafe.
@@ -115,9 +115,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 			}
 
 			want := rollout.RecordRemediation{Record: rollout.RemediationRecord{Machine: "cp01", Timestamp: s.Now, RetryCount: tc.retries}}
-			if diff := cmp.Diff(rollout.Action(want), d.Action); diff != "" {
-				t.Errorf("%s\n%s", diff, d.Message)
-			}
+			check.EqualIn(t, d.Message, rollout.Action(want), d.Action)
 
 			s.ControlPlane.Remediation = &want.Record
 			plansAction(t, s, rollout.DeleteMachine{Machine: "cp01"})

@@ -16,6 +16,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // presetNodes is a set of fake nodes that return preset responses and count the probes.
@@ -129,9 +130,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 		}
 	}
 
-	if got := w.plane.views["cp-2"].node.Stage; got != bootingStage {
-		t.Errorf("the node reports %s, but the observed state is %q", bootingStage, got)
-	}
+	check.EqualIn(t, "the observed stage", bootingStage, w.plane.views["cp-2"].node.Stage)
 
 	w.clock.Step(2 * time.Hour)
 	w.nodes.polls = map[string]int{}

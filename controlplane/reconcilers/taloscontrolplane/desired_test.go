@@ -54,9 +54,7 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 		"tier": "gold", clusterv1.ClusterNameLabel: "prod", clusterv1.MachineControlPlaneLabel: "", clusterv1.MachineControlPlaneNameLabel: "cp",
 	}, created.Labels)
 
-	if n := len(created.Spec.ReadinessGates); n != len(readinessGates)+1 {
-		t.Errorf("%d readiness gates: %v", n, created.Spec.ReadinessGates)
-	}
+	check.EqualIn(t, "readiness gates", len(readinessGates)+1, len(created.Spec.ReadinessGates))
 
 	// A new version needs a rollout, so it is not propagated to the existing Machine.
 	tcp.Spec.Version = "v1.36.2"

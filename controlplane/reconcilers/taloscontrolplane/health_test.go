@@ -4,12 +4,12 @@ package taloscontrolplane
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -316,9 +316,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 		{3 * time.Minute, nil, why, healthy},
 		{4*time.Minute + 1, nil, why, lost},
 	} {
-		if diff := cmp.Diff(step.want, evaluated(step.after, step.connection, step.disconnected)); diff != "" {
-			t.Errorf("step %d: %s", i, diff)
-		}
+		check.EqualIn(t, fmt.Sprint("step ", i), step.want, evaluated(step.after, step.connection, step.disconnected))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
@@ -60,9 +59,7 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				if diff := cmp.Diff(want, renewalReason(content, cluster, ca, time.Now().Add(after))); diff != "" {
-					t.Errorf("after %s: %s", after, diff)
-				}
+				check.EqualIn(t, "after "+after.String(), want, renewalReason(content, cluster, ca, time.Now().Add(after)))
 			}
 		})
 	}
@@ -225,9 +222,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			if why := renewalReason(got.Data["value"], cluster, ca, time.Now()); why != "" {
-				t.Error(why)
-			}
+			check.Equal(t, "", renewalReason(got.Data["value"], cluster, ca, time.Now()))
 		})
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // deferralCounter is a stub that counts how often the reconciler asks for its next reconcile to wait for an up-to-date cache.
@@ -100,9 +101,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 				t.Errorf("created: %t, %v", created, err)
 			}
 
-			if created := deferrals.times == 1; created != test.created {
-				t.Errorf("the next reconcile was deferred %d times", deferrals.times)
-			}
+			check.EqualIn(t, "the next reconcile was deferred once", test.created, deferrals.times == 1)
 
 			err = all.Get(t.Context(), client.ObjectKeyFromObject(config), &bootstrapv1.TalosConfig{})
 			if kept := err == nil; kept != test.kept {

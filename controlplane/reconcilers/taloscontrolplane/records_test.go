@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // bootstrapStub is a fake node with a preset response to the Bootstrap call.
@@ -78,9 +79,7 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 				want = now
 			}
 
-			if got := plane.bootstraps["u1"]; !got.Equal(want) {
-				t.Errorf("the recorded call time is %s, want %s", got, want)
-			}
+			check.EqualIn(t, "the recorded call time", want, plane.bootstraps["u1"])
 
 			if plane.retainMachines(map[types.UID]bool{}); len(plane.bootstraps) != 0 {
 				t.Error("the record of a deleted Machine is kept")

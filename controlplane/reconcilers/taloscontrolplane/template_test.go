@@ -85,9 +85,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 			t.Error("infrastructure machines were listed")
 		}
 
-		if took := time.Since(begun); took != 2*kindReadTimeout {
-			t.Errorf("two kinds took %s", took)
-		}
+		check.EqualIn(t, "time to read two kinds", 2*kindReadTimeout, time.Since(begun))
 
 		for what, text := range map[string]string{"missing": seen.missing, "unreadable": seen.unreadable()} {
 			if !strings.Contains(text, "FooMachineTemplate.infrastructure.example.com cannot be read within 5s") || !strings.Contains(text, `"Infrastructure permissions"`) {
