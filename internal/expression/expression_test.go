@@ -11,6 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 
 	"github.com/maesh-dev/ichor/internal/expression"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
@@ -39,15 +40,9 @@ func TestParseEnforcesExpressionLimits(t *testing.T) {
 			t.Parallel()
 
 			_, err := expression.ParseBoolean(test.text, celenv.DiskLocator())
+			check.ErrorContains(t, err, test.want)
 
-			switch {
-			case test.want == "" && err != nil:
-				t.Errorf("refused: %v", err)
-			case test.want != "" && err == nil:
-				t.Error("accepted")
-			case test.want != "" && !strings.Contains(err.Error(), test.want):
-				t.Errorf("got %v, want %q in it", err, test.want)
-			case err != nil && len(err.Error()) > 600:
+			if err != nil && len(err.Error()) > 600 {
 				t.Errorf("the error has %d bytes", len(err.Error()))
 			}
 		})
@@ -96,23 +91,18 @@ func TestParseSelectorRejectsOnlySelectorsThatCanNeverMatch(t *testing.T) {
 		`disk.readonly == false`:            "",
 		nested(4, "true"):                   "",
 	} {
-		_, err := expression.ParseSelector(text, celenv.DiskLocator())
-
-		switch {
-		case want == "" && err != nil:
-			t.Errorf("%s: refused: %v", text, err)
-		case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
-			t.Errorf("%s: got %v, want %q in it", text, err, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			_, err := expression.ParseSelector(text, celenv.DiskLocator())
+			check.ErrorContains(t, err, want)
+		})
 	}
 }
 
 func TestParseDoubleRequiresANumericResult(t *testing.T) {
 	t.Parallel()
 
-	if _, err := expression.ParseDouble("1.0", celenv.OOMCgroupScoring()); err != nil {
-		t.Error(err)
-	}
+	_, err := expression.ParseDouble("1.0", celenv.OOMCgroupScoring())
+	check.NoError(t, err)
 
 	if _, err := expression.ParseDouble("true", celenv.OOMCgroupScoring()); err == nil {
 		t.Error("a boolean is taken for a number")

@@ -7,6 +7,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestAdoptedHostIsNotModifiedUnlessReleasedWithTheResetPolicy(t *testing.T) {
@@ -32,8 +33,7 @@ func TestAdoptedHostIsNotModifiedUnlessReleasedWithTheResetPolicy(t *testing.T) 
 			each(&s)
 		}
 
-		if d := hosts.Next(s); string(d.Record.Phase)+" "+string(d.Call)+" "+d.Reason != test.want {
-			t.Errorf("%s: got %+v, want %s", name, d, test.want)
-		}
+		d := hosts.Next(s)
+		check.EqualIn(t, name, test.want, string(d.Record.Phase)+" "+string(d.Call)+" "+d.Reason)
 	}
 }

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -35,9 +33,7 @@ func TestEqualStringsAreShared(t *testing.T) {
 		t.Error("a long text is kept")
 	}
 
-	if shared.Text("") != "" {
-		t.Error("nothing became something")
-	}
+	check.Equal(t, "", shared.Text(""))
 }
 
 func TestEqualMapsAreShared(t *testing.T) {
@@ -56,14 +52,10 @@ func TestEqualMapsAreShared(t *testing.T) {
 		"fewer":         {"cluster": "c"},
 		"empty":         {},
 	} {
-		if diff := cmp.Diff(other, shared.Map(maps.Clone(other))); diff != "" {
-			t.Errorf("%s: (-want +got)\n%s", name, diff)
-		}
+		check.EqualIn(t, name, other, shared.Map(maps.Clone(other)))
 	}
 
-	if shared.Map(nil) != nil {
-		t.Error("nil became a map")
-	}
+	check.Equal(t, nil, shared.Map(nil))
 
 	check.Equal(t, map[string]string{"cluster": "c", "pool": "p"}, first)
 }
@@ -109,9 +101,7 @@ func TestStringPoolIsSafeForConcurrentUse(t *testing.T) {
 		wait.Go(func() {
 			for i := range 1000 {
 				want := map[string]string{"i": fmt.Sprint(i % 50)}
-				if got := shared.Map(maps.Clone(want)); !maps.Equal(got, want) {
-					t.Errorf("got %v, want %v", got, want)
-				}
+				check.Equal(t, want, shared.Map(maps.Clone(want)))
 			}
 		})
 	}

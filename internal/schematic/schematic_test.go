@@ -18,9 +18,7 @@ func TestSchematicIDMatchesTheImageFactory(t *testing.T) {
 		"613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245": {Extensions: []string{"siderolabs/iscsi-tools", "siderolabs/util-linux-tools"}},
 		"ee21ef4a5ef808a9b7484cc0dda0f25075021691c8c09a276591eedb638ea1f9": {Overlay: bootstrapv1.SchematicOverlay{Image: "siderolabs/sbc-raspberrypi", Name: "rpi_generic"}},
 	} {
-		if got := schematic.ID(&content); got != want {
-			t.Errorf("ID of\n%sis %s, want %s", schematic.Canonical(&content), got, want)
-		}
+		check.EqualIn(t, string(schematic.Canonical(&content)), want, schematic.ID(&content))
 	}
 }
 
@@ -71,7 +69,5 @@ func TestSchematicsInUseAreListedForRegistration(t *testing.T) {
 	check.Equal(t, want, schematic.ToRegister(spec))
 
 	spec.ImageFactory.Registration = bootstrapv1.Disabled
-	if got := schematic.ToRegister(spec); got != nil {
-		t.Errorf("with registration disabled, got %v", got)
-	}
+	check.EqualIn(t, "registration disabled", nil, schematic.ToRegister(spec))
 }

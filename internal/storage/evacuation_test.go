@@ -125,9 +125,7 @@ func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T
 		c := test.given.build()
 		step := c.state().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
 
-		if step.NeedsFreshState != test.want {
-			t.Errorf("%s: %s needs a fresh state: %t", name, step.Action, step.NeedsFreshState)
-		}
+		check.EqualIn(t, name, test.want, step.NeedsFreshState)
 	}
 }
 
@@ -136,9 +134,7 @@ func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}
 	steps := c.state().PlanDeletions(deletions, holders{"other": {Evacuating: true}})
 
-	if want := "Waiting for the disruption lease held by other (position 2 in the queue)"; steps[1].Message != want {
-		t.Errorf("got %q, want %q", steps[1].Message, want)
-	}
+	check.Equal(t, "Waiting for the disruption lease held by other (position 2 in the queue)", steps[1].Message)
 }
 
 func TestStorageIsCheckedWhenDeletingAMachineWithoutANodeRef(t *testing.T) {

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
@@ -21,9 +20,7 @@ func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 		"a": {Ready: true, Cordoned: true, Disks: map[string]string{"second": "a/second"}, Pods: []string{"pod-a"}, LastFailure: earlier},
 		"d": {},
 	} {
-		if diff := cmp.Diff(want, state.Baseline(node)); diff != "" {
-			t.Errorf("node %s (-want +got):\n%s", node, diff)
-		}
+		check.EqualIn(t, node, want, state.Baseline(node))
 	}
 }
 

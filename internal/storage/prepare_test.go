@@ -140,9 +140,8 @@ func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 					provider, err := configloader.NewFromBytes(data)
 					check.NoError(t, err)
 
-					if _, err := provider.ValidateAsClient(cloud{}); err != nil {
-						t.Errorf("%s: %v", machineType, err)
-					}
+					_, err = provider.ValidateAsClient(cloud{})
+					check.NoError(t, err, machineType)
 				}
 
 				for _, document := range preparation.Documents {
@@ -231,12 +230,11 @@ func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
 func TestReservingMoreThanTheMinimumVolumeSizeWarns(t *testing.T) {
 	t.Parallel()
 
-	preparation, err := storage.Prepare(object(bootstrapv1.TalosStorageSpec{
+	preparation := mustPrepare(t, bootstrapv1.TalosStorageSpec{
 		Preset:          bootstrapv1.StoragePresetLonghornV1,
 		Volume:          bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MinSize: "10GiB"},
 		StorageReserved: quantity("20Gi"),
-	}), version.Newest())
-	check.NoError(t, err)
+	}, version.Newest())
 
 	want := []string{"spec.storageReserved 20Gi is not less than spec.volume.minSize: on a disk of that size Longhorn ignores its disk configuration"}
 	check.Equal(t, want, preparation.Warnings)
@@ -354,9 +352,7 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 				}
 
 				for _, part := range tc.want {
-					if !strings.Contains(err.Error(), part) {
-						t.Errorf("%s: error does not tell %q:\n%v", contract, part, err)
-					}
+					check.ErrorContains(t, err, part)
 				}
 
 				for _, fault := range storage.Errors(err) {

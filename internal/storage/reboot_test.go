@@ -7,6 +7,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func allowStopped(c *cluster) {
@@ -254,8 +255,7 @@ func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testi
 		"failed replica on a deleted Node":    {given{data("a b c"), failed("c"), deleted("c")}, false},
 		"empty replica on a deleted Node":     {given{data("a b c"), empty("c"), deleted("c")}, false},
 	} {
-		if c := test.given.build(); c.state().SkipsInstanceManagers(c.request) != test.want {
-			t.Errorf("%s: want %t", name, test.want)
-		}
+		c := test.given.build()
+		check.EqualIn(t, name, test.want, c.state().SkipsInstanceManagers(c.request))
 	}
 }

@@ -33,9 +33,8 @@ func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 			verdictCase{want: test.reboot, text: message}.expect(t, test.state.Reboot(request))
 			verdictCase{want: test.delete, text: message}.expect(t, test.state.Delete(request))
 
-			if test.state.Installed() || test.state.HoldsData("a") != test.holdsData {
-				t.Errorf("Installed is %t and HoldsData is %t", test.state.Installed(), test.state.HoldsData("a"))
-			}
+			check.EqualIn(t, "Installed", false, test.state.Installed())
+			check.EqualIn(t, "HoldsData", test.holdsData, test.state.HoldsData("a"))
 		})
 	}
 }

@@ -3,7 +3,6 @@
 package targeting_test
 
 import (
-	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,19 +10,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/targeting"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
-
-func check(t *testing.T, got bool, err error, want bool, wantErr string) {
-	t.Helper()
-
-	if (err != nil) != (wantErr != "") || (err != nil && !strings.Contains(err.Error(), wantErr)) {
-		t.Fatalf("error %v, want %q", err, wantErr)
-	}
-
-	if got != want {
-		t.Errorf("matches: %t, want %t", got, want)
-	}
-}
 
 func expression(key string, operator metav1.LabelSelectorOperator, values ...string) *metav1.LabelSelector {
 	return &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: operator, Values: values}}}
@@ -66,7 +54,8 @@ func TestClustersAreTargetedByNameOrLabelSelector(t *testing.T) {
 			}}
 
 			got, err := targeting.Cluster(tc.target, tc.namespace, cluster)
-			check(t, got, err, tc.want, tc.wantErr)
+			check.ErrorContains(t, err, tc.wantErr)
+			check.Equal(t, tc.want, got)
 		})
 	}
 }
@@ -101,7 +90,8 @@ func TestMachinesAreTargetedByLabelSelector(t *testing.T) {
 			t.Parallel()
 
 			got, err := targeting.Machine(bootstrapv1.MachineTargeting{MachineSelector: tc.selector}, tc.labels)
-			check(t, got, err, tc.want, tc.wantErr)
+			check.ErrorContains(t, err, tc.wantErr)
+			check.Equal(t, tc.want, got)
 		})
 	}
 }

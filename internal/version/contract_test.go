@@ -3,7 +3,6 @@
 package version_test
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -84,14 +83,9 @@ func TestParseContractAcceptsOnlyKnownMinors(t *testing.T) {
 func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 	t.Parallel()
 
-	got := []string{}
-	for _, contract := range version.Supported() {
-		got = append(got, contract.String())
-	}
-
 	// The expected list is hard-coded, so that upgrading Talos machinery fails this test until someone has reviewed the new config
 	// contract.
-	check.Equal(t, []string{"v1.12", "v1.13", "v1.14"}, got)
+	check.Equal(t, "[v1.12 v1.13 v1.14]", fmt.Sprint(version.Supported()))
 
 	if !strings.HasPrefix(gendata.VersionTag, version.Newest().String()+".") {
 		t.Errorf("newest contract is %s, machinery is %s", version.Newest(), gendata.VersionTag)
@@ -116,9 +110,7 @@ func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 		t.Run(contract.String(), func(t *testing.T) {
 			t.Parallel()
 
-			if got := contract.Machinery().String(); got != contract.String() {
-				t.Fatalf("machinery takes it for %s", got)
-			}
+			check.Equal(t, contract.String(), contract.Machinery().String())
 
 			bundle, err := secrets.NewBundle(secrets.NewClock(), contract.Machinery(), secrets.WithECDSAServiceAccountKey())
 			check.NoError(t, err)
@@ -131,9 +123,8 @@ func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 				provider, err := input.Config(machineType)
 				check.NoError(t, err, machineType)
 
-				if _, err := provider.ValidateAsClient(metal{}); err != nil {
-					t.Errorf("%s: %v", machineType, err)
-				}
+				_, err = provider.ValidateAsClient(metal{})
+				check.NoError(t, err, machineType)
 			}
 		})
 	}
@@ -150,25 +141,21 @@ func TestContractsAreOrderedByMinor(t *testing.T) {
 
 	v12, v14 := mustContract(t, "v1.12"), mustContract(t, "v1.14")
 
-	got := map[string]bool{
-		"1.12 < 1.14":  v12.Less(v14),
-		"1.14 < 1.12":  v14.Less(v12),
-		"1.14 < 1.14":  v14.Less(v14),
-		"unset < 1.12": version.Contract{}.Less(v12),
-		"1.12 >= 12":   v12.AtLeast(12),
-		"1.12 >= 14":   v12.AtLeast(14),
-		"1.14 >= 12":   v14.AtLeast(12),
-		"unset >= 0":   version.Contract{}.AtLeast(0),
-		"equal":        v12 == mustContract(t, "v1.12"),
-		"unset":        version.Contract{}.IsZero(),
-		"v1.0 unset":   mustContract(t, "v1.0").IsZero(),
+	for name, tc := range map[string]struct{ got, want bool }{
+		"1.12 < 1.14":  {v12.Less(v14), true},
+		"1.14 < 1.12":  {v14.Less(v12), false},
+		"1.14 < 1.14":  {v14.Less(v14), false},
+		"unset < 1.12": {version.Contract{}.Less(v12), true},
+		"1.12 >= 12":   {v12.AtLeast(12), true},
+		"1.12 >= 14":   {v12.AtLeast(14), false},
+		"1.14 >= 12":   {v14.AtLeast(12), true},
+		"unset >= 0":   {version.Contract{}.AtLeast(0), false},
+		"equal":        {v12 == mustContract(t, "v1.12"), true},
+		"unset":        {version.Contract{}.IsZero(), true},
+		"v1.0 unset":   {mustContract(t, "v1.0").IsZero(), false},
+	} {
+		check.EqualIn(t, name, tc.want, tc.got)
 	}
-	want := map[string]bool{
-		"1.12 < 1.14": true, "1.14 < 1.12": false, "1.14 < 1.14": false, "unset < 1.12": true, "1.12 >= 12": true,
-		"1.12 >= 14": false, "1.14 >= 12": true, "unset >= 0": false, "equal": true, "unset": true, "v1.0 unset": false,
-	}
-
-	check.Equal(t, want, got)
 }
 
 func TestContractMapsToItsFirstSupportedTalos(t *testing.T) {
@@ -193,7 +180,7 @@ func TestUnsetContractDoesNotConvertToAMachineryContract(t *testing.T) {
 func TestContractMustNotBeNewerThanTalos(t *testing.T) {
 	t.Parallel()
 
-	unset := errors.New("config contract: neither the contract nor the Talos version may be unset").Error()
+	const unset = "config contract: neither the contract nor the Talos version may be unset"
 
 	tests := map[string]struct {
 		contract version.Contract

@@ -52,9 +52,8 @@ func TestFieldMapsToTheTalosReleaseThatIntroducedIt(t *testing.T) {
 			t.Parallel()
 
 			got, known := version.FirstSupported(tc.kind, tc.pointer)
-			if got.String() != tc.want || known != (tc.want != "") {
-				t.Errorf("FirstSupported(%q, %q) = %q, %t; want %q", tc.kind, tc.pointer, got, known, tc.want)
-			}
+			check.Equal(t, tc.want, got.String())
+			check.EqualIn(t, "known", tc.want != "", known)
 		})
 	}
 }
@@ -228,10 +227,7 @@ func literal(expression ast.Expr) string {
 		return ""
 	}
 
-	value, err := strconv.Unquote(basic.Value)
-	if err != nil {
-		return ""
-	}
+	value, _ := strconv.Unquote(basic.Value) // empty on an error
 
 	return value
 }

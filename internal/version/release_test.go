@@ -4,6 +4,7 @@ package version_test
 
 import (
 	"cmp"
+	"slices"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/version"
@@ -106,10 +107,7 @@ func TestParseKubernetesRequiresAFullVersion(t *testing.T) {
 
 			kubernetes, err := version.ParseKubernetes(tc.in)
 			check.Error(t, err, tc.want)
-
-			if kubernetes.Number() != tc.number {
-				t.Errorf("Number() = %q, want %q", kubernetes.Number(), tc.number)
-			}
+			check.Equal(t, tc.number, kubernetes.Number())
 
 			if tc.want == "" && kubernetes.String() != "v"+tc.number {
 				t.Errorf("String() = %q, want %q", kubernetes, "v"+tc.number)
@@ -164,14 +162,11 @@ func TestEverySupportedTalosSupportsAKubernetesVersion(t *testing.T) {
 
 	for _, contract := range version.Supported() {
 		talos := mustTalos(t, contract.String()+".0")
-
-		found := false
-
-		for _, kubernetes := range []string{"v1.35.0", "v1.36.0", "v1.37.0", "v1.38.0", "v1.39.0"} {
-			found = found || version.CheckKubernetes(talos, mustKubernetes(t, kubernetes)) == nil
+		compatible := func(kubernetes string) bool {
+			return version.CheckKubernetes(talos, mustKubernetes(t, kubernetes)) == nil
 		}
 
-		if !found {
+		if !slices.ContainsFunc([]string{"v1.35.0", "v1.36.0", "v1.37.0", "v1.38.0", "v1.39.0"}, compatible) {
 			t.Errorf("no Kubernetes version is compatible with Talos %s", talos)
 		}
 	}

@@ -30,9 +30,7 @@ func TestNameListsAreSortedAndCapped(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			check.Equal(t, test.want, test.got)
-		})
+		check.EqualIn(t, name, test.want, test.got)
 	}
 }
 

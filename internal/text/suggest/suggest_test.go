@@ -34,11 +34,7 @@ func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 	}
 
 	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			check.Equal(t, tc.want, suggest.Nearest(tc.name, tc.candidates))
-		})
+		check.EqualIn(t, name, tc.want, suggest.Nearest(tc.name, tc.candidates))
 	}
 }
 
@@ -58,10 +54,6 @@ func TestPartialNameSuggestsTheOnlyNameThatStartsOrEndsWithIt(t *testing.T) {
 	}
 
 	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			check.Equal(t, tc.want, suggest.Longer(tc.name, fields))
-		})
+		check.EqualIn(t, name, tc.want, suggest.Longer(tc.name, fields))
 	}
 }

@@ -3,11 +3,14 @@
 package yamlsyntax
 
 import (
+	"strconv"
 	"testing"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 	sigsyaml "sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // Any Unicode character that Marshal writes in a YAML key or value is read back unchanged by each of the YAML parsers.
@@ -21,9 +24,7 @@ func TestMarshalPreservesEveryCharacter(t *testing.T) {
 		text := "a" + string(r) + "b"
 
 		data, err := Marshal(map[string]string{text: text})
-		if err != nil {
-			t.Fatalf("%U: %v", r, err)
-		}
+		check.NoError(t, err, strconv.QuoteRuneToASCII(r))
 
 		for reader, read := range map[string]func([]byte, any) error{
 			"kubectl": func(data []byte, into any) error { return sigsyaml.Unmarshal(data, into) },

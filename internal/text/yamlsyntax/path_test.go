@@ -5,7 +5,7 @@ package yamlsyntax
 import (
 	"testing"
 
-	. "github.com/onsi/gomega"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestFieldPathsAreSplitIntoTokens(t *testing.T) {
@@ -20,9 +20,6 @@ func TestFieldPathsAreSplitIntoTokens(t *testing.T) {
 		"metadata.labels[example.com/a].b":      {"metadata", "labels", "example.com/a", "b"},
 		"spec.talos.pools[gpu].machineSelector": {"spec", "talos", "pools", "gpu", "machineSelector"},
 	} {
-		t.Run(in, func(t *testing.T) {
-			t.Parallel()
-			NewWithT(t).Expect(PathTokens(in)).To(Equal(want))
-		})
+		check.EqualIn(t, in, want, PathTokens(in))
 	}
 }

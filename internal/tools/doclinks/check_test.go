@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/gomega"
 )
 
 func TestBrokenDocumentationLinksAreFound(t *testing.T) {
@@ -37,19 +37,14 @@ func TestBrokenDocumentationLinksAreFound(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, err := check(fstest.MapFS{
+			files := fstest.MapFS{
 				"README.md":        {Data: []byte(tc.page)},
 				"docs/a.md":        {Data: []byte("# Two words\n[back](../README.md)\n## Two words\n")},
 				"bin/x.md":         {Data: []byte("[skipped](nowhere.md)")},
 				"x/testdata/y.md":  {Data: []byte("[skipped](nowhere.md)")},
 				".hidden/other.md": {Data: []byte("[skipped](nowhere.md)")},
-			})
-			if err != nil {
-				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("check (-want +got):\n%s", diff)
-			}
+			NewWithT(t).Expect(check(files)).To(Equal(tc.want))
 		})
 	}
 }

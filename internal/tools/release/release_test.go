@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -33,12 +31,7 @@ func TestOnlyVersionsThatClusterctlAcceptsAreBuilt(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := ""
-			if err := checkVersion(test.version, metadata); err != nil {
-				got = err.Error()
-			}
-
-			check.Equal(t, test.want, got)
+			check.Error(t, checkVersion(test.version, metadata), test.want)
 		})
 	}
 }
@@ -79,9 +72,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		"cluster-template.yaml", "cluster-template-topology.yaml", "clusterclass-ichor.yaml",
 		"cluster-template-metal3.yaml", "cluster-template-proxmox.yaml", "cluster-template-vsphere.yaml",
 	} {
-		if diff := cmp.Diff(read(t, root, "templates", template), read(t, options.Output, template)); diff != "" {
-			t.Errorf("%s: %s", template, diff)
-		}
+		check.EqualIn(t, template, read(t, root, "templates", template), read(t, options.Output, template))
 	}
 
 	checkSums(t, options.Output)
