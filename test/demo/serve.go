@@ -21,12 +21,17 @@ import (
 // serveCommand runs the demo's background process.
 const serveCommand = "serve"
 
+// shortWaits are flags of the control-plane manager. Simulated nodes boot in seconds.
+var shortWaits = []string{
+	"--poll-interval=2s", "--health-interval=10s",
+	"--operation-settle-period=1s", "--operation-stability-period=2s", "--operation-retry-delay=30s",
+}
+
 // serve runs all components until ctx ends. It creates the file "ready" once they respond.
 func serve(ctx context.Context, s state) (err error) {
 	ctrl.SetLogger(harness.NewLogger(os.Stderr)) // of the infrastructure provider, into world.log
 
-	pid := strconv.Itoa(os.Getpid())
-	if err = os.WriteFile(s.path("pid"), []byte(pid), 0o600); err != nil {
+	if err = os.WriteFile(s.path("pid"), []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
 		return err
 	}
 
@@ -62,9 +67,7 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account),
-		"--poll-interval=2s", "--health-interval=10s", // Simulated nodes boot in seconds.
-		"--operation-settle-period=1s", "--operation-stability-period=2s", "--operation-retry-delay=30s")
+	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account), shortWaits...)
 	if err != nil {
 		return err
 	}
