@@ -29,6 +29,9 @@ const (
 // machine tracks the disruptions of a node that has been ready at least once.
 type machine struct {
 	lastReady, leaves time.Time
+
+	// resets is how often the node had been reset when it became ready.
+	resets int
 }
 
 // planes is the state for detecting control-plane machines that are down or gone without a replacement. standing is the highest number of
@@ -38,8 +41,8 @@ type planes struct {
 	asked    time.Time
 }
 
-// sampleDisturbances counts the nodes that are no longer ready or have left etcd. Destroyed machines are not counted, but a
-// control-plane vacancy counts until a replacement is ready.
+// sampleDisturbances counts the nodes that are no longer ready or have left etcd. Destroyed or reset machines are not counted, but
+// a control-plane vacancy counts until a replacement is ready.
 func (w *Watch) sampleDisturbances(ctx context.Context) {
 	nodes := w.options.Nodes()
 
@@ -78,11 +81,18 @@ func (w *Watch) classify(nodes []*talossim.Node) (disturbed map[*talossim.Node]s
 	for _, node := range nodes {
 		state := node.State()
 		if state == talossim.NodeReady && w.machines[node] == nil {
-			w.machines[node] = &machine{}
+			w.machines[node] = &machine{resets: node.CallCount("Reset")}
 		}
 
 		known := w.machines[node]
 		if known == nil || state == talossim.NodeDestroyed {
+			continue
+		}
+
+		// A reset ends the machine. Its host starts another one when it is ready again.
+		if state != talossim.NodeReady && node.CallCount("Reset") > known.resets {
+			delete(w.machines, node)
+
 			continue
 		}
 

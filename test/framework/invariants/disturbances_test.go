@@ -75,6 +75,17 @@ func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 			nodes[3].PowerOff()
 			c.leave(nodes[4])
 		}, fault: "2 nodes at once, where 1 may be: cp4 (off), cp5 (leaves etcd)"},
+		"one while a released host waits": {do: func(c *cluster, nodes []*talossim.Node) {
+			host := c.join(machine.TypeWorker, "w1")
+			c.Expect(c.watch.Check(t.Context())).To(Succeed())
+
+			talos, err := c.of.Client(t.Context(), host, role.Admin)
+			c.Expect(err).NotTo(HaveOccurred())
+			c.Expect(talos.ResetGeneric(t.Context(), &machineapi.ResetRequest{})).To(Succeed())
+			c.Expect(talos.Close()).To(Succeed())
+			c.Eventually(host.State).Should(Equal(talossim.NodeOff))
+			c.leave(nodes[4])
+		}},
 		"workers": {do: func(c *cluster, _ []*talossim.Node) {
 			for _, worker := range []*talossim.Node{c.join(machine.TypeWorker, "w1"), c.join(machine.TypeWorker, "w2")} {
 				c.Expect(c.watch.Check(t.Context())).To(Succeed())
