@@ -29,7 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-var from = flag.String("from", "0cd6985,be2f60d,8162c0b", "Comma-separated Git revisions of Ichor to upgrade from")
+var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494", "Comma-separated Git revisions of Ichor to upgrade from")
 
 const newerTalos = "v1.14.2"
 
