@@ -36,21 +36,26 @@ type Site struct {
 	*scenario.Scenario
 
 	T *testing.T
+
+	described bool
 }
 
 // New starts a scenario. If it fails, it logs the state of its hosts and Machines.
 func New(t *testing.T, suite *scenario.Suite) *Site {
 	t.Helper()
 
-	s := &Site{suite.New(t), t}
-
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.describe())
-		}
-	})
+	s := &Site{Scenario: suite.New(t), T: t}
+	t.Cleanup(s.LogFailure)
 
 	return s
+}
+
+// LogFailure logs the state of the hosts and Machines once, if the test has failed.
+func (s *Site) LogFailure() {
+	if s.T.Failed() && !s.described {
+		s.described = true
+		s.T.Log(s.describe())
+	}
 }
 
 // CLI runs a command of clusterctl-ichor, and returns its output and exit code.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -148,11 +150,14 @@ func (s *sequence) breakNode() {
 		node.SetFaults(nodeFaults[name])
 	}
 
+	began := time.Now()
+
 	if edits {
 		s.edit()
 	}
 
 	s.wait(seconds)
+	s.longFaults[host] = s.longFaults[host] || time.Since(began) >= installation.HostTiming.ReleaseTimeout
 	s.log("repair %s", host)
 	node.SetFaults(talossim.Faults{})
 

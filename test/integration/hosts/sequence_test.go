@@ -12,6 +12,8 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -73,8 +75,11 @@ type sequence struct {
 	// patches holds, by the name of each TalosConfigPatch, a text that it puts in every config.
 	patches map[string]string
 
-	// removals is how many Machines the user has deleted or scaled away.
+	// removals is how many Machines the user has deleted or scaled away, and how many hosts they have reset.
 	removals int
+
+	// longFaults holds the hosts that had a fault for longer than the release timeout.
+	longFaults map[string]bool
 }
 
 func pick[T any](s *sequence, choices ...T) T { return choices[s.IntN(len(choices))] }
@@ -83,7 +88,7 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 	t.Helper()
 
 	s := &sequence{lab: newLab(t, infrav1.FidelityInMemory), Rand: random(seed, 0), talos: site.BootTalos, patches: map[string]string{}}
-	s.controlPlanes, s.workers = pick(s, 1, 3), 3
+	s.controlPlanes, s.workers, s.longFaults = pick(s, 1, 3), 3, map[string]bool{}
 
 	for i, provider := range s.Providers() {
 		s.managers = append(s.managers, s.Intercept(provider, unreliable(random(seed, uint64(i+1))))) //nolint:gosec // It is positive.
@@ -211,6 +216,8 @@ func (s *sequence) converge() {
 	advice := 0
 
 	s.await(func(g Gomega) {
+		s.resetRetainedHosts()
+
 		plan := s.Summary(g)
 
 		if plan.Reason == controlplanev1.OperationFailedReason && !plan.TakingBack {
@@ -230,6 +237,23 @@ func (s *sequence) converge() {
 
 		s.converged(g)
 	})
+}
+
+// resetRetainedHosts follows the advice for a host that was down for longer than Ichor tries to reset it.
+func (s *sequence) resetRetainedHosts() {
+	for _, host := range s.Hosts() {
+		if node := s.nodes[host.Name]; host.Status.Phase == retained && s.longFaults[host.Name] && node.Configured() {
+			s.log("reset %s by hand", host.Name)
+			s.Talosctl(node.Address(), func(talos *talosclient.Client) error {
+				return talos.ResetGeneric(s.Ctx, &machineapi.ResetRequest{Reboot: true, SystemPartitionsToWipe: []*machineapi.ResetPartitionSpec{
+					{Label: "STATE", Wipe: true}, {Label: "EPHEMERAL", Wipe: true},
+				}})
+			})
+
+			s.removals++
+			s.wait(10)
+		}
+	}
 }
 
 func (s *sequence) verify() {

@@ -66,6 +66,7 @@ func newLab(t *testing.T, fidelity infrav1.Fidelity) *lab {
 	// Remove the hosts when the test ends, because later scenarios reuse their addresses.
 	home := l.Site // A self-hosted cluster replaces it.
 	t.Cleanup(func() { forgetHosts(home) })
+	t.Cleanup(home.LogFailure) // while the hosts still exist
 
 	return l
 }
