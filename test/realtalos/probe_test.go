@@ -56,7 +56,7 @@ func probeEndpoint(ctx context.Context, config *rest.Config) (stop func() (time.
 		prober.Wait()
 
 		if !served {
-			return longest, fmt.Errorf("no probe of the endpoint succeeded: %w", failure)
+			return 0, fmt.Errorf("no probe of the endpoint succeeded: %w", failure)
 		}
 
 		return longest, nil
