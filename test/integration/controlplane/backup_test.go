@@ -57,15 +57,16 @@ func (b backup) without(kinds ...string) backup {
 	return slices.DeleteFunc(b, func(object unstructured.Unstructured) bool { return slices.Contains(kinds, object.GetKind()) })
 }
 
-// machines returns the names of the Machines.
-func (b backup) machines() (names []string) {
+// providerIDs returns the provider ID of each SimMachine. It is empty until the machine has booted.
+func (b backup) providerIDs() (ids []string) {
 	for _, object := range b {
-		if object.GetKind() == "Machine" {
-			names = append(names, object.GetName())
+		if object.GetKind() == "SimMachine" {
+			id, _, _ := unstructured.NestedString(object.Object, "spec", "providerID")
+			ids = append(ids, id)
 		}
 	}
 
-	return names
+	return ids
 }
 
 // restore pauses the Cluster, and creates the objects in another management cluster, with new UIDs and no status.

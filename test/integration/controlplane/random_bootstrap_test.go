@@ -190,7 +190,7 @@ func (f *bootstrapFaults) disturbNode() {
 	node.SetFaults(faults)
 }
 
-// restoreElsewhere restores the current objects, or an earlier backup with the same Machines. The old manager finishes its reconcile.
+// restoreElsewhere restores the current objects, or an earlier backup with the same machines. The old manager finishes its reconcile.
 func (f *bootstrapFaults) restoreElsewhere() {
 	deleting := slices.ContainsFunc(f.s.ControlPlaneMachines(), func(m clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() })
 	if f.target == nil || deleting || f.rng.IntN(3) > 0 {
@@ -198,11 +198,18 @@ func (f *bootstrapFaults) restoreElsewhere() {
 	}
 
 	objects := f.s.backUp()
-	if f.saved != nil && slices.Equal(f.saved.machines(), objects.machines()) {
+	machines := objects.providerIDs()
+
+	// Without its provider ID, a restored SimMachine boots a second machine, and nothing knows of the first.
+	if slices.Contains(machines, "") {
+		return
+	}
+
+	if len(machines) > 0 && slices.Equal(f.saved.providerIDs(), machines) {
 		objects = f.saved
 	}
 
-	f.s.t.Logf("restore the Machines %v elsewhere", objects.machines())
+	f.s.t.Logf("restore the machines %v elsewhere", machines)
 	f.s.restore(f.target, objects)
 	f.s, f.target = f.s.at(f.target), nil
 }
