@@ -30,6 +30,9 @@ const (
 	// quiet is how long the manager must write nothing for a round to end.
 	quiet = 3 * time.Second
 
+	// warmUpQuiet takes the place of quiet before the steady state. It is longer than the manager delays the status of a patch.
+	warmUpQuiet = 10 * time.Second
+
 	// steadyPasses is how often each TalosConfig is reconciled while nothing changes.
 	steadyPasses = 3
 
@@ -50,7 +53,7 @@ func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result
 	b := &machinesBench{world: world, machines: s.machines}
 
 	// The first round is not counted. It warms up the API server and provides the baseline loop's sample objects.
-	if _, err := b.manager(ctx, "warm-up"); err != nil {
+	if _, err := b.manager(ctx, "warm-up", warmUpQuiet); err != nil {
 		return nil, err
 	}
 
@@ -86,7 +89,7 @@ type machinesBench struct {
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
-			measured, err := b.manager(ctx, fmt.Sprintf("manager-%d", i))
+			measured, err := b.manager(ctx, fmt.Sprintf("manager-%d", i), quiet)
 			b.managers, b.starts = append(b.managers, measured.took), append(b.starts, measured.start)
 			b.note(measured)
 
@@ -138,7 +141,7 @@ func (b *machinesBench) results() []result {
 }
 
 // manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write to the last.
-func (b *machinesBench) manager(ctx context.Context, namespace string) (measured round, err error) {
+func (b *machinesBench) manager(ctx context.Context, namespace string, idle time.Duration) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
@@ -161,7 +164,7 @@ func (b *machinesBench) manager(ctx context.Context, namespace string) (measured
 	}
 
 	measured = round{writes: newTally(namespace)}
-	if err = measured.watch(ctx, requests, b.machines, launched); err != nil {
+	if err = measured.watch(ctx, requests, b.machines, launched, idle); err != nil {
 		return measured, fmt.Errorf("%s: %w", namespace, err)
 	}
 
@@ -178,11 +181,11 @@ func (b *machinesBench) fleet(ctx context.Context, namespace string) error {
 	return b.world.AddMachines(ctx, fleet, b.machines)
 }
 
-// watch follows the audit log until every Machine has its Secret and nothing has been written for a while.
-func (r *round) watch(ctx context.Context, requests *harness.RequestReader, machines int, launched time.Time) error {
+// watch follows the audit log until every Machine has its Secret and nothing has been written for the idle time.
+func (r *round) watch(ctx context.Context, requests *harness.RequestReader, machines int, launched time.Time, idle time.Duration) error {
 	var first, last time.Time
 
-	for since := time.Now(); r.writes.secrets < machines || time.Since(since) < quiet; {
+	for since := time.Now(); r.writes.secrets < machines || time.Since(since) < idle; {
 		next, err := requests.Next()
 		if err != nil {
 			return err
