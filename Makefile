@@ -204,7 +204,7 @@ VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane h
 # Suites that have a target of their own.
 SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(bench|e2e|stress|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|operations|ui))$$
+SLOW_PACKAGES = /test/(bench|e2e|stress|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|nodeoperations|operations|ui))$$
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
@@ -226,7 +226,7 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -vE '$(SLOW_PACKAGES)') $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: test-tools ## Test the control plane on real servers, admission, the installed managers, the web view and the test environment
+test-slow: test-tools ## Test the control plane and node operations on real servers, admission, the installed managers, the web view and the test environment
 	@go list -export -test ./... >/dev/null
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
