@@ -153,6 +153,12 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.deletes("cp01", ", the leader")
 			s.until(upToDate)
 		}},
+		"a user deletes two machines": {3, rolling, func(s *transcript) {
+			s.until(upToDate)
+			s.deletes("cp01", ", the leader")
+			s.deletes("cp02", "")
+			s.until(upToDate)
+		}},
 		"a user deletes the only machine": {1, rolling, func(s *transcript) {
 			s.until(upToDate)
 			s.deletes("cp01", "")

@@ -82,15 +82,29 @@ func (s *sequence) upgradeTalos() {
 // replaceMachine deletes a Machine, unless it is the only one of the control plane.
 func (s *sequence) replaceMachine() {
 	host := s.anyHost()
-	machine := s.MachineOn(host)
+	machine, isControlPlane := s.MachineOn(host), strings.Contains(host, "-cp-")
 
-	if machine == "" || s.controlPlanes == 1 && strings.Contains(host, "-cp-") {
+	if machine == "" || isControlPlane && s.controlPlanes == 1 {
 		return
+	}
+
+	// No replacement is created while a Machine is being deleted, so the user who deletes a second one causes a second vacancy.
+	if isControlPlane && s.hasVacancyBesides(machine) {
+		s.Watch.Allow(2)
 	}
 
 	s.log("delete Machine %s on %s", machine, host)
 	s.removals++
 	s.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: machine}}))).To(Succeed())
+}
+
+// hasVacancyBesides reports whether another control-plane Machine is being deleted, or has no replacement with a Node yet.
+func (s *sequence) hasVacancyBesides(name string) bool {
+	others := slices.DeleteFunc(s.ControlPlaneMachines(), func(machine clusterv1.Machine) bool {
+		return machine.Name == name || !machine.DeletionTimestamp.IsZero() || !machine.Status.NodeRef.IsDefined()
+	})
+
+	return len(others) < s.controlPlanes-1
 }
 
 // resizeWorkers scales the workers from three to two, or back.
