@@ -3,6 +3,7 @@
 package hosts_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -35,6 +36,10 @@ const (
 	dropChance = 0.03
 	killChance = 0.002
 )
+
+// kubeletPull is how long a host needs for the kubelet's image, which a reset wipes. If the workload cluster is down, Cluster API may
+// still delete a Node by name for 10 seconds after its Machine is gone. A faster host would lose its new Node.
+const kubeletPull = 10 * time.Second
 
 // Each sequence creates a cluster with init, and then mixes edits, node faults and manager restarts, while writes and their replies get
 // lost. It must keep the invariants. Once the user has done what the plan advises, the cluster must converge and make no more writes.
@@ -162,6 +167,14 @@ func (s *sequence) createCluster() {
 
 	if withLonghorn {
 		s.Create(builder.These{scenario.LonghornStorage()})
+	}
+
+	for _, node := range s.nodes {
+		node.OnCall(func(_ context.Context, method string, _ any) {
+			if method == "Reset" {
+				node.DelayNextKubelet(kubeletPull)
+			}
+		})
 	}
 
 	s.Apply(s.Init(flags...))

@@ -52,8 +52,16 @@ type kubelet struct {
 	renewed, leased time.Time
 }
 
+// DelayNextKubelet delays the Node's registration in the next boot with a config, as the pull of the kubelet's image does.
+func (n *Node) DelayNextKubelet(pull time.Duration) { n.kubeletPull.Store(int64(pull)) }
+
 // runKubelet runs for the whole boot, and restarts the kubelet when its config changes.
 func (b *boot) runKubelet() {
+	select {
+	case <-time.After(time.Duration(b.node.kubeletPull.Swap(0))):
+	case <-b.ctx.Done():
+		return
+	}
 	ticker := time.NewTicker(cmp.Or(b.node.world.options.KubeletTick, kubeletTick))
 	defer ticker.Stop()
 	var k *kubelet

@@ -65,6 +65,9 @@ type Node struct {
 	// speedup is the factor by which UseDelays shortens the delays of a real node. Zero means that the node has no delays.
 	speedup atomic.Int64
 
+	// kubeletPull is the duration that DelayNextKubelet has set.
+	kubeletPull atomic.Int64
+
 	world   *World
 	options NodeOptions
 	address string
