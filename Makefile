@@ -200,7 +200,7 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
-VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation) ./test/realtalos
+VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation) ./test/realtalos ./test/framework/tier
 # Suites that have a target of their own.
 SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
@@ -236,7 +236,8 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
 # With the tag faketime, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
-GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1'
+# That clock never ends a time slice, so gRPC's retry loop could spin forever. With gcstoptheworld, it yields at each collection.
+GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1,gcstoptheworld=1'
 
 .PHONY: test-virtual test-failures
 test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package tier_test
+
+import (
+	"runtime"
+	"sync/atomic"
+	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// gRPC retries a call on a closed connection in such a loop, until another goroutine replaces the connection.
+func TestBusyLoopThatAllocatesDoesNotStarveOtherGoroutines(t *testing.T) {
+	if !tier.Virtual {
+		t.Skip("needs virtual time: run make test-virtual")
+	}
+
+	// Start the collector's workers, which would yield once.
+	runtime.GC()
+
+	var (
+		ran     atomic.Bool
+		garbage atomic.Pointer[[512]byte]
+	)
+
+	go ran.Store(true)
+
+	for range 1_000_000 {
+		if ran.Load() {
+			return
+		}
+
+		garbage.Store(new([512]byte))
+	}
+
+	t.Fatal("the other goroutine has not run; set gcstoptheworld=1 in GODEBUG")
+}
