@@ -29,6 +29,9 @@ type Binding struct {
 // BindingDecision lists the writes for a TalosHostMachine in the order in which they are made. Each is made only if those before it
 // succeed. The zero value does nothing.
 type BindingDecision struct {
+	// DeleteNode is true if the released host may have registered a Node that Cluster API has not found, and so would never delete.
+	DeleteNode bool
+
 	AddFinalizer, RemoveFinalizer bool
 
 	// Claim is the host to claim, or nil. Its record starts in ClaimPhase. Adopt is true if the host already runs as a node.
@@ -60,7 +63,7 @@ func (b Binding) NeedsHost() bool {
 func Bind(b Binding) BindingDecision {
 	switch {
 	case !b.HostMachine.DeletionTimestamp.IsZero():
-		return BindingDecision{RemoveFinalizer: b.Host == nil} // the deletion waits until the host has been reset or retained
+		return b.release()
 	case b.Machine == nil:
 		return BindingDecision{Problem: Status{infrastructurev1.WaitingForOwnerReason, "Waiting for a Machine to own the TalosHostMachine"}}
 	case !b.Machine.DeletionTimestamp.IsZero():
@@ -88,6 +91,14 @@ func Bind(b Binding) BindingDecision {
 	d.LinkNode = b.Phase == infrastructurev1.HostProvisioned
 
 	return d
+}
+
+// release lets the deletion wait until the host has been reset or retained.
+func (b Binding) release() BindingDecision {
+	released := b.Host == nil
+	unlinked := b.Machine != nil && b.labeledHost() != "" && !b.Machine.Status.NodeRef.IsDefined()
+
+	return BindingDecision{DeleteNode: released && unlinked, RemoveFinalizer: released}
 }
 
 func (b Binding) claim() BindingDecision {

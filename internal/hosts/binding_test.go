@@ -31,6 +31,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 	noOwner := func(b *hosts.Binding) { b.Machine = nil }
 	deleteMachine := func(b *hosts.Binding) { b.Machine.DeletionTimestamp = deleted }
 	deleteHostMachine := func(b *hosts.Binding) { b.HostMachine.DeletionTimestamp = deleted }
+	linked := func(b *hosts.Binding) { b.Machine.Status.NodeRef.Name = "node" }
 	adopts := func(b *hosts.Binding) { b.HostMachine.Spec.Mode = infrastructurev1.HostModeAdopt }
 	hasProviderID := func(b *hosts.Binding) { b.HostMachine.Spec.ProviderID = hosts.ProviderID(h) }
 	otherFailureDomain := func(b *hosts.Binding) { b.Machine.Spec.FailureDomain = "rack2" }
@@ -60,9 +61,11 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 		"waits for an owner":                             {[]edit{noOwner}, decision{Problem: hosts.Status{Reason: infrastructurev1.WaitingForOwnerReason}}},
 		"claims nothing for a deleted Machine":           {[]edit{deleteMachine}, decision{}},
 		"does not link the Node of a deleted Machine":    {[]edit{holds(provisioned), deleteMachine}, decision{}},
-		"keeps the finalizer while it holds a host":      {[]edit{holds(infrastructurev1.HostReleasing), deleteHostMachine}, decision{}},
+		"keeps the finalizer while it holds a host":      {[]edit{holds(infrastructurev1.HostReleasing), labeled("h"), deleteHostMachine}, decision{}},
 		"removes the finalizer once it holds no host":    {[]edit{deleteHostMachine}, decision{RemoveFinalizer: true}},
 		"removes the finalizer without an owner":         {[]edit{deleteHostMachine, noOwner}, decision{RemoveFinalizer: true}},
+		"deletes a Node that was never linked":           {[]edit{labeled("h"), deleteHostMachine}, decision{DeleteNode: true, RemoveFinalizer: true}},
+		"leaves a linked Node to Cluster API":            {[]edit{labeled("h"), linked, deleteHostMachine}, decision{RemoveFinalizer: true}},
 		"claims a host and labels the Machine":           {nil, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, HostLabel: "h"}},
 		"claims the host that the label names":           {[]edit{labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
 		"claims no other host than the labeled one":      {[]edit{labeled("other")}, noHost},

@@ -222,6 +222,16 @@ func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
 	}
 }
 
+func TestNodeNameIsRecordedBeforeAProvisioningHostIsReset(t *testing.T) {
+	s := in(infrastructurev1.HostProvisioning)
+	s.Node.NodeName = "node"
+	drained(&s)
+
+	if decision := hosts.Next(s); decision.Call != hosts.Reset || decision.Record.NodeName != "node" {
+		t.Errorf("got %+v, want a reset and the Node's name", decision)
+	}
+}
+
 func TestStoredHostRecordIsDecodedAndValidated(t *testing.T) {
 	const stored = `{"phase":"Releasing","claim":{"clusterName":"c","machineName":"m","hostMachineName":"hm"},"systemUUID":"u","nodeName":"n",` +
 		`"lastCall":"2026-01-01T00:00:00Z","released":"2026-01-01T00:00:00Z","wiped":true,"problem":"p"}`

@@ -63,6 +63,9 @@ func (s Snapshot) releasing() Decision {
 		return s.stay(status)
 	}
 
+	// A host that is released while it is still provisioning may register a Node before the reset.
+	s.Record.NodeName = cmp.Or(s.Node.NodeName, s.Record.NodeName)
+
 	// Left running, a container could keep the virtual IP, or serve an etcd that a restore has replaced.
 	if s.Node.InContainer() {
 		decision := s.retain("Talos cannot wipe a container, and only shuts it down")

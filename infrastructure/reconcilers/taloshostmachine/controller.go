@@ -134,6 +134,13 @@ func (s *scope) act(ctx context.Context) error {
 func (s *scope) execute(ctx context.Context, d hosts.BindingDecision) error {
 	s.problem = d.Problem
 
+	// The Machine's deletion must not depend on the workload cluster, so a failure only leaves the Node behind.
+	if d.DeleteNode {
+		if err := s.deleteNode(ctx); client.IgnoreNotFound(err) != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to delete the Node; if it exists, delete it with kubectl", "TalosHost", s.labeledHost())
+		}
+	}
+
 	if err := s.updateFinalizer(ctx, d); err != nil {
 		return err
 	}

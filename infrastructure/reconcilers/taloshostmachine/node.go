@@ -68,6 +68,38 @@ func (s *scope) linkNode(ctx context.Context) string {
 	return providerID
 }
 
+// deleteNode deletes the Node of the Machine's former host, if that has been wiped. A retained host may still run.
+func (s *scope) deleteNode(ctx context.Context) error {
+	host := &infrastructurev1.TalosHost{}
+	if err := s.Client.Get(ctx, s.key(s.labeledHost()), host); err != nil {
+		return err
+	}
+
+	former := *s
+	former.hold(host)
+
+	if !former.record.Wiped || former.record.NodeName == "" {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, workloadTimeout)
+	defer cancel()
+
+	nodes, node, err := former.readNode(ctx)
+	if err != nil {
+		return err
+	}
+
+	otherProviderID := node.Spec.ProviderID != "" && node.Spec.ProviderID != hosts.ProviderID(host)
+	if otherProviderID || former.belongsToAnother(node) {
+		return nil
+	}
+
+	ctrl.LoggerFrom(ctx).Info("Deleting the Node that was never linked", "Node", node.Name)
+
+	return nodes.Delete(ctx, node.Name, *metav1.NewPreconditionDeleteOptions(string(node.UID)))
+}
+
 // waitingForNode does not quote a network error, which would change with every attempt.
 func (s *scope) waitingForNode(err error) string {
 	if errors.Is(err, restconfig.ErrInvalid) {

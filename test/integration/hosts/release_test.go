@@ -7,9 +7,13 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -97,6 +101,47 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	l.Delete(&clusterv1.Machine{}, l.MachineOn("c-cp-2"))
 	l.Expect(node.CallCount("Shutdown")).To(BeZero())
 	l.Expect(node.CallCount("Reset")).To(Equal(1))
+}
+
+// The kubelet registers after the Machine's deletion has begun, so Cluster API never learns of the Node.
+func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
+	t.Parallel()
+
+	for name, test := range map[string]struct {
+		policy  infrastructurev1.ReleasePolicy
+		change  func(*corev1.Node)
+		deleted bool
+	}{
+		"reset":               {infrastructurev1.ReleaseReset, func(*corev1.Node) {}, true},
+		"retained":            {infrastructurev1.ReleaseRetain, func(*corev1.Node) {}, false},
+		"another provider ID": {infrastructurev1.ReleaseReset, func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, infrav1.FidelityInMemory)
+			flags := []string{"--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", 1)}
+			l.nodes[firstWorker].DelayNextKubelet(time.Minute)
+			l.Apply(l.Init(flags...))
+			l.HostIs(firstWorker, provisioned, infrastructurev1.ProvisionedReason)
+
+			l.Annotate(&infrastructurev1.TalosHost{}, firstWorker, clusterv1.PausedAnnotation, "")
+			machine := l.removeWorker(firstWorker, 0)
+
+			workload, node := l.Workload(), &corev1.Node{}
+			getNode := func() error { return workload.Get(l.Ctx, client.ObjectKey{Name: firstWorker}, node) }
+			l.Eventually(getNode).WithTimeout(2 * time.Minute).Should(Succeed())
+
+			before := client.MergeFrom(node.DeepCopy())
+			test.change(node)
+			l.Expect(workload.Patch(l.Ctx, node, before)).To(Succeed())
+
+			l.editHost(firstWorker, func(host *infrastructurev1.TalosHost) {
+				host.Spec.Release.Policy = test.policy
+				delete(host.Annotations, clusterv1.PausedAnnotation)
+			})
+			l.Gone(&clusterv1.Machine{}, machine)
+			l.Expect(apierrors.IsNotFound(getNode())).To(Equal(test.deleted))
+		})
+	}
 }
 
 // The test deletes the TalosHostMachine before its Machine, as a foreground deletion by Argo CD would.
