@@ -3,6 +3,8 @@
 package reboots_test
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -19,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const longhornIsNotReady = "Waiting for Longhorn on node w1"
@@ -34,6 +37,17 @@ func mountVolume(c *bubble.Cluster, sim bubble.LonghornSim, user string, replica
 	return pod
 }
 
+// forbidLonghorn denies or allows the manager's requests for Longhorn's objects.
+func forbidLonghorn(c *bubble.Cluster, forbidden bool) {
+	c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
+		if forbidden && strings.HasPrefix(r.URL.Path, "/apis/longhorn.io/") {
+			return http.StatusForbidden
+		}
+
+		return 0
+	})
+}
+
 var storageStories = map[string]bubble.Story{
 	"replica-fails-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})
@@ -43,6 +57,21 @@ var storageStories = map[string]bubble.Story{
 		bubble.Must(sim.FailReplica(c.Ctx, "data-0", "cp1"))
 		c.Reports(bubble.Postponed, "the drain was undone: the reboot is not safe: 1 volume blocks node w1")
 		sim.StallRebuilds(false)
+	}),
+	"longhorn-becomes-unreadable": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.InstallLonghorn("cp1", []string{"cp1", "w1"})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepDrain)
+		forbidLonghorn(c, true)
+		c.Reports(bubble.Postponed, "the drain was undone", "Cannot read Longhorn")
+		c.Expect(c.Installs("w1")).To(BeZero())
+
+		forbidLonghorn(c, false)
+		c.RunTo("w1", nodeops.StepRecheck)
+		forbidLonghorn(c, true)
+		c.RunFor(5 * bubble.Tick)
+		c.Expect(c.Node("w1").CallCount("Reboot")).To(BeZero())
+		forbidLonghorn(c, false)
 	}),
 	"storage-nodes-reboot-one-at-a-time": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		c.InstallLonghorn("cp1", []string{"cp1", "w1"}, []string{"cp1", "w2"})
