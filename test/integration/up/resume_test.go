@@ -19,6 +19,8 @@ import (
 // earlierRevision is the first release with the up command.
 const earlierRevision = "8af1c494"
 
+// The test must build the earlier release. Without -long, TestReleasedStateOpensWholeAndMatchesItsFolder reads that release's state file,
+// and TestUpFromAReleaseArchiveCreatesASelfHostedCluster resumes an upgrade after a kill.
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 	t.Parallel()
