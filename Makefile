@@ -130,6 +130,11 @@ generate-flags: generate-deepcopy ## The reference of the managers' flags in doc
 generate-steps: generate-deepcopy ## The state diagram and table in docs/node-operations.md
 	go run ./internal/tools/stepsdoc >docs/node-operations.md
 
+# Not part of generate: it downloads Kubernetes releases that no module pins.
+.PHONY: update-feature-gates
+update-feature-gates: ## Refresh the table of removed and locked Kubernetes feature gates
+	go run ./internal/tools/featuregates
+
 ##@ Check
 
 .PHONY: lint

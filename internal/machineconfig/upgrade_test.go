@@ -43,6 +43,7 @@ func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 		"legacy kubelet gate": {"v1.13", legacySpec("machine: {kubelet: {extraConfig: {featureGates: {" + gate + ": true}}}}"), removed, "extraConfig/featureGates/" + gate},
 		"kubelet gate":        {"v1.14", document("KubeletConfig", "kubeletConfig", "config: {featureGates: {"+gate+": true}}"), removed, gate},
 		"kube-proxy gate":     {"v1.14", document("KubeProxyConfig", "kubeProxyConfig", "config: {featureGates: {"+gate+": true}}"), removed, gate},
+		"locked gate":         {"v1.14", document("KubeletConfig", "kubeletConfig", "config: {featureGates: {ImageMaximumGCAge: false}}"), removed, "1.35 has locked"},
 		"legacy digest":       {"v1.12", legacySpec("cluster: {apiServer: {image: 'example.com/kube-apiserver:v1.34.3" + digest + "'}}"), "pinned-digest", "to Kubernetes v1.34.3"},
 		"digest":              {"v1.14", document("KubeletConfig", "kubeletConfig", "image: 'example.com/kubelet:v1.34.3"+digest+"'"), "pinned-digest", "to Kubernetes v1.34.3"},
 	} {

@@ -3,41 +3,18 @@
 package rules
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
-
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
 // removals holds the names that each minor version of Kubernetes no longer accepts.
 type removals map[uint64]string
 
-// The removals since Kubernetes 1.30, the oldest supported version. Sources: the changelogs and the feature gate reference of Kubernetes,
-// and the checks of talosctl upgrade-k8s. Its library is not used, because version 0.2.41 misses several gates and rejects
-// UserNamespacesHostNetworkSupport, which 1.35 added.
+// The removals since Kubernetes 1.30, the oldest supported version. Sources: the changelogs of Kubernetes, and the checks of talosctl upgrade-k8s.
 var (
-	removedGates = removals{
-		30: "ExpandedDNSConfig ExperimentalHostUserNamespaceDefaulting IPTablesOwnershipCleanup KubeletPodResources " +
-			"KubeletPodResourcesGetAllocatable MinimizeIPTablesRestore ProxyTerminatingEndpoints RemoveSelfLink",
-		31: "APIPriorityAndFairness CSINodeExpandSecret ConsistentHTTPGetHandlers DefaultHostNetworkHostPortsInPodTemplates " +
-			"ServiceNodePortStaticSubrange SkipReadOnlyValidationGCE",
-		32: "AllowServiceLBStatusOnNonLB CloudDualStackNodeIPs DRAControlPlaneController HPAContainerMetrics KMSv2 KMSv2KDF " +
-			"LegacyServiceAccountTokenCleanUp MinDomainsInPodTopologySpread NewVolumeManagerReconstruction NodeOutOfServiceVolumeDetach " +
-			"ServerSideApply ServerSideFieldValidation StableLoadBalancerNodeSet ValidatingAdmissionPolicy ZeroLimitedNominalConcurrencyShares",
-		33: "APIListChunking AdmissionWebhookMatchConditions AppArmor AppArmorFields CPUManager DisableCloudProviders " +
-			"DisableKubeletCloudCredentialProviders JobPodFailurePolicy KubeProxyDrainingTerminatingNodes PDBUnhealthyPodEvictionPolicy " +
-			"PersistentVolumeLastPhaseTransitionTime VolumeCapacityPriority",
-		34: "DevicePluginCDIDevices LegacySidecarContainers PodDisruptionConditions",
-		35: "ComponentSLIs SizeMemoryBackedVolumes StrictCostEnforcementForVAP StrictCostEnforcementForWebhooks UserNamespacesPodSecurityStandards",
-		36: "CSIMigrationPortworx HonorPVReclaimPolicy InTreePluginPortworxUnregister WatchFromStorageWithoutResourceVersion",
-		37: "AnyVolumeDataSource DeclarativeValidationTakeover GangScheduling PreventStaticPodAPIReferences WorkloadAwarePreemption",
-	}
-
 	removedPlugins = removals{30: "SecurityContextDeny"}
 
 	kubeletRemoved = removals{
@@ -58,34 +35,18 @@ var (
 	}
 )
 
-// componentSetting is a flag, feature gate or admission plugin in a config.
-type componentSetting struct {
-	address
-	what, name string
-	removals   removals
-}
-
-// removedSettings finds what the version of a component has removed, with which it does not start.
+// removedSettings finds what the version of a component has removed or locked, with which it does not start.
 func (m *Machine) removedSettings(documents []config.Document) []Finding {
 	var findings []Finding
 
 	all := argumentsOf(documents)
 
 	for _, image := range m.runningImages(documents) {
-		kubernetes := m.versionOf(image)
-		section := address{image.id, strings.TrimSuffix(image.pointer, "image")}
+		section := image.section()
 
-		for _, each := range slices.Concat(flagSettings(all, section), configuredGates(documents, section)) {
-			for minor, names := range each.removals {
-				if minor > kubernetes.Minor() || !slices.Contains(strings.Fields(names), each.name) {
-					continue
-				}
-
-				findings = append(findings, Finding{
-					Document: each.id, Field: each.pointer, Enforced: true,
-					Err:    fmt.Errorf("Kubernetes 1.%d has removed the %s %s, so the component would not start", minor, each.what, each.name), //nolint:staticcheck // a proper noun
-					Advice: "remove it before the upgrade",
-				})
+		for _, args := range all {
+			if args.document == section.id && args.pointer == section.pointer+"extraArgs/" {
+				findings = slices.Concat(findings, removedFlags(args, m.versionOf(image).Minor()), m.rejectedGates(documents, image, args))
 			}
 		}
 	}
@@ -93,65 +54,49 @@ func (m *Machine) removedSettings(documents []config.Document) []Finding {
 	return findings
 }
 
-// flagSettings returns the settings in the extraArgs of a component's section.
-func flagSettings(all []arguments, section address) []componentSetting {
-	i := slices.IndexFunc(all, func(each arguments) bool {
-		return each.document == section.id && each.pointer == section.pointer+"extraArgs/"
-	})
-	if i < 0 {
-		return nil
-	}
+// removedFlags finds the flags and admission plugins that a minor version no longer has.
+func removedFlags(args arguments, minor uint64) []Finding {
+	var findings []Finding
 
-	var settings []componentSetting
-
-	flags := all[i].args.ToMap()
-
-	for _, flag := range slices.Sorted(maps.Keys(flags)) {
-		at := address{section.id, all[i].pointer + flag}
-		settings = append(settings, componentSetting{at, "flag", flag, all[i].removed})
-
-		for item := range strings.SplitSeq(strings.Join(flags[flag], ","), ",") {
-			name, _, _ := strings.Cut(item, "=")
-			name = strings.TrimSpace(name)
-
-			switch flag {
-			case "feature-gates":
-				settings = append(settings, componentSetting{at, "feature gate", strings.TrimPrefix(name, "kube:"), removedGates})
-			case "enable-admission-plugins", "disable-admission-plugins":
-				settings = append(settings, componentSetting{at, "admission plugin", name, removedPlugins})
+	check := func(flag, what, name string, removed removals) {
+		for since, names := range removed {
+			if since <= minor && slices.Contains(strings.Fields(names), name) {
+				findings = append(findings, wouldNotStart(address{args.document, args.pointer + flag}, true, "1.%d has removed the %s %s", since, what, name))
 			}
 		}
 	}
 
-	return settings
+	for _, flag := range slices.Sorted(maps.Keys(args.args)) {
+		check(flag, "flag", flag, args.removed)
+	}
+
+	for _, flag := range []string{"disable-admission-plugins", "enable-admission-plugins"} {
+		for _, name := range args.items(flag) {
+			check(flag, "admission plugin", name, removedPlugins)
+		}
+	}
+
+	return findings
 }
 
-// configuredGates returns the feature gates in the config file of the kubelet or kube-proxy.
-func configuredGates(documents []config.Document, section address) []componentSetting {
-	var file map[string]any
+func wouldNotStart(at address, enforced bool, format string, args ...any) Finding {
+	found := findingf(at.id, at.pointer, "Kubernetes "+format+", so the component would not start", args...)
+	found.Advice, found.Enforced = "remove it before a node runs that version", enforced
 
-	field := "config"
+	return found
+}
 
-	if kubelet, ok := merge.Find[*k8s.KubeletConfigV1Alpha1](documents); ok && section.id.Kind == k8s.KubeletConfig {
-		file = kubelet.ExtraConfig()
+// section returns the address of the image's component.
+func (i componentImage) section() address {
+	return address{i.id, strings.TrimSuffix(i.pointer, "image")}
+}
+
+// items returns the comma-separated items of a flag's values.
+func (a arguments) items(flag string) []string {
+	items := strings.Split(strings.Join(a.args.ToMap()[flag], ","), ",")
+	for i := range items {
+		items[i] = strings.TrimSpace(items[i])
 	}
 
-	if proxy, ok := merge.Find[*k8s.KubeProxyConfigV1Alpha1](documents); ok && section.id.Kind == k8s.KubeProxyConfig {
-		file = proxy.Config()
-	}
-
-	if machine, _ := merge.Legacy(documents); section == legacyKubelet {
-		file, field = machine.MachineKubelet.ExtraConfig(), "extraConfig"
-	}
-
-	var settings []componentSetting
-
-	gates, _ := file["featureGates"].(map[string]any)
-
-	for _, name := range slices.Sorted(maps.Keys(gates)) {
-		at := address{section.id, section.pointer + field + "/featureGates/" + name}
-		settings = append(settings, componentSetting{at, "feature gate", name, removedGates})
-	}
-
-	return settings
+	return items
 }

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/blang/semver/v4"
+	. "github.com/onsi/gomega"
+)
+
+const root = "../../../"
+
+func TestTheTableAgreesWithTheKubernetesThatWeBuild(t *testing.T) {
+	t.Parallel()
+
+	const pinned, remedy = root + "test/tools/kubernetes", "run make update-feature-gates"
+
+	g := NewWithT(t)
+
+	var kubernetes module
+
+	g.Expect(goJSON(pinned, &kubernetes, "mod", "download", "-json", kubernetesModule)).To(Succeed())
+
+	release, err := readRelease(pinned, kubernetesModule)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	data, err := os.ReadFile(root + tablePath)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	rows := map[string][]string{}
+
+	for line := range strings.Lines(string(data)) {
+		if cells := strings.Fields(line); cells[0] != "#" {
+			rows[cells[0]] = cells[1:]
+		}
+	}
+
+	column := slices.Index(rows["GATE"], fmt.Sprintf("1.%d", semver.MustParse(kubernetes.Version[1:]).Minor))
+	g.Expect(column).NotTo(Equal(-1), "no column for %s: %s", kubernetes.Version, remedy)
+	delete(rows, "GATE")
+
+	claims := map[string]string{}
+
+	for name, states := range rows {
+		if claims[name] = states[column]; claims[name] != noClaim {
+			g.Expect(claims[name]).To(Equal(release.state(name)), "%s: %s", name, remedy)
+		}
+	}
+
+	for name, state := range release {
+		g.Expect(cmp.Or(claims[name], noClaim)).To(Equal(state), "%s: %s", name, remedy)
+	}
+}
+
+func TestAClaimHoldsForEveryReleaseOfItsMinor(t *testing.T) {
+	t.Parallel()
+
+	NewWithT(t).Expect(table([]minor{
+		{29, []gates{{"Old": "true", "Open": noClaim}}},
+		{30, []gates{{"Open": noClaim}, {"Open": noClaim, "Backport": noClaim}}},
+		{31, []gates{{"Open": "true", "New": "false"}, {"Open": noClaim, "New": "false", "Backport": noClaim}}},
+		{32, []gates{{"Open": noClaim, "Old": noClaim}}},
+	})).To(Equal(`GATE     1.30    1.31    1.32
+Backport -       -       removed
+New      -       false   removed
+Old      removed removed -
+`))
+}
+
+func TestALockCountsOnlyOnceItAppliesToEveryComponent(t *testing.T) {
+	t.Parallel()
+
+	locked := spec{Version: "1.33", Default: true, LockToDefault: true}
+	s := source{names: map[string]string{"Identifier": "Name"}, specs: map[string][]spec{
+		"Identifier":  {locked},
+		"Unlocked":    {locked, {Version: "1.34"}},
+		"Announced":   {{Version: "1.33"}, {Version: "1.35", LockToDefault: true}},
+		"Conditional": {{Version: "1.34"}, {Version: "1.34", LockToDefault: true, MinCompatibilityVersion: "1.34"}},
+	}}
+
+	NewWithT(t).Expect(s.at(34)).To(Equal(gates{"Name": "true", "Unlocked": noClaim, "Announced": noClaim, "Conditional": noClaim}))
+}
