@@ -61,6 +61,28 @@ func (c Config) HasKernelArgs() bool {
 	return len(arguments) > 0 && !fromUKI
 }
 
+// StaticPods returns the user's static pods as NAMESPACE/NAME.
+func (c Config) StaticPods() []string {
+	pods, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "pods"}).([]any)
+	pods = slices.Clone(pods)
+
+	for _, d := range c.documents {
+		if d.kind == "KubeStaticPodConfig" {
+			pods = append(pods, d.fields["pod"])
+		}
+	}
+
+	names := make([]string, len(pods))
+
+	for i, pod := range pods {
+		namespace, _ := lookup(pod, []string{"metadata", "namespace"}).(string)
+		name, _ := lookup(pod, []string{"metadata", "name"}).(string)
+		names[i] = cmp.Or(namespace, "default") + "/" + name
+	}
+
+	return names
+}
+
 // Value returns the field or document that a change concerns, or nil. Print it only if the config is masked.
 func (c Config) Value(change Change) any {
 	if fields := c.fields(change.Kind, change.Name); fields != nil {

@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,14 +15,21 @@ import (
 
 // Names of the canary's checks, with causes before their symptoms. They are stored in annotations: never rename one.
 const (
-	CanaryStart   = "start"
-	CanaryService = "service"
-	CanaryDNS     = "dns"
-	CanaryPeer    = "peer"
-	CanaryLog     = "log"
-	CanaryVolume  = "volume"
-	CanaryRelease = "release"
+	CanaryPlacement = "placement"
+	CanaryStart     = "start"
+	CanaryService   = "service"
+	CanaryDNS       = "dns"
+	CanaryUpstream  = "upstream"
+	CanaryPeer      = "peer"
+	CanaryLog       = "log"
+	CanaryVolume    = "volume"
+	CanaryRelease   = "release"
 )
+
+// IsCanaryCheck reports whether a check is one that the canary pod makes around a config change.
+func IsCanaryCheck(name string) bool {
+	return slices.Contains([]string{CanaryPlacement, CanaryStart, CanaryService, CanaryDNS, CanaryUpstream, CanaryPeer, CanaryLog}, name)
+}
 
 // CanarySettings are spec.nodeOperations.canaryPod with its defaults. The zero value is a disabled canary.
 type CanarySettings struct {
@@ -71,8 +79,9 @@ type CanaryRecord struct {
 	// Result is set from the end of a run until its objects are gone.
 	Result []CanaryCheck `json:"result,omitempty"`
 
-	// Cause is what the first failed run after the change has found.
+	// Cause is what the first failed run after the change has found, and Lost names its check.
 	Cause string `json:"cause,omitempty"`
+	Lost  string `json:"lost,omitempty"`
 }
 
 // Wanted reports whether another run follows.
@@ -105,4 +114,10 @@ type Canary struct {
 
 	// StorageClass is that of the run's volume. Unreleased is why that volume still exists, once the Jobs are gone.
 	StorageClass, Unreleased string
+
+	// PassedElsewhere is true if the canary has passed on another control-plane node with the same change.
+	PassedElsewhere bool
+
+	// Untested names the Elected components whose leaders lack the change, once no other control-plane node is to get it.
+	Untested []string
 }

@@ -102,7 +102,7 @@ func (m *Machine) NeedsSnapshot() bool {
 // Busy reports whether the Machine's own operation evaluates its health.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
-	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
+	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step == StepRetest || record.Step.InService()
 
 	return m.State.Running() && !passed && !record.Stuck
 }

@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // Record is the write-ahead record of a running operation.
@@ -114,13 +115,21 @@ type Harm struct {
 	Problem  string          `json:"problem"`
 	Severity health.Severity `json:"severity,omitempty"`
 
+	// Check names the check that found it.
+	Check string `json:"check,omitempty"`
+
 	// Probe is true if a probe found it, and the node has not been healthy since.
 	Probe bool `json:"probe,omitempty"`
 }
 
+// HarmOf returns the harm that a failed check has found.
+func HarmOf(check health.Check) Harm {
+	return Harm{Problem: prose.Shorten(check.Problem), Severity: check.Severity, Check: check.Name, Probe: check.Probe}
+}
+
 // Explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
 func (h Harm) Explains(problem health.Check) bool {
-	return h.Probe && problem.Probe && problem.Severity <= h.Severity
+	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
 }
 
 // Healthy is a period in which a node has passed its checks without a restart.
@@ -167,6 +176,9 @@ type History struct {
 
 	// Verified holds, for each kind of work, the signature of the last change with which the node was healthy.
 	Verified map[Kind]string `json:"verified,omitempty"`
+
+	// Canary is the signature of the last change after which the canary pod passed on the node.
+	Canary string `json:"canary,omitempty"`
 
 	// Applied is the SHA-256 of the last config that was sent to the node. A node that runs it has not drifted.
 	Applied string `json:"applied,omitempty"`
@@ -232,6 +244,21 @@ type Failure struct {
 
 	// Rollout is set if a config change did harm. That rollout is taken back on all nodes.
 	Rollout string `json:"rollout,omitempty"`
+
+	// Check names what found the harm of a config change. Workload is set if that is the check of the workloads.
+	Check    string   `json:"check,omitempty"`
+	Workload Workload `json:"workload,omitzero"`
+
+	// Retest is the zero value until the node has its previous config again, and Check has been repeated.
+	Retest Retest `json:"retest,omitzero"`
+}
+
+// Retest is the result of repeating a failed check with the previous config.
+type Retest struct {
+	Passed bool `json:"passed,omitempty"`
+
+	// Problem is what still failed.
+	Problem string `json:"problem,omitempty"`
 }
 
 // State is everything that node operations store on a Machine. It is kept in annotations, because clusterctl move drops status.
@@ -329,15 +356,3 @@ func OperationID(work Work, history History) string {
 
 // Final reports whether the work must not be reversed.
 func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }
-
-// Workload is a Deployment, StatefulSet or ReplicaSet with a pod on a node that is about to be drained.
-type Workload struct {
-	Kind      string `json:"kind"`
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-
-	// Available is the number of its available replicas before the drain.
-	Available int32 `json:"available"`
-}
-
-func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }

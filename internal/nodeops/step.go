@@ -32,6 +32,7 @@ const (
 	StepHeal         Step = "Heal"
 	StepCanaryAfter  Step = "CanaryAfter"
 	StepWorkloads    Step = "AwaitWorkloads"
+	StepRetest       Step = "Retest"
 
 	// StepEnd stands for the end of the operation in a list of steps.
 	StepEnd Step = ""

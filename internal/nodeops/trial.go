@@ -48,4 +48,4 @@ type Trial struct {
 func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
 
 // HarmFormat is the message of a Failure that a config change has caused. It takes the summary of the change and the cause.
-const HarmFormat = "failed to %s, and undid the change: %s"
+const HarmFormat = "failed to %s: %s"

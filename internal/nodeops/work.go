@@ -127,6 +127,9 @@ type Work struct {
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 
+	// Elected names the components that the change concerns, and that work only on the control-plane node that leads them.
+	Elected []string `json:"elected,omitempty"`
+
 	// Manifests are the IDs of the Talos manifests to apply afterwards.
 	Manifests []string `json:"manifests,omitempty"`
 }

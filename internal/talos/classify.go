@@ -164,13 +164,13 @@ func describeConnectionError(err error) string {
 	return "connection closed"
 }
 
-// messageOf returns the gRPC status message as one line of limited length.
+// messageOf returns the gRPC status message as one line of limited length. It keeps both ends, because the root cause comes last.
 func messageOf(err error) string {
 	const most = 256
 
 	text := strings.Join(strings.Fields(status.Convert(err).Message()), " ")
 	if runes := []rune(text); len(runes) > most {
-		text = string(runes[:most-1]) + "…"
+		text = string(runes[:most/2-1]) + "…" + string(runes[len(runes)-most/2:])
 	}
 
 	return cmp.Or(text, "no reason given")

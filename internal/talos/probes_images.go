@@ -12,6 +12,8 @@ import (
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // maxSampleImages limits the registries that a probe contacts.
@@ -76,31 +78,36 @@ func (s *session) images(ctx context.Context, system bool) ([]string, error) {
 	return names, err
 }
 
-// Pullable returns those of SampleImages that a node can start to pull before ctx expires.
-func (n *Nodes) Pullable(ctx context.Context, machine string, samples []string) (pullable []string, err error) {
-	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		results := make([]chan bool, len(samples))
-		for i, image := range samples {
-			results[i] = make(chan bool, 1)
+// PullFailures returns those of SampleImages that a node cannot start to pull before ctx expires, each with the cause.
+func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []string) (failures map[string]string, err error) {
+	failures = map[string]string{}
 
-			go func() { results[i] <- s.canPull(s.outgoing(ctx), image) }()
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		results := make([]chan error, len(samples))
+		for i, image := range samples {
+			results[i] = make(chan error, 1)
+
+			go func() { results[i] <- s.startPull(s.outgoing(ctx), image) }()
 		}
 
 		for i, image := range samples {
-			if <-results[i] {
-				pullable = append(pullable, image)
+			switch err := <-results[i]; {
+			case codeOf(err) == codes.DeadlineExceeded:
+				failures[image] = "no response in time"
+			case err != nil:
+				failures[image] = prose.RootCause(messageOf(err))
 			}
 		}
 
 		return nil
 	})
 
-	return pullable, err
+	return failures, err
 }
 
-// canPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the first layer,
+// startPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the first layer,
 // when the registry has served the manifest. Source: Talos, internal/app/images and internal/pkg/containers/image.
-func (s *session) canPull(ctx context.Context, image string) bool {
+func (s *session) startPull(ctx context.Context, image string) error {
 	service, store := machineapi.NewImageServiceClient(s.conn.grpc), imageStore(true)
 
 	// A small image can arrive before its pull is canceled.
@@ -111,7 +118,7 @@ func (s *session) canPull(ctx context.Context, image string) bool {
 	}
 
 	if codeOf(remove()) == codes.Unimplemented {
-		return s.reachesRegistry(ctx, image)
+		return s.reachRegistry(ctx, image)
 	}
 
 	pulling, cancel := context.WithCancel(ctx)
@@ -125,15 +132,18 @@ func (s *session) canPull(ctx context.Context, image string) bool {
 
 	_ = remove() // Usually there is nothing to remove.
 
-	return err == nil
+	return err
 }
 
-// reachesRegistry requests a digest that no image has. Talos 1.12 cannot remove an image, so a real pull could not be repeated.
-func (s *session) reachesRegistry(ctx context.Context, image string) bool {
+// reachRegistry requests a digest that no image has. Talos 1.12 cannot remove an image, so a real pull could not be repeated.
+func (s *session) reachRegistry(ctx context.Context, image string) error {
 	absent := image + "@sha256:" + strings.Repeat("0", 64)
 
 	//nolint:staticcheck // It is the only pull of Talos 1.12.
 	_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(true).GetNamespace(), Reference: absent})
+	if codeOf(err) == codes.NotFound {
+		return nil
+	}
 
-	return err == nil || codeOf(err) == codes.NotFound
+	return err
 }

@@ -113,10 +113,10 @@ func TestPullProbeContactsTheRegistryEveryTime(t *testing.T) {
 		}
 
 		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
-		w.Expect(w.open().Pullable(w.ctx, "cp1", images)).To(Equal(images), version)
+		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(BeEmpty(), version)
 
 		w.reconfigure(document("RegistryMirrorConfig", "name: a.example.com, endpoints: [{url: 'https://mirror.example.com'}], skipFallback: true"))
-		w.Expect(w.open().Pullable(w.ctx, "cp1", images)).To(Equal(images[1:]), version)
+		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(Equal(map[string]string{images[0]: "connection refused"}), version)
 		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
 	}
 }

@@ -121,6 +121,22 @@ func (a *APIServer) AuthorizesKubelet(ctx context.Context, node string) (bool, e
 	return err == nil && review.Status.Allowed, a.failed("create a SubjectAccessReview", err)
 }
 
+// WriteStatus returns the HTTP status with which the API server rejects a write, or zero if it accepts one. The write is a dry run, which
+// passes authorization and admission like any other.
+func (a *APIServer) WriteStatus(ctx context.Context) (int, error) {
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "ichor-probe"}}
+
+	_, err := a.client.CoordinationV1().Leases(metav1.NamespaceSystem).Create(ctx, lease, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+	if rejection, ok := errors.AsType[*apierrors.StatusError](err); ok {
+		return int(rejection.Status().Code), nil
+	}
+
+	return 0, a.failed("create a Lease", err)
+}
+
+// Clientset returns the server's client. Its errors quote the responses.
+func (a *APIServer) Clientset() kubernetes.Interface { return a.client }
+
 // Token is a service account token. It is a secret.
 type Token struct {
 	value   string

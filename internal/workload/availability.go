@@ -6,99 +6,235 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/utils/ptr"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// AvailableOn returns the workloads that have a pod on a Node, and available replicas.
-func AvailableOn(ctx context.Context, c kubernetes.Interface, node string) ([]nodeops.Workload, error) {
-	pods, err := c.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
+// Availability compares what should run on or through one Node with what does. The fate of a single pod decides nothing, because
+// controllers replace a failed one within seconds.
+type Availability struct {
+	Client kubernetes.Interface
+	Node   string
+
+	// StaticPods are those of the node's config, as NAMESPACE/NAME.
+	StaticPods []string
+}
+
+// podsOnNode returns the Node's Pods by workload.
+func (a Availability) podsOnNode(ctx context.Context) (map[nodeops.Workload][]*corev1.Pod, error) {
+	list, err := a.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + a.Node})
 	if err != nil {
-		return nil, fmt.Errorf("failed to list the pods of Node %s: %w", node, err)
+		return nil, fmt.Errorf("failed to list the pods of Node %s: %w", a.Node, err)
+	}
+
+	pods := map[nodeops.Workload][]*corev1.Pod{}
+
+	for i := range list.Items {
+		w := workloadOf(&list.Items[i])
+		pods[w] = append(pods[w], &list.Items[i])
+	}
+
+	return pods, nil
+}
+
+func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) (n int32) {
+	for _, pod := range pods {
+		if matches(pod) {
+			n++
+		}
+	}
+
+	return n
+}
+
+// unwanted reports whether a workload is a static pod that the config lacks. The control plane's have their own checks.
+func (a Availability) unwanted(w nodeops.Workload) bool {
+	return w.Kind == nodeops.KindStaticPod && !slices.Contains(a.StaticPods, w.Namespace+"/"+w.Name)
+}
+
+// OnNode returns the workloads that have a stable, ready pod on the Node.
+func (a Availability) OnNode(ctx context.Context, now time.Time) ([]nodeops.Workload, error) {
+	pods, err := a.podsOnNode(ctx)
+	if err != nil {
+		return nil, err
 	}
 
 	var workloads []nodeops.Workload
 
-	seen := map[nodeops.Workload]bool{}
-
-	for i := range pods.Items {
-		// A ReplicaSet stands for its Deployment, if it has one.
-		for w := ownerOf(&pods.Items[i]); w.Kind != "" && !seen[w]; {
-			seen[w] = true
-
-			found, err := readReplicas(ctx, c, w)
-			if err != nil {
-				return nil, err
-			}
-
-			if found.owner.Kind == "" && found.available > 0 {
-				w.Available = found.available
-				workloads = append(workloads, w)
-			}
-
-			w = found.owner
+	for _, w := range slices.SortedFunc(maps.Keys(pods), func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) }) {
+		w.OnNode = count(pods[w], func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, now) })
+		if w.OnNode == 0 || a.unwanted(w) {
+			continue
 		}
-	}
 
-	slices.SortFunc(workloads, func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) })
+		found, err := readController(ctx, a.Client, w)
+		if err != nil {
+			return nil, err
+		}
+
+		w.Available, w.Generation = found.available, found.generation
+		workloads = append(workloads, w)
+	}
 
 	return workloads, nil
 }
 
-// Unavailable returns the workloads that are unreadable, or have fewer available replicas than before and than desired.
-func Unavailable(ctx context.Context, c kubernetes.Interface, workloads []nodeops.Workload) []nodeops.Workload {
-	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool {
-		found, err := readReplicas(ctx, c, w)
+// InManifests returns the workloads among some objects that exist, and are fully available.
+func (a Availability) InManifests(ctx context.Context, objects []map[string]any) ([]nodeops.Workload, error) {
+	var workloads []nodeops.Workload
 
-		return err == nil && found.available >= min(w.Available, found.desired)
+	for _, fields := range objects {
+		object := unstructured.Unstructured{Object: fields}
+		w := nodeops.Workload{Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName(), InManifests: true}
+
+		found, err := readController(ctx, a.Client, w)
+		if err != nil {
+			return nil, err
+		}
+
+		if found.available > 0 && found.complete() {
+			w.Available, w.Generation = found.available, found.generation
+			workloads = append(workloads, w)
+		}
+	}
+
+	return workloads, nil
+}
+
+// Outages returns the workloads that are less available than they were, and should be.
+func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
+	pods, err := a.podsOnNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var outages nodeops.Outages
+
+	for _, w := range workloads {
+		outage, err := a.outageOf(ctx, w, pods[nodeops.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}])
+		if err != nil {
+			return nil, err
+		}
+
+		if outage.Cause != "" {
+			outage.Workload = w
+			outages = append(outages, outage)
+		}
+	}
+
+	return outages, nil
+}
+
+// outageOf returns the zero value for an available workload. onNode are its pods on the Node.
+func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode []*corev1.Pod) (nodeops.Outage, error) {
+	stayed := !w.InManifests && count(onNode, serving) >= max(w.OnNode, 1)
+	ended := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
+
+	switch {
+	case stayed, ended, a.unwanted(w):
+		return nodeops.Outage{}, nil
+	case w.Kind == nodeops.KindPod, w.Kind == nodeops.KindStaticPod:
+		outage := outageOnNode(onNode)
+		outage.Stalled = outage.Stalled && len(onNode) > 0 // the kubelet deletes a mirror pod before it creates the next
+
+		return outage, nil
+	}
+
+	found, err := readController(ctx, a.Client, w)
+	if err != nil || found.desired == 0 {
+		return nodeops.Outage{}, err
+	}
+
+	if w.InManifests {
+		return a.updateOutage(ctx, w, found)
+	}
+
+	outage, err := a.controllerOutage(ctx, w, found, onNode)
+	edited := w.Generation != 0 && w.Generation != found.generation
+	outage.Blamed = outage.Blamed && !edited
+
+	return outage, err
+}
+
+// outageOnNode explains why none of some pods serves. One that may still do so takes precedence over one that has ended.
+func outageOnNode(pods []*corev1.Pod) nodeops.Outage {
+	outage := nodeops.Outage{Cause: "it has no Pod on the node", Blamed: true, Stalled: true}
+
+	for _, pod := range pods {
+		if outage.Stalled && !serving(pod) {
+			outage.Cause, outage.Stalled = describePod(pod), finished(pod) || unschedulable(pod)
+		}
+	}
+
+	return outage
+}
+
+func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, found controller, onNode []*corev1.Pod) (nodeops.Outage, error) {
+	perNode := w.Kind == nodeops.KindDaemonSet
+	if !perNode && found.available >= min(w.Available, found.desired) {
+		return nodeops.Outage{}, nil
+	}
+
+	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
+	if err != nil {
+		return nodeops.Outage{}, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
+	}
+
+	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=")
+	if err != nil || perNode && !found.selects(node) {
+		return nodeops.Outage{}, err
+	}
+
+	// A ReplicaSet keeps its failed pods, however old they are.
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return serving(pod) || finished(pod) && !perNode })
+
+	for i := range unplaced {
+		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
+			missing = append(missing, &unplaced[i])
+		}
+	}
+
+	switch {
+	case perNode || len(missing) > 0:
+		return outageOnNode(missing), nil
+	case found.created < found.desired:
+		return nodeops.Outage{Cause: "its controller has not replaced a Pod", Blamed: true}, nil
+	default:
+		return nodeops.Outage{Cause: "a Pod on another node is not ready"}, nil
+	}
+}
+
+// provenPods is how many pods must have an update before the rest of a long rollout is left to Kubernetes. It replaces a further pod
+// only once the earlier ones are available.
+const provenPods = 4
+
+// updateOutage evaluates a workload whose pods the manifests may have replaced.
+func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
+	if found.generation == w.Generation {
+		return nodeops.Outage{}, nil
+	}
+
+	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
+	failing := slices.IndexFunc(pods, func(pod corev1.Pod) bool {
+		return !finished(&pod) && pod.DeletionTimestamp == nil && containerProblem(&pod) != ""
 	})
-}
+	proven := found.observedGeneration >= found.generation && found.updated >= provenPods
 
-// ownerOf returns the zero value unless a workload controls the object.
-func ownerOf(object metav1.Object) nodeops.Workload {
-	owner := metav1.GetControllerOf(object)
-	if owner == nil || owner.APIVersion != appsv1.SchemeGroupVersion.String() || owner.Kind == "DaemonSet" {
-		return nodeops.Workload{}
+	switch {
+	case failing >= 0:
+		return nodeops.Outage{Cause: describePod(&pods[failing]), Blamed: true}, nil
+	case proven, found.complete():
+		return nodeops.Outage{}, err
+	default:
+		return nodeops.Outage{Cause: "its update has not finished"}, err
 	}
-
-	return nodeops.Workload{Kind: owner.Kind, Namespace: object.GetNamespace(), Name: owner.Name}
-}
-
-type replicas struct {
-	desired, available int32
-	owner              nodeops.Workload
-}
-
-// readReplicas returns the zero value for a workload that no longer exists.
-func readReplicas(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found replicas, err error) {
-	switch apps := c.AppsV1(); w.Kind {
-	case "Deployment":
-		var d *appsv1.Deployment
-		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
-			found = replicas{desired: ptr.Deref(d.Spec.Replicas, 1), available: d.Status.AvailableReplicas}
-		}
-	case "StatefulSet":
-		var s *appsv1.StatefulSet
-		if s, err = apps.StatefulSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
-			found = replicas{desired: ptr.Deref(s.Spec.Replicas, 1), available: s.Status.AvailableReplicas}
-		}
-	case "ReplicaSet":
-		var r *appsv1.ReplicaSet
-		if r, err = apps.ReplicaSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
-			found = replicas{desired: ptr.Deref(r.Spec.Replicas, 1), available: r.Status.AvailableReplicas, owner: ownerOf(r)}
-		}
-	}
-
-	if err != nil && !apierrors.IsNotFound(err) {
-		return replicas{}, fmt.Errorf("failed to read %s: %w", w, err)
-	}
-
-	return found, nil
 }

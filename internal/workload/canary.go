@@ -243,8 +243,13 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 
 // mainChecks takes the results from the termination message, which arrives even if the log is unreadable.
 func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
-	checks := []nodeops.CanaryCheck{checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(pod))}
-	if checks[0].Problem != "" {
+	placement, start := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}, checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(pod))
+	if !placed(pod) {
+		placement.Problem = start.Problem
+	}
+
+	checks := []nodeops.CanaryCheck{placement, start}
+	if start.Problem != "" {
 		return checks
 	}
 
@@ -287,36 +292,40 @@ func settled(pod *corev1.Pod) bool { return pod != nil && (finished(pod) || lack
 func lacksImage(pod *corev1.Pod) bool {
 	waiting := containerState(pod).Waiting
 
-	return waiting != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waiting.Reason)
+	return waiting != nil && slices.Contains(imageReasons, waiting.Reason)
+}
+
+// placed reports whether the controller manager has created a Pod, which may be nil, and the scheduler has considered it.
+func placed(pod *corev1.Pod) bool {
+	return pod != nil && (pod.Spec.NodeName != "" || unschedulable(pod))
 }
 
 // failure returns why a Pod, which may be nil, has not succeeded.
 func (r CanaryRun) failure(pod *corev1.Pod) string {
-	if pod == nil {
-		return "its Job has no Pod; check the events in namespace " + r.Namespace
-	}
-
-	unscheduled := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse
-	})
-	events := fmt.Sprintf("; check the events of Pod %s/%s", pod.Namespace, pod.Name)
-
-	switch state := containerState(pod); {
+	switch {
+	case pod == nil:
+		return "its Job has no Pod; check kube-controller-manager, and the events in namespace " + r.Namespace
 	case pod.Status.Phase == corev1.PodSucceeded:
 		return ""
-	case unscheduled >= 0:
-		reasons, _, _ := strings.Cut(pod.Status.Conditions[unscheduled].Message, ". ") // the rest is about preemption
-
-		return "it is unschedulable: " + reasons
-	case pod.Spec.NodeName == "":
+	case !placed(pod):
 		return "kube-scheduler has not scheduled it"
+	case unschedulable(pod):
+		return "it " + podProblem(pod)
 	case lacksImage(pod):
-		return "the node cannot pull " + r.Image + "; mirror it, or set spec.nodeOperations.canaryPod.image"
-	case state.Terminated != nil:
-		return fmt.Sprintf("its container exited with code %d (%s)%s", state.Terminated.ExitCode, state.Terminated.Reason, events)
-	case state.Waiting != nil:
-		return "its container is still in " + state.Waiting.Reason + events
+		return "it " + podProblem(pod) + "; mirror the image, or set spec.nodeOperations.canaryPod.image"
 	default:
-		return "it is " + cmp.Or(pod.Status.Reason, string(pod.Status.Phase)) + events
+		return fmt.Sprintf("it %s; check the events of Pod %s/%s", podProblem(pod), pod.Namespace, pod.Name)
 	}
+}
+
+// LeaderHost returns the host name of the node on which a control-plane component leads, or "" if none does.
+func LeaderHost(ctx context.Context, c kubernetes.Interface, component string) (string, error) {
+	lease, err := c.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, component, metav1.GetOptions{})
+	if err != nil {
+		return "", client.IgnoreNotFound(err)
+	}
+
+	host, _, _ := strings.Cut(ptr.Deref(lease.Spec.HolderIdentity, ""), "_") // a random ID follows
+
+	return host, nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
-	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -86,10 +85,11 @@ func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 
 func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 	container := func(phase corev1.PodPhase, state corev1.ContainerState) corev1.PodStatus {
-		return corev1.PodStatus{Phase: phase, ContainerStatuses: []corev1.ContainerStatus{{State: state}}}
+		return corev1.PodStatus{Phase: phase, ContainerStatuses: []corev1.ContainerStatus{{Image: "busybox", State: state}}}
 	}
+	denied := `failed to resolve reference "busybox": unexpected status from HEAD request to https://mirror.example.com/v2/?token=secret: 401 Unauthorized`
 	waiting := func(reason string) corev1.PodStatus {
-		return container(corev1.PodPending, corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}})
+		return container(corev1.PodPending, corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: denied}})
 	}
 	check := func(name, problem string) OmegaMatcher {
 		if problem == "" {
@@ -98,6 +98,7 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 
 		return And(HaveField("Name", name), HaveField("Problem", MatchRegexp(problem)))
 	}
+	placed := check("placement", "")
 	full := corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/2 nodes are available: 1 Too many pods. preemption: no"}
 
 	for name, test := range map[string]struct {
@@ -106,15 +107,15 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 		done   bool
 		want   []any
 	}{
-		"no scheduler": {"", corev1.PodStatus{}, false, []any{check("start", "has not scheduled it")}},
-		"a full node":  {"", corev1.PodStatus{Conditions: []corev1.PodCondition{full}}, false, []any{check("start", "1 Too many pods$")}},
-		"no network":   {"w1", waiting("ContainerCreating"), false, []any{check("start", "ContainerCreating; check the events of Pod ops/run-probe-x")}},
-		"no image":     {"w1", waiting("ErrImagePull"), true, []any{check("start", "cannot pull busybox.*canaryPod.image")}},
-		"not admitted": {"w1", corev1.PodStatus{Phase: corev1.PodFailed, Reason: "OutOfpods"}, true, []any{check("start", "OutOfpods")}},
+		"no scheduler": {"", corev1.PodStatus{}, false, []any{check("placement", "has not scheduled it"), check("start", "has not scheduled it")}},
+		"a full node":  {"", corev1.PodStatus{Conditions: []corev1.PodCondition{full}}, false, []any{placed, check("start", "1 Too many pods$")}},
+		"no network":   {"w1", waiting("ContainerCreating"), false, []any{placed, check("start", "ContainerCreating; check the events of Pod ops/run-probe-x")}},
+		"no image":     {"w1", waiting("ErrImagePull"), true, []any{placed, check("start", "cannot pull busybox: 401 Unauthorized; .*canaryPod.image")}},
+		"not admitted": {"w1", corev1.PodStatus{Phase: corev1.PodFailed, Reason: "OutOfpods"}, true, []any{placed, check("start", "OutOfpods")}},
 		"no DNS server": {
-			"w1", container(corev1.PodSucceeded, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Message: "service=ok\ndns=failed\n"}}),
+			"w1", container(corev1.PodSucceeded, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Message: "service=ok\ndns=failed\nupstream=failed\n"}}),
 			true,
-			[]any{check("start", ""), check("service", ""), check("dns", "cannot resolve"), check("log", "")},
+			[]any{placed, check("start", ""), check("service", ""), check("dns", "cannot resolve"), check("upstream", "outside the cluster"), check("log", "")},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -143,40 +144,4 @@ func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "nfs")).To(BeEmpty())
 	g.Expect(CanaryStorageClass(ctx, c, "cp1", "")).To(BeEmpty())
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "keep")).Error().To(MatchError(ContainSubstring("canaryPod.storageClassName")))
-}
-
-func TestWorkloadsMustBecomeAsAvailableAsBeforeTheDrain(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
-	object := func(name, ownerKind, owner string) metav1.ObjectMeta {
-		meta := metav1.ObjectMeta{Namespace: "shop", Name: name}
-		if owner != "" {
-			meta.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: ownerKind, Name: owner, Controller: new(true)}}
-		}
-
-		return meta
-	}
-	deployment := func(desired, available int32) *appsv1.Deployment {
-		return &appsv1.Deployment{
-			ObjectMeta: object("web", "", ""), Spec: appsv1.DeploymentSpec{Replicas: &desired}, Status: appsv1.DeploymentStatus{AvailableReplicas: available},
-		}
-	}
-
-	found, err := AvailableOn(ctx, kubernetesfake.NewClientset(
-		deployment(3, 2), &appsv1.ReplicaSet{ObjectMeta: object("web-1", "Deployment", "web"), Status: appsv1.ReplicaSetStatus{AvailableReplicas: 2}},
-		&corev1.Pod{ObjectMeta: object("web-1-a", "ReplicaSet", "web-1")}, &corev1.Pod{ObjectMeta: object("web-1-b", "ReplicaSet", "web-1")},
-		&appsv1.StatefulSet{ObjectMeta: object("db", "", ""), Status: appsv1.StatefulSetStatus{AvailableReplicas: 1}},
-		&corev1.Pod{ObjectMeta: object("db-0", "StatefulSet", "db")},
-		&appsv1.StatefulSet{ObjectMeta: object("broken", "", "")}, &corev1.Pod{ObjectMeta: object("broken-0", "StatefulSet", "broken")},
-		&corev1.Pod{ObjectMeta: object("agent", "DaemonSet", "agent")}, &corev1.Pod{ObjectMeta: object("bare", "", "")},
-	), "w1")
-
-	web := nodeops.Workload{Kind: "Deployment", Namespace: "shop", Name: "web", Available: 2}
-
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(found).To(HaveExactElements(web, nodeops.Workload{Kind: "StatefulSet", Namespace: "shop", Name: "db", Available: 1}))
-
-	// The StatefulSet has been deleted in all cases.
-	g.Expect(Unavailable(ctx, kubernetesfake.NewClientset(deployment(3, 1)), found)).To(ConsistOf(web))
-	g.Expect(Unavailable(ctx, kubernetesfake.NewClientset(deployment(3, 2)), found)).To(BeEmpty())
-	g.Expect(Unavailable(ctx, kubernetesfake.NewClientset(deployment(1, 1)), found)).To(BeEmpty())
 }

@@ -19,8 +19,9 @@ const (
 	peerPort = "8080"
 )
 
-// checkScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is svc.CLUSTER_DOMAIN. The
-// request to the peer and its response are each larger than a jumbo frame, so both directions carry full-size packets.
+// checkScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is svc.CLUSTER_DOMAIN. No cache
+// has the pod's own name under .invalid, so only an upstream server can report that it does not exist. The request to the peer and its
+// response are each larger than a jumbo frame, so both directions carry full-size packets.
 const checkScript = `check() {
   name=$1; shift
   if timeout 4 "$@" || timeout 4 "$@"; then result=ok; else result=failed; fi
@@ -28,6 +29,7 @@ const checkScript = `check() {
 }
 check service nc "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" -e true
 check dns nslookup "kubernetes.default.$(awk '$1 == "search" { print $3 }' /etc/resolv.conf)"
+check upstream sh -c 'nslookup "$(hostname).invalid." | grep -q NXDOMAIN'
 pad="X-Padding: $(printf %04000d 0)"
 [ -z "$PEER" ] || check peer wget -q -Y off -O /dev/null --header "$pad" --header "$pad" --header "$pad" "http://$PEER/sh"
 `
@@ -36,6 +38,7 @@ pad="X-Padding: $(printf %04000d 0)"
 var scriptChecks = []nodeops.CanaryCheck{
 	{Name: nodeops.CanaryService, Problem: "a new pod cannot connect to the Service default/kubernetes"},
 	{Name: nodeops.CanaryDNS, Problem: "a new pod cannot resolve kubernetes.default through the cluster DNS"},
+	{Name: nodeops.CanaryUpstream, Problem: "the cluster DNS no longer answers a new pod's query for a name outside the cluster"},
 	{Name: nodeops.CanaryPeer, Problem: "a new pod cannot exchange full-size packets with a pod on another node"},
 }
 

@@ -288,8 +288,8 @@ type DrainSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
 
-	// workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
-	// as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+	// workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
+	// The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	WorkloadsTimeoutSeconds *int32 `json:"workloadsTimeoutSeconds,omitempty"`

@@ -3,11 +3,12 @@
 package nodeoperations_test
 
 import (
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
-	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -18,14 +19,17 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
-	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // runCanaries acts as the Job controller, the scheduler and the containers. A pod with a volume never ends on the Talos version noAttach,
-// and no name resolves on a node whose kubelet has its own clusterDNS. It returns the Nodes on which the scheduler has placed pods.
+// and no name resolves on a node whose kubelet has its own clusterDNS. It returns the Nodes on which the scheduler has placed pods. The
+// scheduler of cp1 leads, and ignores all pods if it has another name.
 func runCanaries(c *bubble.Cluster, noAttach string) *[]string {
-	bubble.Must(c.Kubernetes.Create(c.Ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-scheduler"}}))
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-scheduler"}}
+	lease.Spec.HolderIdentity = new("cp1_0f8fad5b")
+	bubble.Must(c.Kubernetes.Create(c.Ctx, lease))
 
 	var placed []string
 
@@ -35,7 +39,11 @@ func runCanaries(c *bubble.Cluster, noAttach string) *[]string {
 		pod.Namespace, pod.Name = job.Namespace, job.Name+"-1"
 		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(job, batchv1.SchemeGroupVersion.WithKind("Job"))}
 
-		if affinity := pod.Spec.Affinity; affinity != nil {
+		if affinity := pod.Spec.Affinity; affinity != nil && bubble.Runs("bin-packing")(c.Node("cp1")) {
+			_ = c.Kubernetes.Create(c.Ctx, pod)
+
+			return
+		} else if affinity != nil {
 			pod.Spec.NodeName = affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchFields[0].Values[0]
 			placed = slices.Compact(append(placed, pod.Spec.NodeName))
 		}
@@ -80,7 +88,9 @@ func noCanaryIsLeft(c *bubble.Cluster) {
 	}
 }
 
-var workloadStories = map[string]bubble.Story{
+const otherSchedulerName = "{kind: KubeSchedulerConfig, kubeSchedulerConfig: {config: {profiles: [{schedulerName: bin-packing}]}}}"
+
+var canaryStories = map[string]bubble.Story{
 	"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		placed := runCanaries(c, bubble.TalosNext)
 		bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhorn.CSIDriver}))
@@ -120,29 +130,36 @@ var workloadStories = map[string]bubble.Story{
 		c.DeletePatch("dns")
 		noCanaryIsLeft(c)
 	}),
-	"next-node-waits-for-drained-workloads": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		set := &appsv1.StatefulSet{ObjectMeta: bubble.InDefault("db")}
-		available := func(replicas int32) {
-			set.Status.AvailableReplicas = replicas
-			bubble.Must(c.Kubernetes.Status().Update(c.Ctx, set))
-		}
+	"changed-scheduler-leads-only-on-the-last-node": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+		placed := runCanaries(c, "")
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
 
-		bubble.Must(c.Kubernetes.Create(c.Ctx, set))
-		available(1)
+		c.TakesBack(func() { c.Patch("harm", "cp", otherSchedulerName) }, "kube-scheduler has not scheduled it")
+		c.Expect(*placed).To(HaveExactElements("cp2", "cp3", "cp1"))
+		c.DeletePatch("harm")
+		c.Converge()
 
-		pod := c.AddPod("db-0", "w1")
-		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("StatefulSet"))}
-		bubble.Must(c.Kubernetes.Update(c.Ctx, pod))
-		c.RunFor(2 * bubble.Tick)
+		c.Patch("harm", "cp2", otherSchedulerName)
+		c.Converge()
+		c.Expect(c.Plan().Warnings).To(ConsistOf(MatchRegexp("^Machine cp2: .*could not test what another node leads: kube-scheduler$")))
+		noCanaryIsLeft(c)
+	}),
+	"changed-api-server-serves-no-jobs": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+		runCanaries(c, "")
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
+		c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
+			if strings.HasPrefix(r.URL.Path, "/apis/batch/") && bubble.Runs("batch/v1=false")(node) {
+				return http.StatusNotFound
+			}
 
-		c.SetTalos("w", bubble.TalosNext)
-		c.RunTo("w1", nodeops.StepInstall)
-		available(0)
-		c.Reports(bubble.Running, "waiting up to 5m0s", "StatefulSet default/db")
-		c.Expect(c.Order()).To(ConsistOf("w1"))
-		available(1)
-		c.Upgraded("w")
+			return 0
+		})
+
+		c.TakesBack(func() {
+			c.Patch("harm", "cp", `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {runtime-config: ["batch/v1=false"]}}}`)
+		}, "failed to list the Jobs")
+		c.DeletePatch("harm")
 	}),
 }
 
-func TestWorkloadsAreVerified(t *testing.T) { bubble.Tell(t, workloadStories) }
+func TestCanaryFindsWhatOnlyANewPodShows(t *testing.T) { bubble.Tell(t, canaryStories) }

@@ -51,6 +51,9 @@ func (o *operation) observe(ctx context.Context) error {
 		o.observeHooks(ctx)
 	}
 
+	// These can take long, and the readings of etcd and Longhorn must be recent.
+	o.observeWorkloads(ctx, reads)
+
 	if o.NeedsOnlyPoll(o.State.Record.Work) {
 		reads &= steps.ReadsHealth | steps.ReadsCanary
 	} else if err := o.observeDisruption(ctx, reads); err != nil {
@@ -76,10 +79,6 @@ func (o *operation) observeStep(ctx context.Context, reads steps.Reads) {
 		if err := o.observeCanary(ctx); err != nil {
 			o.Canary = nodeops.Canary{Obstacle: err.Error()}
 		}
-	}
-
-	if reads.Has(steps.ReadsWorkloads) {
-		o.observeWorkloads(ctx)
 	}
 
 	if reads.Has(steps.ReadsInstaller) {

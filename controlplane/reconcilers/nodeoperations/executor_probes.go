@@ -3,17 +3,12 @@
 package nodeoperations
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
@@ -38,6 +33,7 @@ var probeFuncs = map[string]func(*prober, context.Context) (health.Check, error)
 	health.ProbePodTraffic:    (*prober).podTraffic,
 	health.ProbeVIP:           (*prober).virtualIP,
 	health.ProbeEndpoint:      (*prober).endpoint,
+	health.ProbeWrites:        (*prober).writes,
 	health.ProbeKubeletAccess: (*prober).kubeletAccess,
 	health.ProbeToken:         (*prober).token,
 	health.ProbeKubePrism:     (*prober).kubePrism,
@@ -63,18 +59,18 @@ type probeBaseline struct {
 	token  workload.Token
 	images []string
 	routes []podRoute
-	pods   sets.Set[types.UID]
 }
 
 // probeRun is a probe with the hash of the config that was active.
 type probeRun struct{ name, config string }
 
-func (c *clusterMemory) baseline(machine, operation string) *probeBaseline {
+// baseline returns that of a Machine's operation. A retest uses that of the change that failed, which may have been an earlier operation.
+func (c *clusterMemory) baseline(machine string, record *nodeops.Record) *probeBaseline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if known := c.baselines[machine]; known == nil || known.operation != operation {
-		c.baselines[machine] = &probeBaseline{operation: operation, ran: map[string]bool{}, passed: map[probeRun]bool{}}
+	if known := c.baselines[machine]; known == nil || known.operation != record.ID && record.Step != nodeops.StepRetest {
+		c.baselines[machine] = &probeBaseline{operation: record.ID, ran: map[string]bool{}, passed: map[probeRun]bool{}}
 	}
 
 	return c.baselines[machine]
@@ -97,7 +93,7 @@ type prober struct {
 func (o *operation) runProbes(ctx context.Context, node talos.Node) health.Checks {
 	record := &o.State.Record
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
-	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify
+	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify || record.Step == nodeops.StepRetest
 
 	if len(record.Work.Probes) == 0 || !before && !after {
 		return nil
@@ -106,7 +102,7 @@ func (o *operation) runProbes(ctx context.Context, node talos.Node) health.Check
 	shared, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 
-	p := &prober{operation: o, node: node, before: before, baseline: o.shared.baseline(o.machine.Name, record.ID)}
+	p := &prober{operation: o, node: node, before: before, baseline: o.shared.baseline(o.machine.Name, record)}
 	p.firewall = sync.OnceValues(func() (talos.Firewall, error) { return o.nodes.Firewall(shared, o.machine.Name) })
 
 	var running sync.WaitGroup
@@ -115,7 +111,7 @@ func (o *operation) runProbes(ctx context.Context, node talos.Node) health.Check
 	checks := make(health.Checks, len(record.Work.Probes))
 
 	for i, name := range record.Work.Probes {
-		if !p.baseline.passed[probeRun{name, config}] {
+		if !p.baseline.passed[probeRun{name, config}] || record.Step == nodeops.StepRetest {
 			running.Go(func() { checks[i] = p.run(ctx, name) })
 		}
 	}
@@ -202,11 +198,12 @@ func (p *prober) imagePull(ctx context.Context) (health.Check, error) {
 			return health.Check{}, err
 		}
 
-		p.baseline.images, err = p.nodes.Pullable(ctx, p.machine.Name, samples)
+		failures, err := p.nodes.PullFailures(ctx, p.machine.Name, samples)
 		if err != nil {
 			return health.Check{}, err
 		}
 
+		p.baseline.images = slices.DeleteFunc(samples, func(image string) bool { return failures[image] != "" })
 		if len(p.baseline.images) > 0 {
 			return health.Check{}, nil
 		}
@@ -216,9 +213,13 @@ func (p *prober) imagePull(ctx context.Context) (health.Check, error) {
 		return health.Skips("no image is known that the node could pull before the change"), nil
 	}
 
-	pullable, err := p.nodes.Pullable(ctx, p.machine.Name, p.baseline.images)
+	failures, err := p.nodes.PullFailures(ctx, p.machine.Name, p.baseline.images)
 
-	lost := slices.DeleteFunc(slices.Clone(p.baseline.images), func(image string) bool { return slices.Contains(pullable, image) })
+	var lost []string
+	for image, cause := range failures {
+		lost = append(lost, image+" ("+cause+")")
+	}
+
 	if len(lost) > 0 {
 		return health.Fails("the node can no longer pull %s", prose.Names(lost)), err
 	}
@@ -237,18 +238,5 @@ func (p *prober) pressure(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	pods, err := server.Pods(ctx, "", "spec.nodeName="+node.Name)
-
-	// A reboot explains the end of the pods that the drain has left.
-	if p.before && !p.State.Record.Work.Reboots() {
-		p.baseline.pods = sets.New[types.UID]()
-
-		for i := range pods {
-			if pods[i].Status.Phase == corev1.PodRunning {
-				p.baseline.pods.Insert(pods[i].UID)
-			}
-		}
-	}
-
-	return cmp.Or(health.Pressure(node, pods, p.State.Record.Since), health.Killed(p.baseline.pods, pods)), err
+	return health.Pressure(node), nil
 }

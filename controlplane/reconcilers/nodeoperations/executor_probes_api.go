@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"time"
@@ -110,6 +111,28 @@ func (p *prober) endpoint(ctx context.Context) (health.Check, error) {
 	}
 
 	return wrongPort, nil
+}
+
+// writes requires that the node's API server accepts a write. /readyz does not show that.
+func (p *prober) writes(ctx context.Context) (health.Check, error) {
+	server, err := p.ownAPIServer(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	status, err := server.WriteStatus(ctx)
+	if status == 0 {
+		return health.Check{}, err
+	}
+
+	check := health.Fails("its API server rejects writes with status %d %s", status, http.StatusText(status))
+
+	// A denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
+	if status == http.StatusForbidden || status == http.StatusUnauthorized {
+		check.Severity = health.Crashing
+	}
+
+	return check, nil
 }
 
 func (p *prober) kubeletAccess(ctx context.Context) (health.Check, error) {

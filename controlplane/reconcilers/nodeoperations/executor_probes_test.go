@@ -26,7 +26,7 @@ import (
 )
 
 func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
-	ranBefore := func(o *operation) { o.shared.baseline("w1", "current").ran[health.ProbeAPIPort] = true }
+	ranBefore := func(o *operation) { o.shared.baseline("w1", &nodeops.Record{ID: "current"}).ran[health.ProbeAPIPort] = true }
 	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
 
@@ -37,6 +37,7 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 		"Prepare":              {all(step(nodeops.StepPrepare), ranBefore), cannotRun},
 		"Try":                  {ranBefore, fails},
 		"Verify":               {all(step(nodeops.StepVerify), ranBefore), fails},
+		"Retest":               {all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), fails},
 		"Undo":                 {step(nodeops.StepUndo), ""},
 		"could not run before": {nil, cannotRun},
 		"failed before":        {failedBefore, "it already failed before the change"},
@@ -62,7 +63,7 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 		"not yet in effect": {probe(health.ProbeImagePull), false},
 		"before the change": {all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), true},
 	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) bool {
-		passed, run := o.shared.baseline("w1", "current").passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
+		passed, run := o.shared.baseline("w1", &nodeops.Record{ID: "current"}).passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
 		passed[run] = true
 
 		o.runProbes(t.Context(), talos.Node{})

@@ -134,7 +134,7 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		o.Recorder.Eventf(o.machine, nil, eventType, reason, "Operate", "%s", prose.ShortenTo(message, maxEventNote))
 	}
 
-	if next.Failed() && next.Failure != o.State.Failure {
+	if next.Failed() && next.Failure.Message != o.State.Failure.Message {
 		event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 

@@ -4,11 +4,11 @@ package nodeoperations
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -17,70 +17,67 @@ import (
 // workloadsTimeout limits the requests for all workloads of a node.
 const workloadsTimeout = 30 * time.Second
 
-// observeCanary reads the current run. Before the change, it first finds out whether there can be one, and with which volume.
-func (o *operation) observeCanary(ctx context.Context) (err error) {
-	if !o.machine.Status.NodeRef.IsDefined() {
-		return errors.New("the Machine has no Node")
+// observeWorkloads finds the workloads before they are affected, and afterwards those that have yet to recover.
+func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
+	var err error
+
+	switch recorded := o.State.Record.Workloads; {
+	case o.Deleting || !o.machine.Status.NodeRef.IsDefined():
+	case reads.Has(steps.ReadsWorkloads):
+		if o.Workloads, err = o.affectedWorkloads(ctx); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's workloads; the operation will not check them")
+		}
+	case reads.Has(steps.ReadsOutages) && len(recorded) > 0:
+		if o.Outages, err = o.outages(ctx); err != nil {
+			for _, w := range recorded {
+				o.Outages = append(o.Outages, nodeops.Outage{Workload: w, Cause: "failed to read it"})
+			}
+		}
 	}
-
-	ctx, cancel := context.WithTimeout(ctx, 2*kubernetesTimeout)
-	defer cancel()
-
-	record, settings := &o.State.Record, o.Settings.Canary
-	run := &o.canaryRun
-
-	*run = workload.CanaryRun{
-		Name: record.CanaryName(o.machine.Name), Namespace: settings.Namespace, Image: settings.Image, Node: o.nodeName(o.machine),
-		Timeout: o.CanaryTimeout(), StorageClass: record.Canary.StorageClass,
-	}
-
-	run.Client, err = o.clientset(ctx)
-	if err == nil && record.Step == nodeops.StepCanaryBefore {
-		err = workload.CheckCanaryCanRun(ctx, run.Client, run.Node)
-	}
-
-	if err == nil && record.Step == nodeops.StepCanaryBefore && record.Work.Kind == nodeops.KindUpgrade {
-		run.StorageClass, err = workload.CanaryStorageClass(ctx, run.Client, run.Node, settings.StorageClass)
-	}
-
-	if err == nil {
-		o.Canary, err = run.Observe(ctx)
-	}
-
-	return err
 }
 
-func (o *operation) startCanary(ctx context.Context, action steps.StartCanary) error {
-	if action.WithoutPeer {
-		return o.canaryRun.Start(ctx, "")
-	}
+func (o *operation) availability(ctx context.Context) (workload.Availability, error) {
+	clientset, err := o.clientset(ctx)
+	active, _ := configchange.Parse(o.Node.Active) // the assessment reports a config that cannot be parsed
 
-	nodes, err := o.workloadNodes(ctx)
-	if err != nil {
-		return err
-	}
-
-	return o.canaryRun.Start(ctx, workload.PeerNode(nodes, o.canaryRun.Node))
+	return workload.Availability{Client: clientset, Node: o.nodeName(o.machine), StaticPods: active.StaticPods()}, err
 }
 
-// observeWorkloads finds the node's workloads before the drain, and afterwards those that have yet to recover.
-func (o *operation) observeWorkloads(ctx context.Context) {
-	o.Workloads = o.State.Record.Workloads
-
-	if o.Settings.WorkloadsTimeout == 0 || !o.machine.Status.NodeRef.IsDefined() {
-		return
-	}
-
+func (o *operation) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, error) {
 	ctx, cancel := context.WithTimeout(ctx, workloadsTimeout)
 	defer cancel()
 
-	switch clientset, err := o.clientset(ctx); {
-	case err != nil: // the drain reports it, and the wait goes on
-	case o.State.Record.Step == nodeops.StepWorkloads:
-		o.Workloads = workload.Unavailable(ctx, clientset, o.Workloads)
-	default:
-		if o.Workloads, err = workload.AvailableOn(ctx, clientset, o.nodeName(o.machine)); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's workloads; the next node will not wait for them")
-		}
+	availability, err := o.availability(ctx)
+	if err != nil {
+		return nil, err
 	}
+
+	if o.State.Record.Step != nodeops.StepSync {
+		return availability.OnNode(ctx, o.Now)
+	}
+
+	objects, err := o.nodes.Manifests(ctx, o.machine.Name, o.State.Record.Work.Manifests)
+	if err != nil {
+		return nil, err
+	}
+
+	return availability.InManifests(ctx, objects)
+}
+
+// outages does not let an unreachable endpoint delay an undo.
+func (o *operation) outages(ctx context.Context) (nodeops.Outages, error) {
+	timeout := workloadsTimeout
+	if o.State.Record.Step == nodeops.StepTry {
+		timeout = kubernetesTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	availability, err := o.availability(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return availability.Outages(ctx, o.State.Record.Workloads)
 }

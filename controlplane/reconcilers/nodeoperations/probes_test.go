@@ -13,9 +13,7 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -82,7 +80,7 @@ var workerHarms = []harm{
 	{documents: []string{"{kind: KubeletConfig, kubeletConfig: {config: {evictionHard: {nodefs.available: 85%}}}}"}, cause: "its Node reports DiskPressure"},
 	{
 		documents: []string{`{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://127.0.0.1:5999"}], skipFallback: true}}`},
-		faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "can no longer pull",
+		faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "connection refused)",
 	},
 }
 
@@ -122,18 +120,25 @@ func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
 	})
 }
 
-func TestChangeForWhichTheKubeletKillsAPodIsUndone(t *testing.T) {
-	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
-		pod := c.AddPod("victim", "w1")
-		c.RunFor(2 * bubble.Tick)
+func TestAPIServerThatDeniesWritesIsUndoneAtOnce(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		const plugin = "AlwaysDeny"
+
+		// Admission sees no read, so the server stays ready. It also denies the writes of its node's kubelet.
+		c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
+			if r.Method != http.MethodGet && bubble.Runs(plugin)(node) {
+				return http.StatusForbidden
+			}
+
+			return 0
+		})
 
 		c.TakesBack(func() {
-			c.Patch("harm", "w", "{kind: KubeletConfig, kubeletConfig: {config: {maxPods: 1}}}")
-			c.RunTo("w1", nodeops.StepTry)
-
-			rejected := `{"status": {"phase": "Failed", "reason": "OutOfpods"}}`
-			bubble.Must(c.Kubernetes.Status().Patch(c.Ctx, pod, client.RawPatch(types.MergePatchType, []byte(rejected))))
-		}, "its kubelet killed Pod default/victim")
+			c.Patch("harm", "cp", "{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {enable-admission-plugins: ["+plugin+"]}}}")
+			c.RunTo("cp2", nodeops.StepTry)
+			c.RunFor(bubble.Timing.Settle)
+			c.Expect(bubble.Count(c.Nodes(""), bubble.Runs(plugin))).To(BeZero())
+		}, "its API server rejects writes with status 403")
 		c.DeletePatch("harm")
 	})
 }

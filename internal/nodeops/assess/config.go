@@ -128,6 +128,10 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	work.Probes = health.ProbesFor(stage, a.Input.Machine.ControlPlane)
 	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
 
+	if a.Input.Machine.ControlPlane {
+		work.Elected = health.ElectedFor(stage)
+	}
+
 	// A revert may skip the preconditions. A Kubernetes upgrade must keep its order, and a reinstall must drain the node.
 	revertible := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
 

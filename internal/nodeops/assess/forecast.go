@@ -9,6 +9,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -28,7 +29,7 @@ type Forecast struct {
 	// Problems are the differences that no operation can remove.
 	Problems []nodeops.Blocker
 
-	// Remarks report what is known about the releases ahead, as far as it concerns the node.
+	// Remarks report side effects, and what is known about the releases ahead.
 	Remarks []string
 }
 
@@ -64,6 +65,10 @@ func ForecastOf(subject Subject) Forecast {
 		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
 			f.Remarks = append(f.Remarks, remark)
 		}
+	}
+
+	if a.Input.Machine.ControlPlane && health.RestartsAPIServerToo(f.Changes) {
+		f.Remarks = append(f.Remarks, "Talos also restarts the API server, which interrupts the Kubernetes API if this is the only control-plane node")
 	}
 
 	if len(f.Problems) > 0 {

@@ -3,8 +3,10 @@
 package assess_test
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/siderolabs/talos/pkg/machinery/config"
@@ -59,5 +61,18 @@ func TestForecastPredictsTheOperationsOfANode(t *testing.T) {
 		if got := fmt.Sprintln(f.Target, f.Effect, f.Reboot, f.Changes.Paths(), f.Problems); !regexp.MustCompile("^" + test.want).MatchString(got) {
 			t.Errorf("%s: got %s", name, got)
 		}
+	}
+}
+
+func TestForecastRemarksThatASchedulerChangeRestartsTheAPIServer(t *testing.T) {
+	subject := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	subject.Input.Machine.ControlPlane = true
+
+	desired := must(machineconfig.Render(subject.Input)).Bytes
+	subject.Node.Active = bytes.Replace(desired, []byte("    scheduler:\n"), []byte("    scheduler:\n        extraArgs: {v: '2'}\n"), 1)
+	subject.Node.Persistent = nil
+
+	if remarks := fmt.Sprint(assess.ForecastOf(*subject).Remarks); !strings.Contains(remarks, "also restarts the API server") {
+		t.Errorf("got %s", remarks)
 	}
 }

@@ -14,6 +14,7 @@ const (
 	CheckKubelet   = "kubelet"
 	CheckAPIServer = "kube-apiserver"
 	CheckReadyz    = "readyz"
+	CheckWorkloads = "workloads"
 )
 
 // Severity ranks the problems of a node. The most severe one is the most likely cause of the others.
@@ -47,7 +48,7 @@ type Check struct {
 	// Skipped is why a check that applies could not run. Such a check has no Problem.
 	Skipped string
 
-	// Probe is true for the checks of Work.Probes.
+	// Probe is true for the checks of Work.Probes, and for any other that needs no more time than they get.
 	Probe bool
 
 	// Run identifies the process that was checked, if there is one. It changes with every restart.

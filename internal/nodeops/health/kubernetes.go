@@ -7,11 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/configchange"
 )
@@ -91,7 +88,7 @@ func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 
 		return check
 	case !carries(pod, wanted.Versions):
-		check.Problem, check.Severity = name+" still runs its previous config", Outdated
+		check.Problem, check.Severity = "its kubelet has not reported a "+name+" pod with the new config", Outdated
 	case !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == wanted.Image }):
 		check.Problem, check.Severity = name+" does not run "+wanted.Image, Outdated
 	case !slices.ContainsFunc(pod.Status.Conditions, isPodReady):
@@ -181,38 +178,10 @@ func pressureOf(node *corev1.Node) string {
 	return ""
 }
 
-// Killed fails if the kubelet has ended one of the pods that ran before a live change, for example because it no longer admits it. A pod
-// whose own containers fail has no reason.
-func Killed(ran sets.Set[types.UID], pods []corev1.Pod) Check {
-	for i := range pods {
-		pod := &pods[i]
-		leftToPressure := pod.Status.Reason == "Evicted"
-		ownFailure := pod.Status.Reason == "" || pod.Status.Reason == "DeadlineExceeded"
-
-		if ran.Has(pod.UID) && pod.Status.Phase == corev1.PodFailed && !ownFailure && !leftToPressure {
-			return Check{Problem: "its kubelet killed Pod " + pod.Namespace + "/" + pod.Name + " (" + pod.Status.Reason + ")", Severity: Crashing}
-		}
-	}
-
-	return Check{}
-}
-
-// Pressure fails if a Node is under pressure, or if its kubelet has evicted one of the pods for that since a time. Every further
-// second would evict more pods, so the result is conclusive.
-func Pressure(node *corev1.Node, pods []corev1.Pod, since time.Time) Check {
+// Pressure fails if a Node is under pressure. Every further second would evict more pods, so the result is conclusive.
+func Pressure(node *corev1.Node) Check {
 	if pressure := pressureOf(node); pressure != "" {
 		return Check{Problem: pressure, Severity: Crashing}
-	}
-
-	// A pod that is evicted for exceeding its own storage limit does not get this condition.
-	byKubelet := func(c corev1.PodCondition) bool {
-		return c.Type == corev1.DisruptionTarget && c.Reason == corev1.PodReasonTerminationByKubelet && c.LastTransitionTime.After(since)
-	}
-
-	for i := range pods {
-		if pod := &pods[i]; pod.Status.Reason == "Evicted" && slices.ContainsFunc(pod.Status.Conditions, byKubelet) {
-			return Check{Problem: "its kubelet evicted Pod " + pod.Namespace + "/" + pod.Name, Severity: Crashing}
-		}
 	}
 
 	return Check{}

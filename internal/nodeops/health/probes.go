@@ -19,6 +19,7 @@ const (
 	ProbeFlannelPort   = "Flannel port"
 	ProbeVIP           = "virtual IP"
 	ProbeEndpoint      = "endpoint"
+	ProbeWrites        = "API writes"
 	ProbeKubeletAccess = "kubelet access"
 	ProbeToken         = "service account token"
 	ProbePressure      = "node pressure"
@@ -50,6 +51,10 @@ var (
 		"/cluster/apiServer", "/cluster/controlPlane", "KubeAPIServerConfig", "KubeAuthenticationConfig", "KubeAuthorizerConfig",
 		"KubeServiceAccountConfig",
 	}
+	requestSettings           = []string{"KubeAdmissionControlConfig", "KubeAuditPolicyConfig"}
+	schedulerSettings         = []string{"/cluster/scheduler", "/machine/controlPlane/scheduler", "KubeSchedulerConfig"}
+	controllerManagerSettings = []string{"/cluster/controllerManager", "/machine/controlPlane/controllerManager", "KubeControllerManagerConfig"}
+
 	registrySettings = []string{
 		"/machine/registries", "RegistryMirrorConfig", "RegistryAuthConfig", "RegistryTLSConfig", "ImageVerificationConfig", "TrustedRootsConfig",
 	}
@@ -68,6 +73,7 @@ var probes = []struct {
 	{ProbeFlannelPort, false, firewallSettings},
 	{ProbeVIP, true, linkSettings},
 	{ProbeEndpoint, true, apiServerSettings},
+	{ProbeWrites, true, slices.Concat(apiServerSettings, requestSettings)},
 	{ProbeKubeletAccess, true, apiServerSettings},
 	{ProbeToken, true, apiServerSettings},
 	{ProbePressure, false, kubeletSettings},
@@ -91,6 +97,39 @@ func ProbesFor(changes configchange.Changes, controlPlane bool) []string {
 	}
 
 	return names
+}
+
+// IsProbe reports whether a check is a probe.
+func IsProbe(name string) bool {
+	for _, probe := range probes {
+		if probe.name == name {
+			return true
+		}
+	}
+
+	return false
+}
+
+// ElectedFor returns the components with a leader election that some changes of a control-plane node concern. An API server gets its
+// requests for new pods only from the controller manager.
+func ElectedFor(changes configchange.Changes) []string {
+	var names []string
+
+	if changes.Touch(slices.Concat(controllerManagerSettings, apiServerSettings, requestSettings)...) {
+		names = append(names, configchange.ControllerManager.String())
+	}
+
+	if changes.Touch(schedulerSettings...) {
+		names = append(names, configchange.Scheduler.String())
+	}
+
+	return names
+}
+
+// RestartsAPIServerToo reports whether some changes restart the API server although they do not configure it. Its pod carries the version
+// of the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
+func RestartsAPIServerToo(changes configchange.Changes) bool {
+	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
 }
 
 // Fails returns the result of a probe that found a problem.

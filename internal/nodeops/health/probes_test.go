@@ -4,12 +4,8 @@ package health_test
 
 import (
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
@@ -20,7 +16,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	change := func(kind string, path ...string) configchange.Change {
 		return configchange.Change{Kind: kind, Path: path, Effect: configchange.Restart}
 	}
-	apiServer := []string{health.ProbeEndpoint, health.ProbeKubeletAccess, health.ProbeToken}
+	apiServer := []string{health.ProbeEndpoint, health.ProbeWrites, health.ProbeKubeletAccess, health.ProbeToken}
 
 	for name, c := range map[string]struct {
 		change       configchange.Change
@@ -41,55 +37,21 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	}
 }
 
-func TestNodePressureOrANewEvictionFailsAChange(t *testing.T) {
-	since := time.Unix(1000, 0)
-	node := func(status corev1.ConditionStatus) *corev1.Node {
-		return &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{
-			{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeMemoryPressure, Status: status},
-		}}}
-	}
-	pod := func(reason, conditionReason string, after time.Duration) []corev1.Pod {
-		return []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "web"}, Status: corev1.PodStatus{
-			Reason:     reason,
-			Conditions: []corev1.PodCondition{{Type: corev1.DisruptionTarget, Reason: conditionReason, LastTransitionTime: metav1.NewTime(since.Add(after))}},
-		}}}
-	}
-	calm, byKubelet := node(corev1.ConditionFalse), corev1.PodReasonTerminationByKubelet
+func TestNodePressureFailsAChangeAtOnce(t *testing.T) {
+	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionFalse}}}}
+	check.EqualIn(t, "calm", health.Check{}, health.Pressure(node))
 
-	for name, c := range map[string]struct {
-		node *corev1.Node
-		pods []corev1.Pod
-		want string
-	}{
-		"pressure":                     {node(corev1.ConditionTrue), nil, "its Node reports MemoryPressure"},
-		"a new eviction":               {calm, pod("Evicted", byKubelet, time.Second), "its kubelet evicted Pod apps/web"},
-		"an earlier eviction":          {calm, pod("Evicted", byKubelet, -time.Second), ""},
-		"a pod over its storage limit": {calm, pod("Evicted", "", time.Second), ""},
-		"a graceful shutdown":          {calm, pod("Terminated", byKubelet, time.Second), ""},
-	} {
-		got := health.Pressure(c.node, c.pods, since)
-		check.EqualIn(t, name, c.want, got.Problem)
-		check.EqualIn(t, name+": crashing", c.want != "", got.Severity == health.Crashing)
-	}
+	node.Status.Conditions[0].Status = corev1.ConditionTrue
+	check.EqualIn(t, "pressure", health.Check{Problem: "its Node reports MemoryPressure", Severity: health.Crashing}, health.Pressure(node))
 }
 
-func TestPodThatTheKubeletKillsFailsAChange(t *testing.T) {
-	for name, c := range map[string]struct {
-		uid          types.UID
-		reason, want string
-	}{
-		"over the pod limit":       {"ran", "OutOfpods", "its kubelet killed Pod apps/web (OutOfpods)"},
-		"with a forbidden sysctl":  {"ran", "SysctlForbidden", "its kubelet killed Pod apps/web (SysctlForbidden)"},
-		"failed before the change": {"other", "OutOfpods", ""},
-		"failed by itself":         {"ran", "", ""},
-		"past its own deadline":    {"ran", "DeadlineExceeded", ""},
+func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
+	for kind, want := range map[string][]string{
+		"KubeSchedulerConfig":         {"kube-scheduler"},
+		"KubeControllerManagerConfig": {"kube-controller-manager"},
+		"KubeAdmissionControlConfig":  {"kube-controller-manager"},
+		"KubeletConfig":               nil,
 	} {
-		pod := corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "web", UID: c.uid}, Status: corev1.PodStatus{Phase: corev1.PodFailed, Reason: c.reason},
-		}
-
-		got := health.Killed(sets.New[types.UID]("ran"), []corev1.Pod{pod})
-		check.EqualIn(t, name, c.want, got.Problem)
-		check.EqualIn(t, name+": crashing", c.want != "", got.Severity == health.Crashing)
+		check.EqualIn(t, kind, want, health.ElectedFor(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}))
 	}
 }

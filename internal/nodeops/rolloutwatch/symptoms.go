@@ -167,3 +167,16 @@ func (w *watcher) add(before Symptoms, key SymptomKey, trial *nodeops.Machine, p
 func SymptomsOf(machine string) []string {
 	return []string{symptomNode, symptomEndpoint, etcdSymptom(machine).Name}
 }
+
+// Aftermath returns a symptom that a Machine's last config change can have caused, or "".
+func (v Verdict) Aftermath(m *nodeops.Machine) string {
+	for _, key := range v.Symptoms.oldestFirst() {
+		related := key.Machine == m.Name || key.concernsCluster(m)
+
+		if related && !slices.Contains(m.State.History.Trial.Failing, key.Name) {
+			return v.Symptoms[key].Problem
+		}
+	}
+
+	return ""
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -203,6 +204,7 @@ func (w *watcher) inheritFailures() {
 		}
 
 		failure.Goal = w.Machines[successor].State.History.Trial.Goal
+		failure.Check, failure.Workload, failure.Retest = health.CheckTalos, nodeops.Workload{}, nodeops.Retest{}
 		w.BlamedMachine = w.Machines[successor].Name
 		w.Failure = failure
 		w.FailedRollouts[failure.Rollout] = true
@@ -280,11 +282,13 @@ func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
 	message := fmt.Sprintf(nodeops.HarmFormat, trial.Summary, cause)
 
 	w.BlamedMachine = m.Name
-	w.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: trial.Goal, Message: prose.Shorten(message), Rollout: trial.Rollout}
+	w.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: trial.Goal, Message: prose.Shorten(message), Check: health.CheckTalos}
 
 	if m.State.Failure.Goal == trial.Goal {
-		w.Failure.Message = m.State.Failure.Message
+		w.Failure = m.State.Failure
 	}
+
+	w.Failure.Rollout = trial.Rollout
 }
 
 func (w *watcher) ordersFor(m *nodeops.Machine) Orders {

@@ -163,6 +163,9 @@ func rowOf(admission Admission) Row {
 	switch {
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
+	case m.State.Failed() && record.Step == nodeops.StepRetest:
+		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", m.State.Failure.Message,
+			prose.WithCause("Repeating the check with the previous config", record.Message))
 	case m.Leased && m.State.Failed() && recovering:
 		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Waiting for the node to recover", m.State.Failure.Message)
 	case m.Leased || admission.Granted:
@@ -240,9 +243,14 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan 
 // WithHealth adds to the summary what the rows do not show: how far a failed change has been taken back, unhealthy nodes, and a dead
 // endpoint.
 func (p Plan) WithHealth(c *Input) Plan {
+	p.TakingBack = slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
+
+	if !p.TakingBack {
+		p.Message += undoResult(c)
+	}
+
 	if len(c.Verdict.FailedRollouts) > 0 {
 		p.Message += takeBackProgress(c)
-		p.TakingBack = slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 	}
 
 	if p.Reason == controlplanev1.PlanUpToDateReason {
@@ -263,6 +271,27 @@ func (p Plan) WithHealth(c *Input) Plan {
 	return p
 }
 
+// undoResult reports what is verified about a failed change that no node has any more.
+func undoResult(c *Input) string {
+	i := slices.IndexFunc(c.Machines, func(m nodeops.Machine) bool { return !m.Deleting && m.State.Failure.Retest != nodeops.Retest{} })
+	if i < 0 {
+		return ""
+	}
+
+	m := &c.Machines[i]
+
+	switch retest, symptom := m.State.Failure.Retest, c.Verdict.Aftermath(m); {
+	case symptom != "":
+		return ". The previous config is back, but " + symptom
+	case !retest.Passed:
+		return ". The previous config is back, but at the last check " + retest.Problem
+	case m.State.History.Trial.Stays != "":
+		return ". Ichor undid the change in part, and the node passes its checks again"
+	default:
+		return ". Ichor undid the change, and the node passes its checks again"
+	}
+}
+
 func takeBackProgress(c *Input) string {
 	var (
 		pending []string
@@ -272,7 +301,7 @@ func takeBackProgress(c *Input) string {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 
-		if c.Verdict.Orders[m.Name].TakeBack {
+		if c.Verdict.Orders[m.Name].TakeBack && m.State.Record.Step != nodeops.StepRetest {
 			pending = append(pending, m.Name)
 		}
 

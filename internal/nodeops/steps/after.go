@@ -34,6 +34,11 @@ func (o *Operation) failed(d Decision, result Result) nodeops.State {
 		o.State.Record.Handovers = d.State.Record.Handovers
 	}
 
+	// An attempt that failed may have updated some workloads.
+	if is[SyncManifests](d.Action) {
+		o.State.Record.Workloads = d.State.Record.Workloads
+	}
+
 	if is[Pull](d.Action) {
 		return o.postpone("%s", result.Error)
 	}
@@ -71,7 +76,7 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 	case Install:
 		return o.installed(o.State, true)
 	case SyncManifests:
-		return o.returnToService(o.State)
+		return o.returnToService(d.State)
 	case Restore:
 		return o.restored()
 	case StartHook:

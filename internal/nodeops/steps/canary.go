@@ -3,12 +3,12 @@
 package steps
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // maxCanaryRuns is how many runs in a row must fail after a change. A component that has just restarted may explain one or two.
@@ -30,6 +30,14 @@ var (
 	}}
 
 	canarySkipped = Consequence{"The change goes on without the canary", (*Operation).skipCanary}
+
+	canaryUnserved = Consequence{"A change to a control-plane component is taken back. Otherwise stuck", func(o *Operation, cause string) nodeops.State {
+		if len(o.State.Record.Work.Elected) > 0 && o.canTakeBack() {
+			return o.failInService(o.State, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
+		}
+
+		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
+	}}
 )
 
 func (o *Operation) canaryBefore() Decision {
@@ -59,6 +67,10 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 		switch {
 		case check.Problem == "":
 			worked = append(worked, check.Name)
+		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
+			s.Record.Canary.Worked = []string{check.Name} // a node with the change may have become the leader since
+
+			return s.At(o.afterCanary(s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
 			return o.skipCanary(check.Problem)
 		default:
@@ -76,8 +88,6 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 
 func (o *Operation) canaryAfter() Decision {
 	s := o.State
-	canary := &s.Record.Canary
-	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
 
 	// Longhorn starts no instance manager on a Node that the user keeps cordoned, so no volume attaches there after the reboot.
 	cannotAttach := s.Record.Work.Kind == nodeops.KindUpgrade && s.Record.Storage != nil && s.Record.Storage.Cordoned
@@ -93,12 +103,26 @@ func (o *Operation) canaryAfter() Decision {
 		s.Record.Verified = false
 
 		return store(o.awaitWorkloads(s.WithWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node")))
+	default:
+		return o.repeatCanary((*Operation).evaluateCanary)
+	}
+}
+
+// canaryEvaluation returns the state that follows the result of a run.
+type canaryEvaluation func(*Operation, nodeops.State, []nodeops.CanaryCheck) nodeops.State
+
+// repeatCanary is runCanary with a delay after a failed run.
+func (o *Operation) repeatCanary(ended canaryEvaluation) Decision {
+	canary := &o.State.Record.Canary
+	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
+
+	switch {
 	case o.Canary.Obstacle != "":
 		return o.wait("the canary pod cannot run: %s", o.Canary.Obstacle)
 	case pausing:
 		return o.wait("running the canary pod again: %s", canary.Cause)
 	default:
-		return o.runCanary((*Operation).evaluateCanary)
+		return o.runCanary(ended)
 	}
 }
 
@@ -110,25 +134,24 @@ func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck
 		return check.Problem != "" && slices.Contains(canary.Worked, check.Name)
 	})
 	if lost < 0 {
-		return o.awaitWorkloads(s)
+		s.History.Canary = s.Record.Work.Signature
+
+		return o.awaitWorkloads(s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))
 	}
 
-	canary.Cause = cmp.Or(canary.Cause, result[lost].Problem)
+	if canary.Cause == "" {
+		canary.Cause, canary.Lost = result[lost].Problem, result[lost].Name
+	}
+
 	if canary.Runs <= maxCanaryRuns {
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	}
 
-	s.Record.Verified = false
-	if s.Record.Work.Kind == nodeops.KindConfig {
-		return o.harmed(s, canary.Cause).End()
-	}
-
-	// A rollback would reboot a node that is back in service.
-	return s.WithFailure("since the upgrade to Talos %s, %s; cordon the Node if its workloads are affected", s.Record.Work.Target, canary.Cause).End()
+	return o.failInService(s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
 }
 
 // runCanary advances one run, and passes its result to ended once the run has left nothing behind.
-func (o *Operation) runCanary(ended func(*Operation, nodeops.State, []nodeops.CanaryCheck) nodeops.State) Decision {
+func (o *Operation) runCanary(ended canaryEvaluation) Decision {
 	s := o.State
 	step := s.Record.Step
 	overdue := o.elapsed() > o.CanaryTimeout()

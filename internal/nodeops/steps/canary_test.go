@@ -24,7 +24,6 @@ import (
 var (
 	defaultCanary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{})
 	kubeletChange = nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "kubelet", Summary: "change it", ConfigHash: nodeops.Hash([]byte("new"))}
-	web           = nodeops.Workload{Kind: "Deployment", Namespace: "shop", Name: "web", Available: 2}
 )
 
 // canaryNode is a worker that passes all its own checks, with the Jobs of its canary.
@@ -60,7 +59,7 @@ func (n *canaryNode) observe() {
 	fails := func(name string) bool { return slices.Contains(strings.Fields(failing), name) }
 	n.Canary = nodeops.Canary{Exists: exists, Done: !fails(nodeops.CanaryStart), StorageClass: "longhorn"}
 
-	for _, name := range []string{nodeops.CanaryStart, nodeops.CanaryDNS, nodeops.CanaryLog, nodeops.CanaryVolume} {
+	for _, name := range []string{nodeops.CanaryPlacement, nodeops.CanaryStart, nodeops.CanaryDNS, nodeops.CanaryLog, nodeops.CanaryVolume} {
 		n.Canary.Checks = append(n.Canary.Checks, nodeops.CanaryCheck{Name: name, Problem: map[bool]string{true: name + " fails"}[fails(name)]})
 	}
 
@@ -82,6 +81,10 @@ func (n *canaryNode) perform(action steps.Action) {
 		n.Node.Active = []byte("new")
 	case "Confirm":
 		n.Node.Persistent = n.Node.Active
+	case "Undo":
+		n.Node.Active = n.Node.Persistent
+	case "Revert":
+		n.Node.Active, n.Node.Persistent = []byte("old"), []byte("old")
 	case "Reboot":
 		n.Node.System, n.Node.BootID = target, "second"
 	}
@@ -138,11 +141,11 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 		failure, warning string
 	}{
 		"harmless":            {kubeletChange, []string{""}, 2, "", ""},
-		"DNS breaks":          {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it, and undid the change: dns fails", ""},
-		"no pod starts":       {kubeletChange, []string{"", "start"}, 4, "undid the change: start fails", ""},
+		"DNS breaks":          {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it: dns fails", ""},
+		"no pod starts":       {kubeletChange, []string{"", "start"}, 4, "change it: start fails", ""},
 		"a passing failure":   {kubeletChange, []string{"", "dns", "start", ""}, 4, "", ""},
 		"DNS never worked":    {kubeletChange, []string{"dns"}, 2, "", "ignores what failed before the change: dns fails"},
-		"more breaks":         {kubeletChange, []string{"dns", "dns log"}, 4, "undid the change: log fails", "dns fails"},
+		"more breaks":         {kubeletChange, []string{"dns", "dns log"}, 4, "change it: log fails", "dns fails"},
 		"no pod ever started": {kubeletChange, []string{"start"}, 1, "", "the canary pod could not run: start fails"},
 		"a good upgrade":      {upgrade, []string{""}, 2, "", ""},
 		"no volume attaches":  {upgrade, []string{"", "volume"}, 4, "since the upgrade to Talos v1.14.1, volume fails", ""},
@@ -250,38 +253,32 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	}
 }
 
-func TestOperationWaitsForTheWorkloadsThatItsDrainHasMoved(t *testing.T) {
+func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
+	const unplaced = "placement start"
+
 	for name, test := range map[string]struct {
-		recovery, wait time.Duration
-		warning        string
+		runs             []string
+		passedElsewhere  bool
+		untested         []string
+		failure, warning string
 	}{
-		"they recover":  {time.Minute, time.Minute, ""},
-		"they never do": {time.Hour, 5 * time.Minute, "workloads did not become available again after the drain: Deployment shop/web"},
+		"the changed leader fails":         {runs: []string{"", unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"a changed node already leads":     {runs: []string{unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"it failed before any node had it": {runs: []string{unplaced}, warning: "the canary pod could not run: start fails"},
+		"no changed node ever leads": {
+			runs: []string{""}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
+		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			var (
-				waited  time.Duration
-				message string
-			)
+		work := kubeletChange
+		work.Elected = []string{"kube-scheduler"}
 
-			g, n := NewWithT(t), newCanaryNode(upgrade, "")
-			n.before = func(n *canaryNode) {
-				n.Workloads = []nodeops.Workload{web}
+		g, n := NewWithT(t), newCanaryNode(work, test.runs...)
+		n.ProvenInPool = true
+		n.before = func(n *canaryNode) { n.Canary.PassedElsewhere, n.Canary.Untested = test.passedElsewhere, test.untested }
+		n.run(g)
 
-				if record := &n.State.Record; record.Step == nodeops.StepWorkloads {
-					if waited, message = n.Now.Sub(record.Since), record.Message; waited >= test.recovery {
-						n.Workloads = nil
-					}
-				}
-			}
-			n.run(g)
-
-			g.Expect(n.steps[len(n.steps)-4:]).To(HaveExactElements(nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd))
-			g.Expect(waited).To(BeNumerically("~", test.wait, tick))
-			g.Expect(message).To(Equal("waiting up to 5m0s for workloads to become available again: Deployment shop/web"))
-			g.Expect(n.State.History.Warning).To(Equal(test.warning))
-			g.Expect(n.State.Outcome(upgrade)).To(Equal("Succeeded"))
-		})
+		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
+		g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
 	}
 }
 

@@ -48,6 +48,7 @@ func (o *Operation) apply() Decision {
 	}
 
 	s := o.withBaseline()
+	s.Record.Workloads = o.Workloads
 
 	// Talos resigns only while it has the API server's pod status. A node that does not serve has nothing to interrupt.
 	checks := o.health()
@@ -78,7 +79,7 @@ func (o *Operation) moveVIP() Decision {
 
 		return Decision{s.WithMessage("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.Handovers > 1}}
 	case o.HoldsVIP && !s.Record.Work.Reverts() && !o.Verdict.Insisted:
-		return store(o.abandon(o.harmed(s, "no other node takes the virtual IP")))
+		return store(o.abandon(o.harmed(s, nodeops.Harm{Problem: "no other node takes the virtual IP"})))
 	default:
 		return o.startTry(s)
 	}
@@ -128,13 +129,13 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
 	causedByChange := problem.Severity != health.Outdated && !o.Health.IsOutdated(problem.Name)
-	cause := problem.Problem
+	cause := nodeops.HarmOf(problem)
 
 	switch harm := s.Record.Harm; {
 	case harm.Explains(problem):
-		cause = harm.Problem
+		cause = harm
 	case causedByChange && (harm == nodeops.Harm{} || problem.Severity >= harm.Severity):
-		s.Record.Harm = nodeops.Harm{Problem: s.Record.Message, Severity: problem.Severity, Probe: problem.Probe}
+		s.Record.Harm = cause
 	}
 
 	// A revert may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
@@ -153,12 +154,16 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 }
 
 // trackProbes reports whether probes have been the node's only problem for longer than the tolerance. Until the other checks pass, a
-// restart may explain them.
+// restart may explain them. A workload explains nothing.
 func (o *Operation) trackProbes(s nodeops.State) (nodeops.State, bool) {
-	otherProblem := slices.ContainsFunc(o.required(), func(check health.Check) bool { return check.Problem != "" && !check.Probe })
+	checks := o.required()
+	probeProblem := slices.ContainsFunc(checks, func(check health.Check) bool { return check.Problem != "" && check.Probe })
+	otherProblem := slices.ContainsFunc(checks, func(check health.Check) bool {
+		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
+	})
 
 	switch {
-	case otherProblem || o.Unreachable != "":
+	case !probeProblem || otherProblem || o.Unreachable != "":
 		s.Record.ProbeFailed = time.Time{}
 
 		return s, false
@@ -187,7 +192,7 @@ const maxUnconfirmed = 3
 // unconfirmed undoes a change that did not pass in time. A worker that showed no problem gets it again, a few times. A control-plane node
 // gets only a kept config again, because a new one may have taken a self-hosted manager down with it.
 func (o *Operation) unconfirmed(string) nodeops.State {
-	if cause := o.harm(); cause != "" {
+	if cause := o.harm(); cause.Problem != "" {
 		return o.harmed(o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
@@ -203,29 +208,27 @@ func (o *Operation) unconfirmed(string) nodeops.State {
 
 	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {
 		s.History.Retries = nodeops.Retries{}
-		s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, "the manager did not confirm it in time; check whether the change stops the manager")
+		s = o.failedCheck(s, nodeops.Harm{Problem: "the manager did not confirm it in time; check whether the change stops the manager"})
 	}
 
 	return s.At(nodeops.StepUndo, o.Now)
 }
 
-// harm returns the best explanation of why a tried config did not pass, or "". A problem that may pass by itself explains nothing once a
-// later one is known, or if no manager was there to see it pass.
-func (o *Operation) harm() string {
+// harm returns the best explanation of why a tried config did not pass, or the zero value. A problem that may pass by itself explains
+// nothing once a later one is known, or if no manager was there to see it pass.
+func (o *Operation) harm() nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsWork()
 
 	switch {
 	case recorded.Severity >= health.Restarting:
-		return recorded.Problem
+		return recorded
 	case managerWasAway:
-		return ""
-	case o.runsWork() && o.problem().Severity != health.Outdated:
-		return cmp.Or(o.problem().Problem, recorded.Problem)
+		return nodeops.Harm{}
 	case o.runsWork():
-		return cmp.Or(recorded.Problem, o.problem().Problem)
+		return cmp.Or(nodeops.HarmOf(o.problem()), recorded)
 	default:
-		return recorded.Problem
+		return recorded
 	}
 }
 

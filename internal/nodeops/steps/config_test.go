@@ -246,6 +246,10 @@ var liveChanges = map[string]struct {
 		}),
 		want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
 	},
+	"a start-up sample is not the cause": {
+		world: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
+		want:  "Try at 2s, Undo at 284s, Failed", message: "its pod is not reported",
+	},
 	"a node that hides its persistent config is still confirmed": {
 		world: func(l *liveChange) bool {
 			if l.State.Record.Step == nodeops.StepTry && !l.undoAt.IsZero() {

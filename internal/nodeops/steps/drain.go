@@ -19,7 +19,7 @@ func (o *Operation) prepare() Decision {
 	}
 
 	s := o.withBaseline()
-	s.Record.Workloads = o.Workloads
+	s.Record.Workloads = recreatable(o.Workloads)
 	d := o.Disruption
 
 	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone

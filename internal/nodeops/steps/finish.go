@@ -27,6 +27,24 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 	return o.abandon(o.State.WithFailure(format, args...))
 }
 
+// failInService stops the rollout and ends the operation. An upgrade stays, because a rollback would reboot a node that is back in service.
+func (o *Operation) failInService(s nodeops.State, harm nodeops.Harm) nodeops.State {
+	const remedy = "cordon the Node if its workloads are affected"
+
+	s.Record.Verified = false
+
+	switch work := &s.Record.Work; work.Kind {
+	case nodeops.KindUpgrade:
+		s = s.WithFailure("since the upgrade to Talos %s, %s; %s", work.Target, harm.Problem, remedy)
+	case nodeops.KindReboot:
+		s = s.WithFailure("since the reboot, %s; %s", harm.Problem, remedy)
+	case nodeops.KindConfig:
+		s = o.harmed(s, harm)
+	}
+
+	return s.End()
+}
+
 // abandon returns the node to service without waiting for storage to heal.
 func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	s.Record.Storage = nil
@@ -57,6 +75,8 @@ func (o *Operation) finish(s nodeops.State) nodeops.State {
 // in service, because Longhorn starts no instance manager on a cordoned Node.
 func (o *Operation) conclude(s nodeops.State) nodeops.State {
 	switch {
+	case o.mustRetest(s):
+		return o.startRetest(s)
 	case !s.Record.Passed:
 		return s.End()
 	case s.Record.Canary.Wanted():
@@ -107,7 +127,7 @@ func (o *Operation) abort() nodeops.State {
 		}
 
 		return s.End()
-	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads:
+	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest:
 		return s.End()
 	case nodeops.StepInstall:
 		return o.abandon(o.installed(s, false)) // the installer may still arm the next boot

@@ -80,8 +80,9 @@ type Operation struct {
 	// Canary is the canary's current run.
 	Canary nodeops.Canary
 
-	// Workloads are the node's available ones before the drain. After it, they are those of the record that have yet to recover.
+	// Workloads are those that the step is about to affect. Outages are those of the record that are unavailable, in any later step.
 	Workloads []nodeops.Workload
+	Outages   nodeops.Outages
 }
 
 // Decision is the next step of an operation.
@@ -114,6 +115,12 @@ func (o *Operation) Reads() Reads {
 		return 0
 	case record.Step == nodeops.StepRevert && !record.Work.Reboots():
 		return reads &^ ReadsStorage
+	case record.Step == nodeops.StepVerify && record.Work.Reboots():
+		return reads &^ ReadsOutages // they may need the node back in service
+	case record.Step == nodeops.StepApply && !o.canTakeBack():
+		return reads &^ ReadsWorkloads
+	case record.Step == nodeops.StepRetest && !record.Canary.Wanted():
+		return reads &^ ReadsCanary
 	default:
 		return reads
 	}
@@ -293,7 +300,8 @@ func (o *Operation) idle() Decision {
 	o.State = o.start(s, work)
 
 	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
-	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) {
+	checksWorkloads := !o.Proven && o.canTakeBack()
+	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !checksWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
 
 		return o.enforceDeadline(o.apply())
@@ -331,7 +339,9 @@ func (o *Operation) start(s nodeops.State, work nodeops.Work) nodeops.State {
 	s.History.Postponed = nil
 	s.History.Warning = ""
 
-	if !o.ProvenInPool && o.Verdict.RunsCanary(o.Settings.Canary, &work) {
+	// Only the last control-plane node is certain to find leaders that have the change.
+	needsCanary := !o.ProvenInPool || len(work.Elected) > 0
+	if needsCanary && o.Verdict.RunsCanary(o.Settings.Canary, &work) {
 		s.Record.Canary.Started = nodeops.Stamp(o.Now)
 	}
 

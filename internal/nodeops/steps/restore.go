@@ -12,7 +12,7 @@ func (o *Operation) syncManifests() Decision {
 		return store(o.abandon(o.State))
 	}
 
-	return Decision{o.State, SyncManifests{}}
+	return Decision{o.withManifestWorkloads(o.State), SyncManifests{}}
 }
 
 func (o *Operation) restore() Decision { return Decision{o.State, Restore{}} }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
@@ -147,10 +148,26 @@ func (o *Operation) canTakeBack() bool {
 }
 
 // harmed stops the rollout of the running work, and has it taken back on all nodes.
-func (o *Operation) harmed(s nodeops.State, cause string) nodeops.State {
-	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, cause)
+func (o *Operation) harmed(s nodeops.State, harm nodeops.Harm) nodeops.State {
+	s = o.failedCheck(s, harm)
 	if o.canTakeBack() {
 		s.Failure.Rollout = s.Record.Trial.Rollout
+	}
+
+	return s
+}
+
+// failedCheck stops the rollout of the running work, and records what StepRetest is to repeat.
+func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.State {
+	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, harm.Problem)
+	if s.Failure.Check != "" {
+		return s
+	}
+
+	s.Failure.Check = cmp.Or(harm.Check, health.CheckTalos)
+
+	if outage, found := o.Outages.Blamed(); found && harm.Check == health.CheckWorkloads {
+		s.Failure.Workload = outage.Workload
 	}
 
 	return s
@@ -160,6 +177,7 @@ func (o *Operation) harmed(s nodeops.State, cause string) nodeops.State {
 func (o *Operation) takenBack(s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible
+	s.History.Canary = ""
 	s.History.Verified = maps.Clone(s.History.Verified)
 	delete(s.History.Verified, nodeops.KindConfig)
 

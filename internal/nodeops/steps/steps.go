@@ -37,8 +37,11 @@ const (
 	// ReadsCanary is the canary's current run.
 	ReadsCanary
 
-	// ReadsWorkloads is the availability of the node's workloads.
+	// ReadsWorkloads is the available workloads that the step is about to affect.
 	ReadsWorkloads
+
+	// ReadsOutages is which of the record's workloads are unavailable.
+	ReadsOutages
 )
 
 // Has reports whether the set includes another.
@@ -89,8 +92,8 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCanaryBefore, run: (*Operation).canaryBefore,
-	Purpose:    "On the first node of a pool, run the [canary pod](how-to/canary.md) and record what works.",
-	Reads:      ReadsCanary,
+	Purpose:    "If the node is to run the [canary pod](how-to/canary.md), run it and record what works.",
+	Reads:      ReadsControlPlane | ReadsCanary,
 	Cancelable: true,
 	Deadline:   canaryDeadline, Overdue: canarySkipped,
 	Next: []nodeops.Step{nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
@@ -149,8 +152,8 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepApply, run: (*Operation).apply,
-	Purpose:    "Before a live change, check the other control-plane nodes and record the node's health.",
-	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
+	Purpose:    "Before a live change, check the other control-plane nodes, and record the node's health and workloads.",
+	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepMoveVIP, nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
@@ -160,13 +163,13 @@ var All = []Rules{{
 	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
 	Cancelable: true,
 	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
-	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepTry, run: (*Operation).try,
-	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy.",
-	Reads:    ReadsControlPlane | ReadsHealth,
+	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy and kept its workloads.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
 	Deadline: confirmation, Overdue: undone,
-	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepUndo, run: (*Operation).undo,
 	Purpose:  "Put the previous config back, or wait until Talos has.",
@@ -182,9 +185,9 @@ var All = []Rules{{
 }, {
 	Step: nodeops.StepVerify, run: (*Operation).verify,
 	Purpose:  "Wait until the node runs the target and has stayed healthy.",
-	Reads:    ReadsControlPlane | ReadsHealth,
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
 	Deadline: verification, Overdue: rolledBackOrStuck,
-	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRollback, run: (*Operation).rollback,
 	Purpose:  "Boot the previous image.",
@@ -195,41 +198,48 @@ var All = []Rules{{
 	Purpose:  "Wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: recovery, Overdue: notRecovered,
-	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests.",
+	Reads:    ReadsWorkloads,
 	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRestore, run: (*Operation).restore,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepAfterHook, run: (*Operation).afterRebootHook,
 	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
 	Reads:    ReadsHooks,
 	Deadline: hookDeadline, Overdue: hookStuck,
-	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepHeal, run: (*Operation).heal,
 	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
 		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCanaryAfter, run: (*Operation).canaryAfter,
 	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
-	Reads:    ReadsCanary,
-	Deadline: canaryDeadline, Overdue: stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation"),
+	Reads:    ReadsControlPlane | ReadsCanary,
+	Deadline: canaryDeadline, Overdue: canaryUnserved,
 	Next: []nodeops.Step{nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepWorkloads, run: (*Operation).workloads,
-	Purpose:  "Wait until the workloads that had pods on the drained node are as available as before.",
-	Reads:    ReadsWorkloads,
-	Deadline: workloadsDeadline, Overdue: workloadsReported,
+	Purpose:  "Wait until the [workloads](how-to/probes.md#workloads) that the operation has affected are as available as before.",
+	Reads:    ReadsOutages,
+	Deadline: workloadsDeadline, Overdue: workloadsLost,
+	Next: []nodeops.Step{nodeops.StepEnd},
+}, {
+	Step: nodeops.StepRetest, run: (*Operation).retest,
+	Purpose:  "Once a failed config change is off the node, repeat the check that it failed.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages | ReadsCanary,
+	Deadline: retestDeadline, Overdue: stillBroken,
 	Next: []nodeops.Step{nodeops.StepEnd},
 }}
 

@@ -19,7 +19,7 @@ func (o *Operation) health() health.Checks {
 		checks = append(checks, d.APIServers.Check(d.Machine, o.State.Record.Before.DirectAPI))
 	}
 
-	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady})
+	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, o.workloadsCheck())
 }
 
 // withBaseline returns the state with the node's health and config before the change.
@@ -66,6 +66,8 @@ func (o *Operation) healthyPeriod() time.Duration {
 		return o.Timing.Stability
 	case work.Reboots():
 		return 0
+	case o.checksStaticPods() && !work.Light():
+		return o.Timing.Stability // the kubelet has yet to fetch them
 	default:
 		return o.Timing.Settle
 	}
@@ -102,6 +104,10 @@ func (o *Operation) stayedHealthy() (nodeops.State, bool) {
 func (o *Operation) passed(s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	s.Record.Verified = len(o.health().Failing()) == 0
+
+	if !s.Record.Cordons() {
+		s.Record.Workloads = o.Outages.Workloads()
+	}
 
 	apiReachable := !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Severity == health.Unreadable })
 	if apiReachable && len(s.Record.Work.Manifests) > 0 {
@@ -177,7 +183,7 @@ func (o *Operation) notReady(cause string) nodeops.State {
 	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
 		return o.goBack(o.State)
 	case o.canTakeBack() && !o.superseded():
-		return o.harmed(o.State, problem).Stuck("the node is not ready: %s. %s", problem, obstacle)
+		return o.harmed(o.State, nodeops.HarmOf(o.problem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
 	case o.mayBeRepaired():
 		return o.fail("the node did not become ready: %s", problem)
 	default:

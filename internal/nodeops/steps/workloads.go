@@ -3,35 +3,66 @@
 package steps
 
 import (
+	"slices"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
-	// An application can fail for its own reasons, and its PodDisruptionBudget still protects it from the next drain.
-	workloadsReported = Consequence{"The operation ends, and the plan names the workloads", func(o *Operation, _ string) nodeops.State {
-		return o.State.WithWarning("workloads did not become available again after the drain", namesOf(o.State.Record.Workloads)).End()
-	}}
+	workloadsLost = Consequence{
+		"If the operation explains an outage, the rollout stops, and a config change is taken back. Otherwise the plan names the workloads",
+		(*Operation).giveUpOnWorkloads,
+	}
 )
 
-func namesOf(workloads []nodeops.Workload) string {
-	names := make([]string, len(workloads))
-	for i, workload := range workloads {
-		names[i] = workload.String()
+// workloadsCheck fails if the operation explains an outage. A pod that is starting gets as much time as the node's own services.
+func (o *Operation) workloadsCheck() health.Check {
+	check := health.Check{Name: health.CheckWorkloads}
+	if outage, found := o.Outages.Blamed(); found {
+		check.Problem, check.Probe = outage.String(), outage.Stalled
+	}
+
+	return check
+}
+
+// checksStaticPods reports whether the node has static pods of the user.
+func (o *Operation) checksStaticPods() bool {
+	return slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
+}
+
+// recreatable leaves out the Pods that nothing is known to create again.
+func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
+	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod })
+}
+
+// withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
+func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
+	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
+		s.Record.Workloads = slices.Concat(s.Record.Workloads, o.Workloads)
+	}
+
+	return s
+}
+
+func namesOf(outages nodeops.Outages) string {
+	names := make([]string, len(outages))
+	for i, outage := range outages {
+		names[i] = outage.Workload.String()
 	}
 
 	return prose.Names(names)
 }
 
-// awaitWorkloads ends the operation, by way of StepWorkloads if its drain has moved any.
+// awaitWorkloads ends the operation, by way of StepWorkloads if any workload may be unavailable.
 func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 
-	if len(s.Record.Workloads) == 0 {
+	if len(s.Record.Workloads) == 0 || o.Settings.WorkloadsTimeout == 0 {
 		return s.End()
 	}
 
@@ -40,11 +71,36 @@ func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
 
 func (o *Operation) workloads() Decision {
 	s := o.State
-	if len(o.Workloads) == 0 || o.mustYieldToRevert() || o.Settings.WorkloadsTimeout == 0 {
+
+	switch {
+	case len(o.Outages) == 0, o.Settings.WorkloadsTimeout == 0:
+		return store(s.End())
+	case o.mustYieldToRevert(), o.mayRepairWorkloads():
+		s.Record.Verified = false
+
 		return store(s.End())
 	}
 
-	s.Record.Workloads = o.Workloads
+	s.Record.Workloads = o.Outages.Workloads()
 
-	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Workloads)))
+	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
+}
+
+// mayRepairWorkloads reports whether the user has withdrawn a change that explains an outage.
+func (o *Operation) mayRepairWorkloads() bool {
+	_, blamed := o.Outages.Blamed()
+
+	return blamed && o.superseded()
+}
+
+// giveUpOnWorkloads lets the rollout continue if a workload fails for its own reasons. Its PodDisruptionBudget protects it from the next drain.
+func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
+	s := o.State
+	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
+
+	if check := o.workloadsCheck(); check.Problem != "" && !neverStopped {
+		return o.failInService(s, nodeops.HarmOf(check))
+	}
+
+	return s.WithWarning("workloads did not become available again", namesOf(o.Outages)).End()
 }

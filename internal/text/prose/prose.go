@@ -86,6 +86,13 @@ func WithCause(what, why string) string {
 	return what + ": " + why
 }
 
+// RootCause returns the last part of a chain of wrapped errors. The earlier ones may hold URLs with credentials.
+func RootCause(message string) string {
+	parts := strings.Split(message, ": ")
+
+	return parts[len(parts)-1]
+}
+
 func sorted(parts []string) []string { return slices.Sorted(slices.Values(parts)) }
 
 func list(parts []string, separator, more string) string {

@@ -33,7 +33,7 @@ const (
 	Postponed = controlplanev1.OperationPostponedReason
 	Running   = controlplanev1.PlanOperationRunningReason
 
-	Undid      = "and undid the change"
+	Undid      = "Ichor undid the change"
 	RolledBack = "the node was not ready on Talos " + TalosNext + " and was rolled back"
 )
 

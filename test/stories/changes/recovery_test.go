@@ -90,7 +90,7 @@ func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 		c.RunTo("w2", nodeops.StepEnd)
 		c.DeleteMachine("w1")
 		c.RunUntil("w1 is gone", func() bool { return len(c.Machines()) == 2 })
-		c.Stops(bubble.Undid)
+		c.Stops("Machine w2: failed to", "Machine w1 is unhealthy")
 		c.StaysPut()
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
 		c.DeletePatch("sysctl")

@@ -444,8 +444,8 @@ spec:
                         type: integer
                       workloadsTimeoutSeconds:
                         description: |-
-                          workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
-                          as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+                          workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
+                          The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
                         format: int32
                         minimum: 0
                         type: integer
@@ -853,8 +853,8 @@ spec:
                               type: integer
                             workloadsTimeoutSeconds:
                               description: |-
-                                workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
-                                as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+                                workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
+                                The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
                               format: int32
                               minimum: 0
                               type: integer

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+// Kinds of workloads. They are stored in annotations: never rename one.
+const (
+	KindDeployment  = "Deployment"
+	KindStatefulSet = "StatefulSet"
+	KindReplicaSet  = "ReplicaSet"
+	KindDaemonSet   = "DaemonSet"
+	KindStaticPod   = "static Pod"
+
+	// KindPod is a Pod with no controller, or with one that Ichor cannot read.
+	KindPod = "Pod"
+)
+
+// Workload is something that was available on a node before an operation, and must be available after it.
+type Workload struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+
+	// Available counts its available replicas in the cluster, and OnNode its ready pods on the node. Earlier releases stored no OnNode.
+	Available int32 `json:"available"`
+	OnNode    int32 `json:"onNode,omitempty"`
+
+	// Generation is that of its controller, or zero if that is unknown.
+	Generation int64 `json:"generation,omitempty"`
+
+	// InManifests is true if the operation updates the workload from Talos' manifests, and so replaces its pods on all nodes.
+	InManifests bool `json:"inManifests,omitempty"`
+}
+
+func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
+
+// Outage is a Workload that is less available than it was.
+type Outage struct {
+	Workload
+
+	Cause string
+
+	// Blamed is true if the operation explains it. It does not if the workload was edited meanwhile, or only fails on other nodes.
+	Blamed bool
+
+	// Stalled is true if no pod is starting that could end it.
+	Stalled bool
+}
+
+func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
+
+// Outages are those of one node's workloads.
+type Outages []Outage
+
+// Workloads returns what is unavailable.
+func (o Outages) Workloads() []Workload {
+	var workloads []Workload
+	for _, outage := range o {
+		workloads = append(workloads, outage.Workload)
+	}
+
+	return workloads
+}
+
+// Blamed returns the outage that counts most against the operation.
+func (o Outages) Blamed() (worst Outage, found bool) {
+	for _, outage := range o {
+		if outage.Blamed && (!found || outage.Stalled && !worst.Stalled) {
+			worst, found = outage, true
+		}
+	}
+
+	return worst, found
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	kubernetesfake "k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// workloads are the objects of a cluster with one workload of each kind on Node w1.
+type workloads struct {
+	node       corev1.Node
+	proxy      appsv1.DaemonSet
+	web        appsv1.Deployment
+	db         appsv1.StatefulSet
+	pods       map[string]*corev1.Pod
+	staticPods []string
+}
+
+func inSystem(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name, Generation: 1, Labels: map[string]string{"app": name}}
+}
+
+func newWorkloads() *workloads {
+	selects := func(app string) *metav1.LabelSelector {
+		return &metav1.LabelSelector{MatchLabels: inSystem(app).Labels}
+	}
+
+	w := &workloads{pods: map[string]*corev1.Pod{}, staticPods: []string{"kube-system/static"}}
+	w.node.Name, w.node.Labels = "w1", map[string]string{"proxy": "on"}
+
+	w.proxy.ObjectMeta, w.proxy.Spec.Selector, w.proxy.Spec.Template.Spec.NodeSelector = inSystem("proxy"), selects("proxy"), w.node.Labels
+	w.proxy.Status = appsv1.DaemonSetStatus{ObservedGeneration: 1, DesiredNumberScheduled: 9, UpdatedNumberScheduled: 9, NumberAvailable: 9}
+
+	w.web.ObjectMeta, w.web.Spec.Selector, w.web.Spec.Replicas = inSystem("web"), selects("web"), new(int32(2))
+	w.web.Status = appsv1.DeploymentStatus{ObservedGeneration: 1, Replicas: 2, UpdatedReplicas: 2, AvailableReplicas: 2}
+
+	w.db.ObjectMeta, w.db.Spec.Selector, w.db.Status = inSystem("db"), selects("db"), appsv1.StatefulSetStatus{Replicas: 1, AvailableReplicas: 1}
+
+	w.add("proxy", "DaemonSet", "proxy")
+	w.add("web", "ReplicaSet", "web-5d").Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5d"
+	w.add("db", "StatefulSet", "db")
+	w.add("static-w1", "", "").Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
+	w.add("kube-apiserver-w1", "", "").Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
+	w.add("bare", "", "")
+	w.add("job", "", "").Spec.RestartPolicy = corev1.RestartPolicyNever
+
+	return w
+}
+
+func (w *workloads) add(name, ownerKind, owner string) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: inSystem(name), Spec: corev1.PodSpec{NodeName: "w1"}}
+	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+
+	if owner != "" {
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: ownerKind, Name: owner, Controller: new(true)}}
+	}
+
+	w.pods[name] = pod
+
+	return pod
+}
+
+// unschedulable replaces a Pod with one that fits on no node.
+func (w *workloads) unschedulable(name string) {
+	w.pods[name].Spec.NodeName = ""
+	w.pods[name].Status = corev1.PodStatus{Conditions: []corev1.PodCondition{
+		{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: 1 Insufficient cpu. preemption: no"},
+	}}
+}
+
+func (w *workloads) crash(name, node string) {
+	crashing := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
+
+	w.pods[name].Spec.NodeName = node
+	w.pods[name].Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{{State: crashing}}}
+}
+
+func (w *workloads) fail(name, reason string) {
+	w.pods[name].Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: reason}
+}
+
+// availability reads the objects from a fake API, which is taught to select Pods by their Node.
+func (w *workloads) availability() Availability {
+	c := kubernetesfake.NewClientset(&w.node, &w.proxy, &w.web, &w.db)
+	c.PrependReactor("list", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		list := &corev1.PodList{}
+
+		for _, pod := range w.pods {
+			if action.(clienttesting.ListAction).GetListRestrictions().Fields.Matches(fields.Set{"spec.nodeName": pod.Spec.NodeName}) {
+				list.Items = append(list.Items, *pod)
+			}
+		}
+
+		return true, list, nil
+	})
+
+	return Availability{Client: c, Node: "w1", StaticPods: w.staticPods}
+}
+
+func describeOutages(outages nodeops.Outages) string {
+	var lines []string
+	for _, o := range outages {
+		lines = append(lines, fmt.Sprintf("%s: %s%s%s", o.Name, o.Cause, map[bool]string{true: ", blamed"}[o.Blamed], map[bool]string{true: ", stalled"}[o.Stalled]))
+	}
+
+	return strings.Join(lines, "; ")
+}
+
+type outageCase struct {
+	change func(*workloads)
+	want   string
+}
+
+var outageCases = map[string]outageCase{
+	"nothing changes": {func(*workloads) {}, ""},
+	"a DaemonSet's pod is killed, and its replacement does not fit": {
+		func(w *workloads) { w.unschedulable("proxy") }, "proxy: Pod proxy is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed, stalled",
+	},
+	"a DaemonSet's pod is gone":  {func(w *workloads) { delete(w.pods, "proxy") }, "proxy: it has no Pod on the node, blamed, stalled"},
+	"a DaemonSet's pod crashes":  {func(w *workloads) { w.crash("proxy", "w1") }, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
+	"a DaemonSet was edited":     {func(w *workloads) { w.crash("proxy", "w1"); w.proxy.Generation++ }, "proxy: Pod proxy has a container in CrashLoopBackOff"},
+	"a DaemonSet was deleted":    {func(w *workloads) { delete(w.pods, "proxy"); w.proxy.Name = "other" }, ""},
+	"a label deselects the Node": {func(w *workloads) { delete(w.pods, "proxy"); w.node.Labels = nil }, ""},
+	"a taint deselects the Node": {func(w *workloads) {
+		delete(w.pods, "proxy")
+		w.node.Spec.Taints = []corev1.Taint{{Key: "dedicated", Effect: corev1.TaintEffectNoExecute}}
+	}, ""},
+	"a cordon does not": {func(w *workloads) {
+		delete(w.pods, "proxy")
+		w.node.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}}
+	}, "proxy: it has no Pod on the node, blamed, stalled"},
+	"a replica has moved":               {func(w *workloads) { w.fail("web", "OutOfcpu") }, ""},
+	"a replica on another node fails":   {func(w *workloads) { w.web.Status.AvailableReplicas-- }, ""},
+	"a Deployment was scaled down":      {func(w *workloads) { delete(w.pods, "web"); w.web.Status.AvailableReplicas--; *w.web.Spec.Replicas-- }, ""},
+	"a replica fails where it moved to": {func(w *workloads) { w.fail("web", "Evicted"); w.web.Status.AvailableReplicas-- }, "web: a Pod on another node is not ready"},
+	"a replica fits nowhere": {
+		func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas-- },
+		"web: Pod web is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed, stalled",
+	},
+	"a replica is not replaced": {
+		func(w *workloads) { delete(w.pods, "db"); w.db.Status = appsv1.StatefulSetStatus{} }, "db: its controller has not replaced a Pod, blamed",
+	},
+	"a static pod is gone":    {func(w *workloads) { delete(w.pods, "static-w1") }, "static: it has no Pod on the node, blamed"},
+	"a static pod is removed": {func(w *workloads) { delete(w.pods, "static-w1"); w.staticPods = nil }, ""},
+	"a bare pod is killed":    {func(w *workloads) { w.fail("bare", "OutOfpods") }, "bare: Pod bare was ended by its kubelet (OutOfpods), blamed, stalled"},
+	"a bare pod is deleted":   {func(w *workloads) { delete(w.pods, "bare") }, ""},
+	"a job is evicted":        {func(w *workloads) { w.fail("job", "Evicted") }, "job: Pod job was ended by its kubelet (Evicted), blamed, stalled"},
+	"a job fails by itself":   {func(w *workloads) { w.fail("job", "") }, ""},
+	"a job passes a deadline": {func(w *workloads) { w.fail("job", "DeadlineExceeded") }, ""},
+}
+
+func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
+	g, ctx := NewWithT(t), t.Context()
+
+	before, err := newWorkloads().availability().OnNode(ctx, time.Now())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(fmt.Sprint(before)).To(Equal("[DaemonSet kube-system/proxy Deployment kube-system/web Pod kube-system/bare Pod kube-system/job " +
+		"StatefulSet kube-system/db static Pod kube-system/static]"))
+
+	for name, test := range outageCases {
+		w := newWorkloads()
+		test.change(w)
+
+		g.Expect(w.availability().Outages(ctx, before)).To(WithTransform(describeOutages, Equal(test.want)), name)
+	}
+}
+
+func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
+	g, w, now := NewWithT(t), newWorkloads(), time.Now()
+	crashed := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, FinishedAt: metav1.NewTime(now)}}
+	w.pods["db"].Status.ContainerStatuses = []corev1.ContainerStatus{{LastTerminationState: crashed}}
+
+	g.Expect(w.availability().OnNode(t.Context(), now)).NotTo(ContainElement(HaveField("Name", "db")))
+	g.Expect(w.availability().OnNode(t.Context(), now.Add(time.Hour))).To(ContainElement(HaveField("Name", "db")))
+}
+
+func TestWorkloadFromAnEarlierReleaseIsStillAwaited(t *testing.T) {
+	w := newWorkloads()
+	w.unschedulable("web")
+	w.web.Status.AvailableReplicas--
+
+	stored := nodeops.Workload{Kind: "Deployment", Namespace: "kube-system", Name: "web", Available: 2}
+	NewWithT(t).Expect(w.availability().Outages(t.Context(), []nodeops.Workload{stored})).To(ConsistOf(HaveField("Workload", stored)))
+}
+
+func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
+	g, ctx := NewWithT(t), t.Context()
+	object := func(kind, name string) map[string]any {
+		return map[string]any{"kind": kind, "metadata": map[string]any{"namespace": "kube-system", "name": name}}
+	}
+	update := func(w *workloads, updated int32) {
+		w.proxy.Generation, w.proxy.Status.ObservedGeneration = 2, 2
+		w.proxy.Status.UpdatedNumberScheduled, w.proxy.Status.NumberAvailable = updated, 8
+	}
+
+	before, err := newWorkloads().availability().InManifests(ctx, []map[string]any{object("DaemonSet", "proxy"), object("DaemonSet", "new"), object("Service", "web")})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(before).To(ConsistOf(HaveField("Name", "proxy")))
+
+	for name, test := range map[string]outageCase{
+		"no update":             {func(w *workloads) { w.crash("proxy", "w2") }, ""},
+		"not observed yet":      {func(w *workloads) { w.proxy.Generation++ }, "proxy: its update has not finished"},
+		"the first pod starts":  {func(w *workloads) { update(w, 1) }, "proxy: its update has not finished"},
+		"the first pod crashes": {func(w *workloads) { update(w, 1); w.crash("proxy", "w2") }, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
+		"a long rollout":        {func(w *workloads) { update(w, provenPods) }, ""},
+	} {
+		w := newWorkloads()
+		test.change(w)
+
+		g.Expect(w.availability().Outages(ctx, before)).To(WithTransform(describeOutages, Equal(test.want)), name)
+	}
+}
+
+func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
+	for name, test := range map[string]outageCase{
+		"all run":     {func(*workloads) {}, ""},
+		"no pods yet": {func(w *workloads) { w.proxy.Status = appsv1.DaemonSetStatus{} }, "DaemonSet proxy: its controller has not created all Pods"},
+		"no room": {
+			func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas-- },
+			"Deployment web: Pod web is unschedulable: 0/3 nodes are available: 1 Insufficient cpu",
+		},
+	} {
+		w := newWorkloads()
+		test.change(w)
+
+		NewWithT(t).Expect(awaitedSystemPods(t.Context(), w.availability().Client)).To(Equal(test.want), name)
+	}
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/go-logr/logr"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	scheduling "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	"k8s.io/utils/ptr"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// workloadOf returns the workload that a Pod belongs to.
+func workloadOf(pod *corev1.Pod) nodeops.Workload {
+	owner := ptr.Deref(metav1.GetControllerOf(pod), metav1.OwnerReference{})
+	named := func(kind, name string) nodeops.Workload {
+		return nodeops.Workload{Kind: kind, Namespace: pod.Namespace, Name: name}
+	}
+
+	// A Deployment names each ReplicaSet after itself and the hash.
+	deployment, ofDeployment := strings.CutSuffix(owner.Name, "-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
+
+	switch inApps := owner.APIVersion == appsv1.SchemeGroupVersion.String(); {
+	case metav1.HasAnnotation(pod.ObjectMeta, corev1.MirrorPodAnnotationKey):
+		return named(nodeops.KindStaticPod, strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName))
+	case inApps && owner.Kind == nodeops.KindReplicaSet && ofDeployment:
+		return named(nodeops.KindDeployment, deployment)
+	case inApps:
+		return named(owner.Kind, owner.Name)
+	default:
+		return named(nodeops.KindPod, pod.Name)
+	}
+}
+
+// controller is the state of a Deployment, StatefulSet, ReplicaSet or DaemonSet.
+type controller struct {
+	generation, observedGeneration       int64
+	desired, created, updated, available int32
+
+	selector *metav1.LabelSelector
+	pod      *corev1.PodSpec
+}
+
+func deploymentController(d *appsv1.Deployment) controller {
+	return controller{
+		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector,
+		desired: ptr.Deref(d.Spec.Replicas, 1), created: d.Status.Replicas, updated: d.Status.UpdatedReplicas, available: d.Status.AvailableReplicas,
+	}
+}
+
+func daemonSetController(d *appsv1.DaemonSet) controller {
+	return controller{
+		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector, pod: &d.Spec.Template.Spec,
+		desired: d.Status.DesiredNumberScheduled, updated: d.Status.UpdatedNumberScheduled, available: d.Status.NumberAvailable,
+	}
+}
+
+// readController returns the zero value if the workload has no controller, or no longer exists.
+func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found controller, err error) {
+	switch apps := c.AppsV1(); w.Kind {
+	case nodeops.KindDeployment:
+		var d *appsv1.Deployment
+		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
+			found = deploymentController(d)
+		}
+	case nodeops.KindDaemonSet:
+		var d *appsv1.DaemonSet
+		if d, err = apps.DaemonSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
+			found = daemonSetController(d)
+		}
+	case nodeops.KindStatefulSet:
+		var s *appsv1.StatefulSet
+		if s, err = apps.StatefulSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
+			found = controller{
+				generation: s.Generation, selector: s.Spec.Selector, desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, available: s.Status.AvailableReplicas,
+			}
+		}
+	case nodeops.KindReplicaSet:
+		var r *appsv1.ReplicaSet
+		if r, err = apps.ReplicaSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
+			found = controller{
+				generation: r.Generation, selector: r.Spec.Selector, desired: ptr.Deref(r.Spec.Replicas, 1), created: r.Status.Replicas, available: r.Status.AvailableReplicas,
+			}
+		}
+	}
+
+	if err != nil && !apierrors.IsNotFound(err) {
+		return controller{}, fmt.Errorf("failed to read %s: %w", w, err)
+	}
+
+	return found, nil
+}
+
+// complete reports whether all pods are available with the current spec.
+func (c controller) complete() bool {
+	return c.observedGeneration >= c.generation && c.updated >= c.desired && c.available >= c.desired
+}
+
+// pods lists the controller's Pods that match a field selector.
+func (c controller) pods(ctx context.Context, client kubernetes.Interface, namespace, fields string) ([]corev1.Pod, error) {
+	selector, err := metav1.LabelSelectorAsSelector(c.selector)
+	if err != nil {
+		return nil, err
+	}
+
+	list, err := client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: fields, ResourceVersion: "0"})
+	if err != nil {
+		return nil, fmt.Errorf("failed to list the Pods in namespace %s: %w", namespace, err)
+	}
+
+	return list.Items, nil
+}
+
+// selects reports whether a DaemonSet should run on a Node. Its controller tolerates the taints of the Node's conditions.
+func (c controller) selects(node *corev1.Node) bool {
+	keepsOff := func(taint *corev1.Taint) bool {
+		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(taint.Key, "node.kubernetes.io/")
+	}
+
+	matches, _ := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: *c.pod}).Match(node) // an invalid term matches no Node
+	_, untolerated := scheduling.FindMatchingUntoleratedTaint(logr.Discard(), node.Spec.Taints, c.pod.Tolerations, keepsOff, true)
+
+	return matches && !untolerated
+}
