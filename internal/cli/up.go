@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/up"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 type upOptions struct {
@@ -145,7 +146,7 @@ func (o *upOptions) start(ctx context.Context) error {
 	}
 
 	o.run.Scheme, o.run.Out, o.run.Confirm, o.run.Offer = newScheme(), o.Out, ask.confirm, ask.offer
-	o.run.Inspect = talos.InspectMaintenance
+	o.run.Inspect, o.run.SystemPods = talos.InspectMaintenance, workload.AwaitedSystemPods
 	o.run.Live = printers.IsTerminal(o.Out) && os.Getenv("TERM") != "dumb"
 
 	err := up.Run(ctx, o.run)

@@ -46,6 +46,9 @@ type Record struct {
 	// Created is set once the Cluster exists, and before any TalosHost does. If the Cluster is missing later, it was moved or deleted.
 	Created bool `json:"created,omitempty"`
 
+	// Starting is true from then until a run has found the system pods of the new cluster available.
+	Starting bool `json:"starting,omitempty"`
+
 	// Objects are those that were applied, or were about to be.
 	Objects []Entry `json:"objects,omitempty"`
 }

@@ -161,7 +161,7 @@ func (r *run) store(ctx context.Context, c *changes) error {
 	for _, each := range c.changed {
 		// The state must record the Cluster before the first host is stored.
 		if !r.State.Created && each.Kind == kindHost {
-			r.State.Created = true
+			r.State.Created, r.State.Starting = true, true
 			if err := r.State.Save(); err != nil {
 				return err
 			}

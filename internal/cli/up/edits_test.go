@@ -17,6 +17,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
 	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
@@ -93,7 +94,8 @@ func (w *world) up(c commit, prune, fickle bool) {
 
 	r := &run{server: w, client: w.user(), gate: w.gate, Options: Options{
 		Folder: c.folder(w), State: w.state, Prune: prune, Timeout: 5 * time.Second, Out: &shown, Inspect: w.inspect, Confirm: confirm,
-		Warn: func() {}, Offer: func(context.Context, string) bool { return false },
+		SystemPods: func(context.Context, client.Reader, client.ObjectKey) (string, error) { return "", nil },
+		Warn:       func() {}, Offer: func(context.Context, string) bool { return false },
 	}}
 
 	var err error

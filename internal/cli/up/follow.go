@@ -67,7 +67,7 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 
 		switch {
 		case ctx.Err() != nil:
-			return f.interrupted()
+			return f.interrupted(ctx)
 		case r.server.Failure() != nil:
 			return errStopped
 		case !forever && (finished || err != nil):
@@ -143,7 +143,11 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return false, f.checkStalled()
 	}
 
-	current := assessProgress(s)
+	current, err := f.withSystemPods(reading, s, assessProgress(s))
+	if err != nil {
+		return false, err
+	}
+
 	for i := range current {
 		current[i].detail = f.forFolder(current[i].detail)
 	}
@@ -166,6 +170,28 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	return f.checkFinished(s)
+}
+
+// withSystemPods adds a line while only the system pods of a new cluster are missing. An adopted cluster is not new.
+func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
+	if !f.State.Starting || len(lines.pending()) > 0 {
+		return lines, nil
+	}
+
+	if !s.adopted() {
+		awaited, err := f.SystemPods(ctx, f.client, client.ObjectKeyFromObject(s.cluster))
+		if err != nil {
+			awaited = err.Error()
+		}
+
+		if awaited != "" {
+			return append(lines, line{name: s.cluster.Name, step: "Waiting for its system pods", detail: awaited, factual: true, activity: waiting}), nil
+		}
+	}
+
+	f.State.Starting = false
+
+	return lines, f.State.Save()
 }
 
 func (f *follower) checkFinished(s snapshot) (finished bool, err error) {
@@ -211,19 +237,6 @@ func (f *follower) explain(lines progress) string {
 
 	return fmt.Sprintf("%s\nTo change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
 		"and use kubectl with the kubeconfig that it prints", lines, f.Folder.Path)
-}
-
-func (f *follower) interrupted() error {
-	if f.complete {
-		return nil
-	}
-
-	unfinished := f.last.pending().String()
-	if unfinished != "" {
-		unfinished = ". Unfinished:" + unfinished
-	}
-
-	return refusef("interrupted. Until you run the command again, a node stays cordoned if it is, and Talos undoes an unconfirmed config change%s", unfinished)
 }
 
 // show draws the board on a terminal, and otherwise logs its changes.

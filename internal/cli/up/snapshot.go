@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 )
@@ -107,6 +108,15 @@ func (s snapshot) row(m *clusterv1.Machine) schedule.Row {
 	}
 
 	return schedule.Row{}
+}
+
+// adopted reports whether any host ran its node before Ichor claimed it.
+func (s snapshot) adopted() bool {
+	return slices.ContainsFunc(s.hosts, func(host infrastructurev1.TalosHost) bool {
+		record, _ := hosts.RecordOf(&host) // The host's condition reports an invalid one.
+
+		return record.Adopted
+	})
 }
 
 func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }

@@ -46,6 +46,9 @@ type Options struct {
 	Flags   local.ManagerFlags
 	Inspect Inspector
 
+	// SystemPods returns what a cluster's system pods wait for, or "".
+	SystemPods func(ctx context.Context, management client.Reader, cluster client.ObjectKey) (string, error)
+
 	// Confirm returns an error unless the user accepts the disruptions that were printed.
 	Confirm func(context.Context) error
 

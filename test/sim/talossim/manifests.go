@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -14,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -93,7 +96,7 @@ func (c *nodeConfig) manifests() []*k8s.Manifest {
 	return all
 }
 
-// runManifests applies the manifests of each config once, and schedules kube-proxy, on the node that runs the controller manager.
+// runManifests applies the manifests of each config once, and schedules their pods, on the node that runs the controller manager.
 func (b *boot) runManifests() {
 	ticker := time.NewTicker(podRestart)
 	defer ticker.Stop()
@@ -119,7 +122,7 @@ func (b *boot) runManifests() {
 			}
 		}
 		if b.node.world.options.Full {
-			scheduleKubeProxy(b.ctx, admin)
+			scheduleSystemPods(b.ctx, admin)
 		}
 	}
 }
@@ -149,17 +152,23 @@ func createMissing(ctx context.Context, c client.Client, manifests []*k8s.Manife
 	return errors.Join(errs...)
 }
 
-// scheduleKubeProxy binds each pod to the node that the DaemonSet controller created it for. The next tick retries failures.
-func scheduleKubeProxy(ctx context.Context, c client.Client) {
-	list := &corev1.PodList{}
-	if c.List(ctx, list, client.InNamespace(systemNamespace), client.HasLabels{"pod-template-generation"},
-		client.MatchingLabels{"k8s-app": "kube-proxy"}, client.MatchingFields{"spec.nodeName": ""}) != nil {
+// scheduleSystemPods binds each pod of kube-proxy and CoreDNS to the first Node that fits. The next tick retries failures.
+func scheduleSystemPods(ctx context.Context, c client.Client) {
+	pods, nodes := &corev1.PodList{}, &corev1.NodeList{}
+	unplaced := client.MatchingFields{"spec.nodeName": ""}
+	if c.List(ctx, pods, client.InNamespace(systemNamespace), client.HasLabels{"k8s-app"}, unplaced) != nil || len(pods.Items) == 0 || c.List(ctx, nodes) != nil {
 		return
 	}
-	for _, pending := range list.Items {
-		node := pending.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchFields[0].Values[0]
-		_ = c.SubResource("binding").Create(ctx, &pending, &corev1.Binding{
-			ObjectMeta: metav1.ObjectMeta{Name: pending.Name}, Target: corev1.ObjectReference{Kind: "Node", Name: node},
-		})
+	ofCondition := func(taint corev1.Taint) bool { return strings.HasPrefix(taint.Key, "node.kubernetes.io/") }
+	for _, pod := range pods.Items {
+		fits := func(node corev1.Node) bool {
+			matches, _ := nodeaffinity.GetRequiredNodeAffinity(&pod).Match(&node)
+			return matches && (pod.Labels["k8s-app"] == "kube-proxy" || !slices.ContainsFunc(node.Spec.Taints, ofCondition))
+		}
+		if i := slices.IndexFunc(nodes.Items, fits); i >= 0 {
+			_ = c.SubResource("binding").Create(ctx, &pod, &corev1.Binding{
+				ObjectMeta: metav1.ObjectMeta{Name: pod.Name}, Target: corev1.ObjectReference{Kind: "Node", Name: nodes.Items[i].Name},
+			})
+		}
 	}
 }
