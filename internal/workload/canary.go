@@ -3,7 +3,6 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,10 +84,7 @@ func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, speci
 		return "", nil
 	}
 
-	// Longhorn's own class has the shortest name, and no special parameters.
-	class := slices.MinFunc(usable, func(a, b storagev1.StorageClass) int {
-		return cmp.Or(cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
-	})
+	class := plainestClass(usable)
 
 	drivers, err := c.StorageV1().CSINodes().Get(ctx, node, metav1.GetOptions{})
 	if err != nil || !slices.ContainsFunc(drivers.Spec.Drivers, func(d storagev1.CSINodeDriver) bool { return d.Name == class.Provisioner }) {
