@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshost"
@@ -105,7 +106,8 @@ func program() launch.Program {
 // NewManager returns a manager with both reconcilers, ready to start. The change functions may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	definition := launch.Manager{
-		Name: managerName, Scheme: launch.NewScheme(bootstrapv1.AddToScheme, infrastructurev1.AddToScheme), Kind: &infrastructurev1.TalosHost{},
+		Name: managerName, Kind: &infrastructurev1.TalosHost{},
+		Scheme:  launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme),
 		Objects: map[client.Object]cache.ByObject{&corev1.Secret{}: launch.Secrets(launch.IsClusterSecret), &infrastructurev1.TalosHostMachine{}: {}},
 	}
 

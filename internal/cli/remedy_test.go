@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +16,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -126,5 +129,30 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 		answer = nil
 		g.Expect(run(name, "worker")).To(Succeed())
 		g.Expect(get(deleted)).To(MatchError(ContainSubstring("not found")))
+	}
+}
+
+func TestOnlyControlPlaneNodeIsNotReplacedEvenIfItIsNotLinked(t *testing.T) {
+	for nodeName, rejected := range map[string]bool{"cp": true, "other": false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"items": [{"metadata": {"name": "`+nodeName+`"}}]}`)
+		}))
+		t.Cleanup(server.Close)
+
+		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "lab-kubeconfig"}, Data: map[string][]byte{
+			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
+		}}
+		machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{ClusterName: "lab"}, ObjectMeta: metav1.ObjectMeta{
+			Name: "cp", Labels: map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""},
+			OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
+		}}
+		target := &remedy.Cluster{
+			Client:  fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(machine, kubeconfig).Build(),
+			Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, Confirm: func(context.Context, consent.Set) error { return nil },
+		}
+
+		_, err := target.Replace(t.Context(), "cp")
+		NewWithT(t).Expect(err != nil).To(Equal(rejected), "Node %s: %v", nodeName, err)
 	}
 }

@@ -135,6 +135,8 @@ func (c *storageCheck) run(ctx context.Context, streams genericiooptions.IOStrea
 		Warnings: append([]string{}, verdict.Warnings...),
 	}
 
+	report.Warnings = append(report.Warnings, state.ChangedDisks(c.request.Node)...)
+
 	if verdict.Detail != "" {
 		report.Warnings = append(report.Warnings, verdict.Detail)
 	}

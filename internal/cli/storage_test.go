@@ -235,7 +235,7 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 
 // The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds.
 func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
-	const staleReplicas = "delete replicas.longhorn.io -l longhorndiskuuid=da99b4"
+	const staleReplicas = "give up the replicas on disk da99b4.* storage check --node lab-worker-2 --for delete\n"
 
 	for _, test := range []struct {
 		dump, arguments string
@@ -245,8 +245,9 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 		{"managers-down", "lab-worker-1 --for reboot", ExitUnknown, "be: .* longhorn-manager is not running on node lab-worker-1"},
 		{"managers-down", "lab-worker-1 --for delete --strategy WaitHealthy", ExitUnknown, "LonghornManagerDown"},
 		{"managers-down", "lab-cp-1 --for reboot", ExitFine, "reboot: ok\n$"},
-		{"same-name-new-disk", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas + ".* patch nodes.longhorn.io lab-worker-2"},
-		{"disk-added-again", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas + "[^ ]*\n"},
+		{"same-name-new-disk", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas},
+		{"disk-added-again", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas},
+		{"disk-added-again", "lab-worker-2 --for reboot", ExitFine, "Warning: a Longhorn disk was wiped .*" + staleReplicas},
 		{"attaching", "lab-worker-4 --for delete", ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
 	} {
 		g := NewWithT(t)

@@ -65,6 +65,8 @@ func gone(s *hosts.Snapshot)         { s.Claimant = hosts.Claimant{} }
 func timedOut(s *hosts.Snapshot)     { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
 func rejected(s *hosts.Snapshot)     { s.Record.Problem = "it said no" }
 
+func dataAtRisk(s *hosts.Snapshot) { s.DataAtRisk = "last replica" }
+
 func policy(policy infrastructurev1.ReleasePolicy) change {
 	return func(s *hosts.Snapshot) { s.Spec.Release.Policy = policy }
 }
@@ -185,6 +187,7 @@ func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
 		infrastructurev1.HostReleasing: {
 			"call was lost":            given("Releasing Reset Releasing"),
 			"call was just made":       given("Releasing Releasing", justCalled),
+			"it has a last replica":    given("Releasing Releasing: cannot be reset: last replica", dataAtRisk),
 			"resetting":                given("Releasing Releasing", starting),
 			"rejected":                 given("Releasing Reset Releasing: cannot be reset: it said no", rejected),
 			"other hardware":           given("Releasing IdentityMismatch", swapped),

@@ -79,6 +79,12 @@ func (s Snapshot) releasing() Decision {
 		return s.call(Reboot, status)
 	}
 
+	if s.DataAtRisk != "" {
+		s.Record.Problem = s.DataAtRisk
+
+		return s.stay(s.status(infrastructurev1.ReleasingReason, "cannot be reset: %s", s.DataAtRisk))
+	}
+
 	return s.call(Reset, status)
 }
 
@@ -129,8 +135,8 @@ func (s Snapshot) retainedBecause(why string) Status {
 			"its volumes, and create it again with address %s", why, s.Spec.Address)
 	}
 
-	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, erase them with: %s",
-		why, fmt.Sprintf(resetCommand, s.Spec.Address))
+	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, save what you need, "+
+		"and erase the rest with: %s", why, fmt.Sprintf(resetCommand, s.Spec.Address))
 }
 
 // wiped reports whether the host itself is in maintenance mode, and no config is on its way.

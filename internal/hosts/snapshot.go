@@ -25,6 +25,9 @@ type Snapshot struct {
 
 	// Install is set while a claimed host's Machine has bootstrap data.
 	Install Install
+
+	// DataAtRisk is why a reset could destroy the last copy of a volume, or empty. It is read only when the host would be reset.
+	DataAtRisk string
 }
 
 // Timing holds the delays of the life cycle.

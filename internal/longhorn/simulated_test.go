@@ -25,6 +25,9 @@ func liveState(g Gomega, s *model.State) *storage.State {
 		"KubernetesNodes": slices.Collect(maps.Values(s.KubeNodes)), "Nodes": slices.Collect(maps.Values(s.Nodes)),
 		"Volumes": slices.Collect(maps.Values(s.Volumes)), "Replicas": slices.Collect(maps.Values(s.Replicas)),
 		"Engines": slices.Collect(maps.Values(s.Engines)), "InstanceManagers": slices.Collect(maps.Values(s.InstanceManagers)),
+		"InstanceManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool {
+			return pod.Labels[model.LabelComponent] != "instance-manager"
+		}),
 		"ManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool { return !model.IsManagerPod(pod) }),
 	})
 	g.Expect(err).NotTo(HaveOccurred())

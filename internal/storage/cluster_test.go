@@ -131,7 +131,7 @@ func addNodes(names string) change {
 			manager.Spec.NodeID, manager.Status.CurrentState = name, "running"
 
 			pod := storage.Pod{Metadata: storage.Metadata{Name: manager.Name, UID: "pod-" + name}}
-			pod.Spec.NodeName, pod.Status.Conditions = name, ready()
+			pod.Spec.NodeName, pod.Status.Conditions = name, storage.PodConditions{{Type: "Ready", Status: "True"}}
 
 			c.Nodes, c.InstanceManagers = append(c.Nodes, node), append(c.InstanceManagers, manager)
 			c.InstanceManagerPods = append(c.InstanceManagerPods, pod)

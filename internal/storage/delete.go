@@ -47,8 +47,12 @@ func (s *State) removal(request *Request, evict bool, operation string) Verdict 
 		r.scheduler = newScheduler(s, request)
 	}
 
-	check := s.ifCurrent(r.volume)
-	verdict := s.evaluateAll(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, check(v)) })
+	volumes := r.host.volumes
+	if operation == "delete" {
+		volumes = s.volumesAtRisk(request)
+	}
+
+	verdict := s.evaluateVolumes(request.Node, volumes, r.check)
 
 	if verdict.Result != ResultUnknown {
 		r.addBackingImages(&verdict)
@@ -66,12 +70,26 @@ func (s *State) removal(request *Request, evict bool, operation string) Verdict 
 	return verdict
 }
 
+// check applies the strategy, and then the guard to a deletion that the strategy would permit.
+func (r *removal) check(v *volumeState) VolumeVerdict {
+	result := r.acceptLoss(v.Name, r.state.ifCurrent(r.volume)(v))
+	if result.Result != ResultOK || r.operation != "delete" {
+		return result
+	}
+
+	if guarded := r.state.erase(v, r.request); guarded != pass() {
+		return guarded
+	}
+
+	return result
+}
+
 // acceptLoss lets the user override a result that eviction cannot resolve.
 func (r *removal) acceptLoss(name string, result VolumeVerdict) VolumeVerdict {
 	switch {
 	case result.Result == ResultOK || result.evictable:
 	case slices.Contains(r.request.AcceptedLosses, name):
-		return VolumeVerdict{Result: ResultOK, Reason: ReasonDataLossAccepted, Detail: "the loss of its data on this node was accepted"}
+		return lossAccepted()
 	case !r.host.reachable() && r.operation == "delete":
 		result.Detail += ", or accept the loss by adding " + name + " to the Machine annotation " + bootstrapv1.AcceptDataLossAnnotation
 	}
@@ -118,7 +136,7 @@ func (s *State) canStart(v *volumeState, replica *Replica) bool {
 		return false
 	}
 
-	return d.Conditions.ready() && d.host.ready() && d.host.runs(v.Spec.DataEngine)
+	return d.ready() && d.host.runs(v.Spec.DataEngine)
 }
 
 func (r *removal) usedVolume(v *volumeState) VolumeVerdict {
@@ -281,8 +299,8 @@ func (r *removal) hasOtherCopy(image *BackingImage) bool {
 			continue
 		}
 
-		hostStays := d.host != r.host && d.host.ready() && !slices.Contains(r.request.Disrupted, d.host.name)
-		if hostStays {
+		hostStays := d.host != r.host && !slices.Contains(r.request.Disrupted, d.host.name)
+		if hostStays && d.verified() {
 			return true
 		}
 	}

@@ -20,10 +20,11 @@ const addWorkerAdvice = "A free host does not count as a node, and nothing repla
 type Deletion struct {
 	Machine string
 
-	// Request has no Node if the Machine never had one. Request.Drained is true once the pre-drain hook is removed.
+	// Request has no Node if none of the state's Nodes matches any identity of the Machine. Request.Drained is true once the pre-drain
+	// hook is removed.
 	Request Request
 
-	// MayHaveNode is true if the Machine may have a Node that Request does not name, because a move or restore dropped its status.
+	// MayHaveNode is true if the Machine may have started a kubelet. Only a readable state then shows that it has no Node.
 	MayHaveNode bool
 
 	// ControlPlane is true if the deletion needs the lease's one control-plane entry.

@@ -24,8 +24,11 @@ type lostDisk struct {
 	// unfailed is true if Longhorn takes a replica on the disk for intact.
 	unfailed bool
 
-	// lastReplicas are the volumes that have no intact replica to fall back on.
+	// dispensable are the replicas on the disk that pass the guard. The others are last replicas, given by the names of their volumes,
+	// or cannot be evaluated now, and unknown then has the reason.
+	dispensable  []Metadata
 	lastReplicas []string
+	unknown      VolumeVerdict
 }
 
 // changed reports whether Longhorn found another file system than the recorded one. It keeps the old UUID in the status.
@@ -35,37 +38,63 @@ func (d *disk) changed() bool {
 
 func (s *State) indexLostDisks() {
 	for _, d := range s.disks {
-		if d.changed() {
-			s.addLostDisk(d.host, d.UUID).record = d
+		if d.changed() && !s.moved(d) {
+			lost := s.addLostDisk(d.host, d.UUID)
+			lost.host, lost.record = d.host, d
 		}
 	}
 
+	s.forEachReplica(func(_ *volumeState, r *Replica) {
+		if s.onLostDisk(r) {
+			s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
+		}
+	})
+
+	s.forEachReplica(func(v *volumeState, r *Replica) {
+		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil {
+			lost.add(r, s.guard(v, loss{diskUUID: lost.uuid}))
+		}
+	})
+}
+
+func (s *State) forEachReplica(visit func(*volumeState, *Replica)) {
 	for i := range s.volumes {
-		v := &s.volumes[i]
-
-		for _, r := range v.replicas {
-			if !s.onLostDisk(r) {
-				continue
-			}
-
-			lost := s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
-			lost.unfailed = lost.unfailed || r.Spec.FailedAt == ""
-
-			if s.intactReplicas(v) == 0 {
-				lost.lastReplicas = append(lost.lastReplicas, v.Name)
-			}
+		for _, r := range s.volumes[i].replicas {
+			visit(&s.volumes[i], r)
 		}
 	}
 }
 
+// moved reports whether a changed record's disk is known under another record.
+func (s *State) moved(d *disk) bool { return d.changed() && !s.diskByID[d.UUID].changed() }
+
 func (s *State) addLostDisk(h *host, uuid string) *lostDisk {
 	if s.lostDisks[uuid] == nil {
 		s.lostDisks[uuid] = &lostDisk{host: h, uuid: uuid}
+	}
+
+	if !slices.Contains(h.lostDisks, s.lostDisks[uuid]) {
 		h.lostDisks = append(h.lostDisks, s.lostDisks[uuid])
 	}
 
 	return s.lostDisks[uuid]
 }
+
+func (l *lostDisk) add(r *Replica, guarded VolumeVerdict) {
+	l.unfailed = l.unfailed || r.Spec.FailedAt == ""
+
+	switch guarded.Result {
+	case ResultOK:
+		l.dispensable = append(l.dispensable, r.Metadata)
+	case ResultUnknown:
+		l.unknown = guarded
+	case ResultBlocked:
+		l.lastReplicas = append(l.lastReplicas, r.Spec.VolumeName)
+	}
+}
+
+// needed reports whether any replica on the disk fails the guard.
+func (l *lostDisk) needed() bool { return len(l.lastReplicas) > 0 || l.unknown.Result != "" }
 
 func (s *State) onLostDisk(r *Replica) bool {
 	if r.Spec.NodeID == "" || r.Spec.DiskID == "" {
@@ -100,19 +129,47 @@ func (s *State) denyLost(l *lostDisk) VolumeVerdict {
 
 	switch {
 	case len(l.lastReplicas) > 0:
-		return deny(ReasonDiskChanged, "%s, restore any other storage node that is down, or delete the volumes that have their last replica on it: %s",
-			mount, prose.Names(l.lastReplicas))
+		return deny(ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
+			"have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
+	case l.needed():
+		return deny(ReasonDiskChanged, "%s, or keep its replicas for now, because one of their volumes %s", mount, l.unknown.Detail)
 	case slices.Contains(l.host.previousDisks(), l.uuid):
 		return deny(ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
+	case s.cached || s.dump:
+		return deny(ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
+			"cluster prints: clusterctl ichor storage check --node %s --for delete", mount, l.uuid, l.host.name)
 	}
 
 	commands := []string{fmt.Sprintf("kubectl -n %s delete replicas.longhorn.io -l longhorndiskuuid=%s", s.namespace, l.uuid)}
 	if l.record != nil {
-		commands = append(commands, fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`,
-			s.namespace, l.host.name, ForgetDiskPatch(l.record.name)))
+		commands = append(commands, s.forgetCommand(l.record))
 	}
 
 	return deny(ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
+}
+
+func (s *State) forgetCommand(d *disk) string {
+	return fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`, s.namespace, d.host.name, ForgetDiskPatch(d.name))
+}
+
+// ChangedDisks explains each disk of the node that was wiped, replaced or moved, with its remedy.
+func (s *State) ChangedDisks(node string) []string {
+	var problems []string
+
+	for _, lost := range s.host(node).lostDisks {
+		if lost.harmful() {
+			problems = append(problems, s.denyLost(lost).because("a Longhorn disk was wiped or replaced").Detail)
+		}
+	}
+
+	for _, d := range s.host(node).disks {
+		if now := s.diskByID[d.UUID]; s.moved(d) {
+			problems = append(problems, fmt.Sprintf("the Longhorn disk at %s has moved to %s on node %s, so remove disk %s from the Longhorn node, "+
+				"or use its new file system with: %s", d.Path, now.Path, now.host.name, d.name, s.forgetCommand(d)))
+		}
+	}
+
+	return problems
 }
 
 // ForgetDiskPatch returns a merge patch for the status of a Longhorn node. It makes Longhorn accept the file system that it finds at the

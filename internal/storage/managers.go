@@ -18,6 +18,7 @@ type managerState int
 
 const (
 	managerDown managerState = iota
+	managerUpgrading
 	managerCatchingUp
 	managerCurrent
 )
@@ -26,30 +27,69 @@ func (s *State) indexManagers(o *Objects) {
 	s.lacksPods = o.Dump && len(o.ManagerPods)+len(o.InstanceManagerPods) == 0
 	if s.lacksPods {
 		for _, h := range s.hosts {
-			h.manager = managerCurrent
+			h.manager, h.sampledDisks = managerCurrent, true
 		}
+	}
+
+	best := managerCurrent
+	if hasSeveralImages(o.ManagerPods) {
+		best = managerUpgrading
 	}
 
 	for i := range o.ManagerPods {
 		// The pod of an unreachable node keeps its last status.
 		if pod := &o.ManagerPods[i]; s.Reachable(pod.Spec.NodeName) {
 			h := s.host(pod.Spec.NodeName)
-			h.manager = max(h.manager, pod.managerState(o.ReadAt))
+			h.manager = max(h.manager, min(best, pod.managerState(o.ReadAt)))
+		}
+	}
+
+	// Before Longhorn 1.11, a disk stays ready while its node is down or reinstalled, until the first sample. That is taken 30 seconds
+	// after the manager's controllers start, however long after its pod is ready (controller/monitor/disk_monitor.go). Only those
+	// controllers create the node's instance manager pod, which survives no reboot.
+	for i := range o.InstanceManagerPods {
+		if pod := &o.InstanceManagerPods[i]; pod.Status.Conditions.caughtUp(o.ReadAt) {
+			s.host(pod.Spec.NodeName).sampledDisks = true
 		}
 	}
 }
 
-func (p *ManagerPod) managerState(readAt time.Time) managerState {
-	i := slices.IndexFunc(p.Status.Conditions, func(c PodCondition) bool { return c.Type == "Ready" && c.Status == "True" })
+// hasSeveralImages reports whether Longhorn is being upgraded. A new manager is ready, but starts no controller while any pod with
+// another image exists, even on a node that is down (upgrade/upgrade.go, waitForOldLonghornManagersToBeFullyRemoved).
+func hasSeveralImages(pods []ManagerPod) bool {
+	images := map[string]bool{}
 
+	for i := range pods {
+		for _, container := range pods[i].Spec.Containers {
+			if container.Name == "longhorn-manager" {
+				images[container.Image] = true
+			}
+		}
+	}
+
+	return len(images) > 1
+}
+
+func (p *ManagerPod) managerState(readAt time.Time) managerState {
 	switch {
-	case i < 0 || p.deleting():
+	case !p.Status.Conditions.ready() || p.deleting():
 		return managerDown
-	case !readAt.IsZero() && readAt.Sub(p.Status.Conditions[i].LastTransitionTime.Time) < managerCatchUp:
+	case !p.Status.Conditions.caughtUp(readAt):
 		return managerCatchingUp
 	}
 
 	return managerCurrent
+}
+
+func (c PodConditions) ready() bool { return c.caughtUp(time.Time{}) }
+
+// caughtUp reports whether a pod has been ready for managerCatchUp. Without a time, being ready suffices.
+func (c PodConditions) caughtUp(readAt time.Time) bool {
+	return slices.ContainsFunc(c, func(condition PodCondition) bool {
+		longEnough := readAt.IsZero() || readAt.Sub(condition.LastTransitionTime.Time) >= managerCatchUp
+
+		return condition.Type == "Ready" && condition.Status == "True" && longEnough
+	})
 }
 
 // Managed reports whether any longhorn-manager runs.
@@ -70,6 +110,8 @@ func (h *host) checkManager() VolumeVerdict {
 	switch h.manager {
 	case managerDown:
 		result.Detail = "check why longhorn-manager is not running on node " + h.name
+	case managerUpgrading:
+		result.Detail = "wait for Longhorn's upgrade; if an old longhorn-manager pod stays Terminating on a node that is down, delete it with --force"
 	case managerCatchingUp:
 		result.Detail = "wait until longhorn-manager has run for a minute on node " + h.name
 	case managerCurrent:
@@ -77,6 +119,15 @@ func (h *host) checkManager() VolumeVerdict {
 	}
 
 	return result
+}
+
+// checkDisks is unknown unless the status of the node's disks is current. The Detail is the remedy.
+func (h *host) checkDisks() VolumeVerdict {
+	if result := h.checkManager(); result.Result != ResultOK || h.sampledDisks {
+		return result
+	}
+
+	return VolumeVerdict{Result: ResultUnknown, Reason: ReasonManagerDown, Detail: "wait until an instance manager has run for a minute on node " + h.name}
 }
 
 // checkStatus is unknown if the volume may be in use while no manager records which replicas receive its writes. A detached volume

@@ -87,6 +87,25 @@ func TestDeletionNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
 	})
 }
 
+func TestManagersDoNotCountWhileAnOldPodBlocksTheirUpgrade(t *testing.T) {
+	runs := func(node, version string) change {
+		return managerPod(node, func(p *storage.ManagerPod) {
+			p.Spec.Containers = []storage.Container{{Name: "longhorn-manager", Image: version}, {Name: "sidecar", Image: node}}
+		})
+	}
+	upgraded := all(data("a b"), attached("b"), ownedBy("b"), runs("a", "new"), runs("b", "new"), runs("c", "new"), down("c"))
+	stuck := all(runs("c", "old"), managerPod("c", func(p *storage.ManagerPod) { p.DeletionTimestamp = later }))
+
+	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
+		"one image":          {given{upgraded}, "ok", ""},
+		"old on a dead node": {given{upgraded, stuck}, outdated, "delete it with --force"},
+		"old pod is deleted": {given{upgraded, stuck, managerDown("c")}, "ok", ""},
+	})
+	checkVerdicts(t, (*storage.State).Delete, map[string]verdictCase{
+		"deletion": {given{upgraded, stuck, waitHealthy, minHealthy(1)}, outdated + " Infeasible", "Longhorn's upgrade"},
+	})
+}
+
 func TestRepairDoesNotWaitForManagersThatTheChangeMayHaveStopped(t *testing.T) {
 	checkVerdicts(t, (*storage.State).Repair, map[string]verdictCase{
 		"another replica":  {given{data("a b"), attached("c"), ownedBy("c"), allManagersDown}, "ok", ""},

@@ -5,6 +5,7 @@ package storage
 import (
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -99,7 +100,11 @@ type KubernetesNode struct {
 		Unschedulable bool   `json:"unschedulable"`
 	} `json:"spec"`
 	Status struct {
-		Conditions Conditions `json:"conditions"`
+		Conditions Conditions           `json:"conditions"`
+		Addresses  []corev1.NodeAddress `json:"addresses"`
+		NodeInfo   struct {
+			SystemUUID string `json:"systemUUID"`
+		} `json:"nodeInfo"`
 	} `json:"status"`
 }
 
@@ -111,7 +116,7 @@ type Pod struct {
 		NodeName string `json:"nodeName"`
 	} `json:"spec"`
 	Status struct {
-		Conditions Conditions `json:"conditions"`
+		Conditions PodConditions `json:"conditions"`
 	} `json:"status"`
 }
 
@@ -120,12 +125,22 @@ type ManagerPod struct {
 	Metadata `json:"metadata"`
 
 	Spec struct {
-		NodeName string `json:"nodeName"`
+		NodeName   string      `json:"nodeName"`
+		Containers []Container `json:"containers"`
 	} `json:"spec"`
 	Status struct {
-		Conditions []PodCondition `json:"conditions"`
+		Conditions PodConditions `json:"conditions"`
 	} `json:"status"`
 }
+
+// Container is a container of a Pod.
+type Container struct {
+	Name  string `json:"name"`
+	Image string `json:"image"`
+}
+
+// PodConditions are the status conditions of one Pod.
+type PodConditions []PodCondition
 
 // PodCondition is a status condition of a Pod.
 type PodCondition struct {

@@ -82,11 +82,11 @@ func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Nod
 	want := diskPath(spec)
 	i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == want })
 	dedicated := spec.Volume.Type == bootstrapv1.StorageVolumePartition || spec.Volume.Type == bootstrapv1.StorageVolumeDisk
-	lost := slices.IndexFunc(h.lostDisks, (*lostDisk).harmful)
+	changed := s.ChangedDisks(node.Name)
 
 	switch {
-	case lost >= 0:
-		return s.denyLost(h.lostDisks[lost]).because("a Longhorn disk was wiped or replaced").Detail
+	case len(changed) > 0:
+		return changed[0]
 	case spec.Volume.Type == bootstrapv1.StorageVolumeExisting:
 	case h.longhorn == nil:
 		return "Longhorn has not registered the node, so check that longhorn-manager runs on it"

@@ -22,7 +22,7 @@ type Recovery struct {
 	// Rebuild are the degraded volumes that need offline rebuilding, and Rebuilt those that no longer do.
 	Rebuild, Rebuilt []Volume
 
-	// Replicas are on disks that are gone. Each of their volumes has an intact replica on another disk.
+	// Replicas are on disks that are gone. Each of them has passed the guard.
 	Replicas []Metadata
 
 	// Disks are gone, but Longhorn still expects them.
@@ -94,21 +94,21 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 	previous := h.previousDisks()
 
 	for _, lost := range h.lostDisks {
-		if !slices.Contains(previous, lost.uuid) {
-			continue
+		if slices.Contains(previous, lost.uuid) {
+			recovery.Replicas = append(recovery.Replicas, lost.dispensable...)
 		}
+	}
 
-		recovery.Replicas = append(recovery.Replicas, s.dispensableReplicas(lost)...)
-
-		// Once Longhorn has accepted the new file system, it rejects the original one, which may hold a last replica.
-		if lost.record != nil && len(lost.lastReplicas) == 0 {
-			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: lost.record.name})
+	for _, d := range h.disks {
+		if d.changed() && slices.Contains(previous, d.UUID) && s.mayForget(d) {
+			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: d.name})
 		}
 	}
 
 	remaining := slices.DeleteFunc(slices.Clone(previous), func(uuid string) bool {
 		d := s.diskByID[uuid]
-		survived := d != nil && d.Conditions.ready()
+		expected := slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == uuid && d.changed() })
+		survived := d != nil && d.verified() && !expected
 		forgotten := d == nil && s.lostDisks[uuid] == nil && h.knowsItsDisks()
 
 		return survived || forgotten
@@ -119,22 +119,13 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 	}
 }
 
-func (s *State) dispensableReplicas(lost *lostDisk) []Metadata {
-	var replicas []Metadata
-
-	for _, v := range lost.host.volumes {
-		if s.intactReplicas(v) == 0 || s.checkStatus(v).Result != ResultOK {
-			continue
-		}
-
-		for _, r := range v.replicas {
-			if r.Spec.DiskID == lost.uuid {
-				replicas = append(replicas, r.Metadata)
-			}
-		}
+// mayForget reports whether a changed record may take on the new file system. Longhorn then rejects the original one at that path.
+func (s *State) mayForget(d *disk) bool {
+	if s.moved(d) {
+		return s.diskByID[d.UUID].verified()
 	}
 
-	return replicas
+	return !s.lostDisks[d.UUID].needed()
 }
 
 // intactReplicas counts the complete replicas on disks that a running manager reports as ready.
@@ -142,8 +133,7 @@ func (s *State) intactReplicas(v *volumeState) int {
 	count := 0
 
 	for _, r := range v.replicas {
-		d := s.diskByID[r.Spec.DiskID]
-		if v.complete(r) && d != nil && d.Conditions.ready() && d.host.ready() && d.host.manager == managerCurrent {
+		if d := s.readyDiskOf(r); v.complete(r) && d != nil && d.host.manager == managerCurrent {
 			count++
 		}
 	}

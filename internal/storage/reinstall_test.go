@@ -91,7 +91,7 @@ func TestRecoveryRemovesOnlyDispensableRecordsOfAKnownPreviousDisk(t *testing.T)
 		"the other has failed":  {given{data("a b"), failed("b"), returned}, "pending"},
 		"the other is wiped":    {given{data("a b"), wiped("b"), returned}, "pending"},
 		"the other is down":     {given{data("a b"), down("b"), returned}, "pending"},
-		"the status is too old": {given{data("a b"), attached("c"), managerDown("c"), returned}, "forget a/disk, pending"},
+		"the status is too old": {given{data("a b"), attached("c"), managerDown("c"), returned}, "pending"},
 
 		"volume opts out": {given{three, offlineRebuilding("disabled"), failed("a"), reinstalled("a")}, "annotate a=, pending"},
 		"setting is on":   {given{three, setting("offline-replica-rebuilding", "true"), failed("a"), reinstalled("a")}, "annotate a=, pending"},

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // State is an indexed snapshot of a cluster's Nodes and Longhorn objects. It is immutable and safe for concurrent use.
@@ -17,6 +19,7 @@ type State struct {
 
 	namespace string
 	cached    bool
+	dump      bool
 	hosts     map[string]*host
 	volumes   []volumeState
 	disks     []*disk
@@ -47,6 +50,9 @@ type host struct {
 	manager    managerState
 	managers   []*InstanceManager
 	pods       []*Pod
+
+	// sampledDisks is true once longhorn-manager must have looked at the disks since the node started.
+	sampledDisks bool
 
 	// volumes have a replica, shard or engine on the node. They are sorted by name.
 	volumes []*volumeState
@@ -87,7 +93,8 @@ func UnknownVersion(found string) *State {
 // NewState indexes objects, which must not be modified afterwards.
 func NewState(objects *Objects) *State {
 	s := &State{
-		namespace: objects.Namespace, cached: objects.Cached, settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
+		namespace: objects.Namespace, cached: objects.Cached, dump: objects.Dump,
+		settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
 		hosts: map[string]*host{}, diskByID: map[string]*disk{}, lostDisks: map[string]*lostDisk{},
 		images: map[string]*BackingImage{}, cloneSources: map[string]bool{},
 	}
@@ -95,6 +102,7 @@ func NewState(objects *Objects) *State {
 	s.indexHosts(objects)
 	s.indexVolumes(objects)
 	s.indexManagers(objects)
+	s.indexDisks()
 	s.indexLostDisks()
 
 	for i := range objects.BackingImages {
@@ -125,15 +133,23 @@ func (s *State) Namespace() string { return s.namespace }
 // HasNode reports whether any object refers to the node.
 func (s *State) HasNode(node string) bool { return s.hosts[node] != nil }
 
-// NodeWithProviderID returns the name of the Kubernetes Node with the provider ID, or "".
-func (s *State) NodeWithProviderID(id string) string {
-	for name, h := range s.hosts {
-		if id != "" && h.kubernetes != nil && h.kubernetes.Spec.ProviderID == id {
-			return name
+// Nodes returns what identifies each Node, sorted by name. A deleted Node that Longhorn still refers to has only its name.
+func (s *State) Nodes() []corev1.Node {
+	nodes := make([]corev1.Node, len(s.hosts))
+
+	for i, name := range slices.Sorted(maps.Keys(s.hosts)) {
+		nodes[i].Name = name
+
+		if known := s.hosts[name].kubernetes; known != nil {
+			nodes[i].Spec.ProviderID = known.Spec.ProviderID
+			nodes[i].Status.Addresses, nodes[i].Status.NodeInfo.SystemUUID = known.Status.Addresses, known.Status.NodeInfo.SystemUUID
+			nodes[i].Status.Conditions = []corev1.NodeCondition{
+				{Type: corev1.NodeReady, Status: corev1.ConditionStatus(known.Status.Conditions.get("Ready").Status)},
+			}
 		}
 	}
 
-	return ""
+	return nodes
 }
 
 // Reachable reports whether the Kubernetes Node exists and is ready. Longhorn evicts replicas only from such a node.
@@ -189,7 +205,6 @@ func (s *State) indexHosts(o *Objects) {
 			d := &disk{DiskSpec: node.Spec.Disks[name], DiskStatus: node.Status.DiskStatus[name], name: name, host: h}
 			h.disks = append(h.disks, d)
 			s.disks = append(s.disks, d)
-			s.diskByID[d.UUID] = d
 		}
 	}
 
@@ -202,6 +217,29 @@ func (s *State) indexHosts(o *Objects) {
 			s.joining = append(s.joining, h.name)
 		}
 	}
+}
+
+// indexDisks finds where each disk is. One that was moved to another path or node has several records with its UUID, and only the
+// most credible one describes it.
+func (s *State) indexDisks() {
+	for _, d := range s.disks {
+		if known := s.diskByID[d.UUID]; d.UUID != "" && (known == nil || d.credibility() > known.credibility()) {
+			s.diskByID[d.UUID] = d
+		}
+	}
+}
+
+func (d *disk) credibility() int {
+	switch {
+	case d.verified():
+		return 3
+	case d.ready():
+		return 2
+	case !d.changed():
+		return 1
+	}
+
+	return 0
 }
 
 func (s *State) indexVolumes(o *Objects) {
@@ -301,7 +339,7 @@ func (s *State) link(v *volumeState) {
 
 // evaluate applies check to every volume that uses the node and has data.
 func (s *State) evaluate(node string, check func(*volumeState) VolumeVerdict) Verdict {
-	return s.evaluateAll(node, func(v *volumeState) VolumeVerdict {
+	return s.evaluateVolumes(node, s.host(node).volumes, func(v *volumeState) VolumeVerdict {
 		if !v.used() {
 			return pass()
 		}
@@ -310,8 +348,8 @@ func (s *State) evaluate(node string, check func(*volumeState) VolumeVerdict) Ve
 	})
 }
 
-// evaluateAll also applies check to volumes that were never attached.
-func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict) Verdict {
+// evaluateVolumes also applies check to volumes that were never attached.
+func (s *State) evaluateVolumes(node string, volumes []*volumeState, check func(*volumeState) VolumeVerdict) Verdict {
 	h := s.host(node)
 
 	switch {
@@ -328,7 +366,7 @@ func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict)
 		verdict.Warnings = []string{noPodsWarning}
 	}
 
-	for _, v := range h.volumes {
+	for _, v := range volumes {
 		result := pass()
 
 		switch missing := v.missing(); {
@@ -403,6 +441,11 @@ func (h *host) joining() bool {
 
 	return labeled && awaitsDisk
 }
+
+func (d *disk) ready() bool { return d.Conditions.ready() && d.host.ready() }
+
+// verified reports whether the disk is ready by a status that is current.
+func (d *disk) verified() bool { return d.ready() && d.host.checkDisks().Result == ResultOK }
 
 func (d *disk) evicting() bool { return d.EvictionRequested || d.host.longhorn.Spec.EvictionRequested }
 

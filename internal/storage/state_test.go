@@ -90,15 +90,10 @@ func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 	})
 }
 
-func TestNodesAreFoundByProviderID(t *testing.T) {
-	state := given{
-		data("b"), attached("a"), volume("next", "c"), volume("last", "b"), attached("c"), deleted("b"),
-		kubeNode("c", func(n *storage.KubernetesNode) { n.Spec.ProviderID = "sim://c" }),
-	}.build().state()
+func TestNodesHoldDataEvenAfterTheirDeletion(t *testing.T) {
+	state := given{data("b"), attached("a"), volume("next", "c"), volume("last", "b"), attached("c"), deleted("b")}.build().state()
 
-	for id, want := range map[string]string{"sim://c": "c", "sim://z": "", "": ""} {
-		check.Equal(t, want, state.NodeWithProviderID(id))
-	}
+	check.Equal(t, "b", state.Nodes()[1].Name)
 
 	for node, want := range map[string]bool{"a": false, "b": true, "c": true, "z": false} {
 		check.Equal(t, want, state.HoldsData(node))

@@ -33,6 +33,12 @@ rules:
   - list
   - watch
 - apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
+  - talosstorages
+  verbs:
+  - list
+- apiGroups:
   - cluster.x-k8s.io
   resources:
   - clusters
@@ -66,6 +72,7 @@ rules:
   - infrastructure.ichor.maesh.dev
   resources:
   - taloshostmachines
+  - taloshosts
   verbs:
   - get
   - list
@@ -78,11 +85,3 @@ rules:
   - taloshosts/status
   verbs:
   - patch
-- apiGroups:
-  - infrastructure.ichor.maesh.dev
-  resources:
-  - taloshosts
-  verbs:
-  - list
-  - patch
-  - watch

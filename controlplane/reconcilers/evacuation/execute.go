@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -48,17 +49,21 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 
 	r.evacuating.Store(seen.key, true)
 
-	deletions := make([]storage.Deletion, len(seen.deleted))
+	deletions, identities := make([]storage.Deletion, len(seen.deleted)), make([]nodelookup.Identity, len(seen.deleted))
 
 	for i, machine := range seen.deleted {
-		deletions[i], err = seen.deletionOf(machine)
+		identities[i], err = nodelookup.Read(ctx, r.Client, r.APIReader, machine)
+		if err == nil {
+			deletions[i], err = seen.deletionOf(machine, identities[i])
+		}
+
 		if err != nil {
 			return r.report(ctx, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
 		}
 	}
 
 	p := pass{Reconciler: r, lease: lease}
-	steps := p.plan(ctx, seen, deletions)
+	steps := p.plan(ctx, seen, deletions, identities)
 	seen.memo.markStalled(r.Clock.Now(), deletions, steps)
 
 	var errs []error
@@ -70,15 +75,13 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 }
 
 // plan decides from the cache, and again from a fresh state if a deletion would advance.
-func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion) []storage.Step {
+func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion, identities []nodelookup.Identity) []storage.Step {
 	decide := func(state *storage.State) []storage.Step {
 		p.state = state
 
-		// A move or a restore drops status.nodeRef.
-		for i, machine := range seen.deleted {
-			if !machine.Status.NodeRef.IsDefined() {
-				deletions[i].Request.Node = state.NodeWithProviderID(machine.Spec.ProviderID)
-			}
+		nodes := state.Nodes()
+		for i, identity := range identities {
+			deletions[i].Request.Node = identity.Find(nodes)
 		}
 
 		return state.PlanDeletions(deletions, seen.holders(p.lease))
@@ -117,12 +120,12 @@ func (r *Reconciler) readLease(ctx context.Context, seen *observation) (*disrupt
 	return lease, lease.Prune(ctx, r.Client, r.APIReader)
 }
 
-func (o *observation) deletionOf(machine *clusterv1.Machine) (storage.Deletion, error) {
+func (o *observation) deletionOf(machine *clusterv1.Machine, identity nodelookup.Identity) (storage.Deletion, error) {
 	request, err := requestFor(o.cluster, o.storages, machine)
 	request.Drained = !metav1.HasAnnotation(machine.ObjectMeta, preDrainHook)
 
 	return storage.Deletion{
-		Machine: machine.Name, Request: request, MayHaveNode: o.initialized && machine.Spec.ProviderID != "",
+		Machine: machine.Name, Request: request, MayHaveNode: o.initialized && identity.Configured,
 		// The holder of the control-plane entry may be waiting for the removal of this Machine's dead etcd member.
 		ControlPlane: util.IsControlPlaneMachine(machine) && !conditions.IsFalse(machine, controlplanev1.MachineEtcdMemberHealthyCondition),
 		Terminating:  deletionStage(machine) == clusterv1.MachineDeletingWaitingForPreTerminateHookReason,

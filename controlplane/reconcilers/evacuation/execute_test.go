@@ -22,6 +22,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
@@ -167,6 +168,7 @@ func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
 	}{
 		{"spec: {providerID: a}", true, facts{mayHaveNode: true}},
 		{"spec: {providerID: a}", false, facts{}},
+		{"spec: {bootstrap: {dataSecretName: a}}", true, facts{mayHaveNode: true}},
 		{"spec: {}", true, facts{}},
 		{controlPlane, false, facts{controlPlane: true}},
 		{controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, false, facts{}},
@@ -174,7 +176,9 @@ func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
 	} {
 		g, seen := NewWithT(t), &observation{cluster: &clusterv1.Cluster{}, initialized: test.initialized}
 
-		d, err := seen.deletionOf(parse[clusterv1.Machine](t, test.machine))
+		machine := parse[clusterv1.Machine](t, test.machine)
+
+		d, err := seen.deletionOf(machine, nodelookup.Of(machine, nil, nil))
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(facts{d.MayHaveNode, d.ControlPlane, d.Terminating}).To(Equal(test.want), test.machine)
 	}

@@ -18,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/targeting"
@@ -203,10 +204,6 @@ func requestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 
 // Blocker explains why the deletion of a protected Machine could not complete, or returns "". It changes nothing.
 func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) string {
-	if !machine.Status.NodeRef.IsDefined() {
-		return ""
-	}
-
 	storages, err := listStorages(ctx, c, cluster)
 	if err != nil {
 		return err.Error()
@@ -219,6 +216,11 @@ func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, clu
 
 	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
 	state := reader.Cached(ctx, request.Policy.Namespace)
+
+	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
+	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes()); request.Node == "" {
+		return ""
+	}
 
 	verdict := state.Delete(request)
 	if verdict.MayStart() && state.Cached() {

@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
@@ -70,12 +71,32 @@ func (o *operation) findAddresses(ctx context.Context) {
 func (o *operation) explainUnjoined(ctx context.Context) {
 	known := o.shared.unjoinedNode(o.machine.Name)
 	known.name = cmp.Or(o.Node.NodeName, known.name, o.lease.Entries[o.machine.Name].Node)
+
+	if known.name == "" {
+		known.name = o.lookUpNode(ctx)
+	}
+
 	o.shared.rememberUnjoined(o.machine.Name, known)
 
 	o.result.serviceError = ""
 	if o.Unreachable == "" && o.Node.NotReady != "" {
 		o.result.serviceError = o.nodes.Inspect(ctx, o.machine.Name).ServiceError()
 	}
+}
+
+// lookUpNode returns the name of the Node of a Machine whose node does not report it, or "".
+func (o *operation) lookUpNode(ctx context.Context) string {
+	nodes, err := o.workloadNodes(ctx)
+	if err != nil {
+		return ""
+	}
+
+	identity, err := nodelookup.Read(ctx, o.Client, o.APIReader, o.machine)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the identity of the Machine", "err", err)
+	}
+
+	return identity.Find(nodes)
 }
 
 // assessmentWithoutNode keeps only config work. A Machine joins before it is upgraded or rebooted on request.

@@ -17,6 +17,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/resetguard"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -191,6 +192,10 @@ func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machin
 		retained := release.Policy == infrastructurev1.ReleaseRetain || record.Adopted && release.Policy != infrastructurev1.ReleaseReset
 
 		if !retained {
+			if obstacle := resetguard.Obstacle(ctx, r.Client, r.APIReader, seen.cluster, m.object, ""); obstacle != "" {
+				return fmt.Errorf("reset TalosHost %s: %s", name, obstacle)
+			}
+
 			return seen.nodes.ResetUnjoined(ctx, machine, release.WipeDisks)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -152,12 +153,12 @@ func (s *survey) checkVolumes(c cluster) {
 	listed := map[string]bool{}
 
 	for _, m := range c.machines {
-		evaluate := c.state.Reboot
+		evaluate, node := c.state.Reboot, m.Status.NodeRef.Name
 		if !m.DeletionTimestamp.IsZero() {
-			evaluate = c.state.Delete
+			evaluate, node = c.state.Delete, nodelookup.Of(m.Machine, nil, nil).Find(c.state.Nodes())
 		}
 
-		verdict := evaluate(storage.Request{Node: m.Status.NodeRef.Name, Policy: storage.PolicyOf(s.object)}.WithAnnotations(m.Annotations))
+		verdict := evaluate(storage.Request{Node: node, Policy: storage.PolicyOf(s.object)}.WithAnnotations(m.Annotations))
 		if verdict.Result == storage.ResultUnknown {
 			reason := storage.ReasonDataIncomplete
 			if verdict.Has(storage.ReasonManagerDown) {

@@ -15,6 +15,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/resetguard"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
@@ -22,12 +23,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts,verbs=list;watch;patch
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts/status,verbs=patch
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshostmachines,verbs=get;list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,verbs=get
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs,verbs=list;watch
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;delete
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
@@ -120,7 +122,7 @@ func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
 	}
 
 	decision := hosts.Next(s.Snapshot)
-	if decision.Record == s.Record {
+	if decision.Record == s.Record && decision.Call != hosts.Reset {
 		return decision, nil
 	}
 
@@ -129,6 +131,10 @@ func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
 	}
 
 	err := s.observeInstall(ctx)
+
+	if hosts.Next(s.Snapshot).Call == hosts.Reset {
+		s.DataAtRisk = resetguard.Obstacle(ctx, s.APIReader, s.APIReader, s.cluster, s.machine, s.Node.NodeName)
+	}
 
 	return hosts.Next(s.Snapshot), err
 }

@@ -21,7 +21,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
@@ -85,8 +85,18 @@ func (s *scope) deleteNode(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, workloadTimeout)
 	defer cancel()
 
-	nodes, node, err := former.readNode(ctx)
+	identity, err := nodelookup.Read(ctx, s.Client, s.APIReader, s.machine)
 	if err != nil {
+		return err
+	}
+
+	nodes, err := nodelookup.Connect(ctx, s.APIReader, s.machine)
+	if err != nil {
+		return err
+	}
+
+	node, err := identity.FindIn(ctx, nodes)
+	if node == nil {
 		return err
 	}
 
@@ -118,19 +128,14 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 		return nil, nil, errors.New("the host has not reported its Node name")
 	}
 
-	config, err := restconfig.Read(ctx, s.APIReader, s.key(s.machine.Spec.ClusterName))
+	nodes, err := nodelookup.Connect(ctx, s.APIReader, s.machine)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	core, err := corev1client.NewForConfig(config)
-	if err != nil {
-		return nil, nil, err
-	}
+	node, err := nodes.Get(ctx, s.record.NodeName, metav1.GetOptions{})
 
-	node, err := core.Nodes().Get(ctx, s.record.NodeName, metav1.GetOptions{})
-
-	return core.Nodes(), node, err
+	return nodes, node, err
 }
 
 // belongsToAnother does not judge the provider ID of an adopted Node, which may be from an earlier TalosHost and cannot change.
@@ -139,10 +144,5 @@ func (s *scope) belongsToAnother(node *corev1.Node) bool {
 		return id != hosts.ProviderID(s.host)
 	}
 
-	reported, expected := node.Status.NodeInfo.SystemUUID, cmp.Or(s.host.Spec.SystemUUID, s.record.SystemUUID)
-	if reported == "" || expected == "" {
-		return false
-	}
-
-	return !strings.EqualFold(reported, expected) && !talos.SameUUID(reported, expected)
+	return nodelookup.OtherSystem(node, cmp.Or(s.host.Spec.SystemUUID, s.record.SystemUUID))
 }

@@ -24,6 +24,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -200,11 +201,32 @@ func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) er
 		return other.Name != m.Name && util.IsControlPlaneMachine(&other) && other.DeletionTimestamp.IsZero() && other.Status.NodeRef.IsDefined()
 	})
 
-	if err == nil && util.IsControlPlaneMachine(m) && m.Status.NodeRef.IsDefined() && !hasPeer {
+	if err == nil && util.IsControlPlaneMachine(m) && !hasPeer && c.hasNode(ctx, m) {
 		return rejectf("%s is the only control-plane node, and has the only copy of etcd: add a spare host first, or restore an etcd snapshot", consent.HostOf(m))
 	}
 
 	return err
+}
+
+// hasNode is false for a Machine that is not linked if the workload cluster does not respond, which is why it is being replaced.
+func (c *Cluster) hasNode(ctx context.Context, m *clusterv1.Machine) bool {
+	if m.Status.NodeRef.IsDefined() {
+		return true
+	}
+
+	identity, err := nodelookup.Read(ctx, c.Client, c.Client, m)
+	if err != nil {
+		return false
+	}
+
+	nodes, err := nodelookup.Connect(ctx, c.Client, m)
+	if err != nil {
+		return false
+	}
+
+	node, _ := identity.FindIn(ctx, nodes)
+
+	return node != nil
 }
 
 // Delete deletes the Cluster.

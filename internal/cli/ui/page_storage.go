@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -194,6 +195,8 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 		shared.AllowDowntime = ptr.Deref(tcp.Spec.NodeOperations.AllowDowntime, false)
 	}
 
+	known := state.Nodes()
+
 	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
 	if r.Set.Live && len(v.Notices) > 0 {
 		state = storage.Incomplete("Needs current data")
@@ -201,6 +204,7 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 
 	machines, storages := r.MachinesOf(r.cluster), r.Storages(r.cluster.Namespace)
 	rows := make([]storageNode, len(nodes))
+	machineNodes := xslices.Map(machines, func(m *clusterv1.Machine) string { return nodelookup.Of(m, nil, nil).Find(known) })
 
 	// A selector needs the labels of a Machine, which files seldom contain.
 	policyUnknown := slices.ContainsFunc(storages, func(s bootstrapv1.TalosStorage) bool { return s.Spec.MachineSelector != nil })
@@ -209,7 +213,7 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node)}
 		machine, own, request := &clusterv1.Machine{}, state, shared
 
-		if j := slices.IndexFunc(machines, func(m *clusterv1.Machine) bool { return cmp.Or(m.Status.NodeRef.Name, m.Name) == node.Name }); j >= 0 {
+		if j := slices.Index(machineNodes, node.Name); j >= 0 {
 			machine, rows[i].URL = machines[j], machineURL(r.cluster, machines[j].Name)
 		}
 

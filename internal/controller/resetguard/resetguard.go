@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package resetguard applies the storage guard right before the reset of a host. A Machine's deletion hooks do not suffice: it may have
+// none, and its node may have joined or received replicas since they were removed. Every reconciler that resets a host imports it.
+package resetguard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host reports for its
+// Node, if that is known. Longhorn's state is read live.
+func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string) string {
+	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
+		return ""
+	}
+
+	r := reset{cluster: cluster, machine: machine}
+	if err := r.read(ctx, cached, live); err != nil {
+		return "failed to check its volumes: " + err.Error()
+	}
+
+	if r.waived() {
+		return ""
+	}
+
+	r.identity.NodeName = cmp.Or(nodeName, r.identity.NodeName)
+	state := workload.ReadStorage(ctx, cached, client.ObjectKeyFromObject(cluster))
+
+	if reason, message := state.Unavailable(); reason != "" {
+		ctrl.LoggerFrom(ctx).V(4).Info(message)
+	}
+
+	return r.obstacle(state)
+}
+
+// reset holds the objects of the management cluster that one reset depends on.
+type reset struct {
+	cluster  *clusterv1.Cluster
+	machine  *clusterv1.Machine
+	identity nodelookup.Identity
+
+	// controlPlane is empty unless the Cluster has a TalosControlPlane, and governing is nil unless a TalosStorage governs the Machine.
+	controlPlane controlplanev1.TalosControlPlane
+	governing    *bootstrapv1.TalosStorage
+
+	// released identifies the other Machines that no hook holds any more.
+	released []nodelookup.Identity
+}
+
+func (r *reset) read(ctx context.Context, cached, live client.Reader) (err error) {
+	namespace := client.InNamespace(r.cluster.Namespace)
+
+	if ref := r.cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
+		if err := live.Get(ctx, client.ObjectKey{Namespace: r.cluster.Namespace, Name: ref.Name}, &r.controlPlane); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
+		}
+	}
+
+	storages := &bootstrapv1.TalosStorageList{}
+	if err := cached.List(ctx, storages, namespace); err != nil {
+		return fmt.Errorf("list TalosStorages: %w", err)
+	}
+
+	if r.governing, err = storage.Select(r.cluster, storages.Items, r.machine.Labels); err != nil {
+		return err
+	}
+
+	machines := &clusterv1.MachineList{}
+	if err := cached.List(ctx, machines, namespace, client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}); err != nil {
+		return fmt.Errorf("list Machines: %w", err)
+	}
+
+	for i := range machines.Items {
+		other := &machines.Items[i]
+		if conditions.GetReason(other, clusterv1.MachineDeletingCondition) != clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason {
+			continue
+		}
+
+		identity, err := nodelookup.Read(ctx, cached, live, other)
+		if err != nil {
+			return err
+		}
+
+		r.released = append(r.released, identity)
+	}
+
+	r.identity, err = nodelookup.Read(ctx, cached, live, r.machine)
+
+	return err
+}
+
+// waived reports whether the user has given up the data of the whole node. An etcd restore checks the volumes itself.
+func (r *reset) waived() bool {
+	restoring := rollout.IsRestoreHold(r.controlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation])
+	discarded := util.IsControlPlaneMachine(r.machine) && (restoring || !r.controlPlane.DeletionTimestamp.IsZero())
+	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
+
+	return discarded || unprotected || storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
+}
+
+func (r *reset) obstacle(state *storage.State) string {
+	if reason, _ := state.Unavailable(); reason != "" {
+		// Only storage hooks show that a cluster which does not respond has Longhorn. Without them, a broken node must stay replaceable.
+		protected := conditions.IsTrue(r.machine, controlplanev1.MachineStorageEvacuatedCondition)
+		initialized := ptr.Deref(r.cluster.Status.Initialization.ControlPlaneInitialized, false)
+
+		if reason == storage.ReasonNotInstalled || !protected || !initialized {
+			return ""
+		}
+
+		// The cause is only logged, because a network error would change the host's record with every attempt.
+		return "Longhorn's state cannot be read; restore access to its objects in the workload cluster"
+	}
+
+	nodes := state.Nodes()
+	request := storage.Request{Node: r.identity.Find(nodes)}.WithAnnotations(r.machine.Annotations)
+
+	for _, identity := range r.released {
+		request.Disrupted = append(request.Disrupted, identity.Find(nodes))
+	}
+
+	if verdict := state.Erase(request); request.Node != "" && !verdict.OK() {
+		return verdict.Message()
+	}
+
+	return ""
+}

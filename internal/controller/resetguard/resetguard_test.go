@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package resetguard
+
+import (
+	"errors"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+func parse[T any](t *testing.T, text string) *T {
+	t.Helper()
+
+	parsed := new(T)
+	NewWithT(t).Expect(yaml.Unmarshal([]byte(text), parsed)).To(Succeed())
+
+	return parsed
+}
+
+func TestOnlyAnExplicitChoiceWaivesTheGuard(t *testing.T) {
+	const (
+		member = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
+		off    = `spec: {nodeOperations: {storageSafety: "Off"}}`
+	)
+
+	restoring := "metadata: {annotations: {" + controlplanev1.EtcdRestoreAnnotation + `: "` + rollout.RestoreHold("sum") + `"}}`
+
+	for name, test := range map[string]struct {
+		machine, controlPlane, storage string
+		waived                         bool
+	}{
+		"defaults":                     {},
+		"strategy None":                {storage: "spec: {delete: {strategy: None}}", waived: true},
+		"storage safety is off":        {controlPlane: off, waived: true},
+		"but a TalosStorage governs":   {controlPlane: off, storage: "spec: {}"},
+		"an etcd restore":              {machine: member, controlPlane: restoring, waived: true},
+		"a worker during a restore":    {controlPlane: restoring},
+		"the control plane is deleted": {machine: member, controlPlane: `metadata: {deletionTimestamp: "2026-01-01T00:00:00Z"}`, waived: true},
+	} {
+		r := reset{machine: parse[clusterv1.Machine](t, test.machine), controlPlane: *parse[controlplanev1.TalosControlPlane](t, test.controlPlane)}
+		if test.storage != "" {
+			r.governing = parse[bootstrapv1.TalosStorage](t, test.storage)
+		}
+
+		NewWithT(t).Expect(r.waived()).To(Equal(test.waived), name)
+	}
+}
+
+func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
+	const (
+		protected   = "status: {conditions: [{type: " + controlplanev1.MachineStorageEvacuatedCondition + `, status: "True"}]}`
+		initialized = "status: {initialization: {controlPlaneInitialized: true}}"
+	)
+
+	unreadable := storage.Unreadable(errors.New("timeout"))
+
+	for name, test := range map[string]struct {
+		state            *storage.State
+		machine, cluster string
+		holds            bool
+	}{
+		"protected":         {unreadable, protected, initialized, true},
+		"without hooks":     {unreadable, "", initialized, false},
+		"never initialized": {unreadable, protected, "", false},
+		"without Longhorn":  {storage.NotInstalled(), protected, initialized, false},
+	} {
+		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
+		NewWithT(t).Expect(r.obstacle(test.state) != "").To(Equal(test.holds), name)
+	}
+}
