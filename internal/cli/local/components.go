@@ -71,7 +71,7 @@ func (c Components) check() error {
 
 func (c Components) path(name string) string { return filepath.Join(string(c), name) }
 
-// binary passes on the variables that a manager needs to reach an Image Factory or S3.
+// binary passes on the variables that a manager needs to reach an Image Factory or S3, and the user's GOGC.
 func (c Components) binary(name string, args ...string) management.Binary {
 	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start collecting
 	// garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit it would collect nonstop.
@@ -80,7 +80,7 @@ func (c Components) binary(name string, args ...string) management.Binary {
 		binary.Env = []string{"GOGC=50"}
 	}
 
-	for _, variable := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR"} {
+	for _, variable := range []string{"GOGC", "HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR"} {
 		if value, ok := os.LookupEnv(variable); ok {
 			binary.Env = append(binary.Env, variable+"="+value)
 		}
