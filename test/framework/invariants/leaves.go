@@ -33,7 +33,10 @@ func (w *Watch) sampleMembers() {
 		w.mu.Unlock()
 
 		if !observed {
-			node.OnCall(func(ctx context.Context, method string, request any) { w.seeCall(ctx, node, method, request) })
+			node.OnCall(func(ctx context.Context, method string, request any) {
+				w.seeConfigCall(node, method)
+				w.seeCall(ctx, node, method, request)
+			})
 		}
 	}
 }

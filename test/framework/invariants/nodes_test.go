@@ -3,16 +3,20 @@
 package invariants_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/role"
 
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// Only Cluster API may delete Nodes. test/integration/controlplane verifies that the user agents match the real managers.
+// The scenarios verify that the user agent matches the real Cluster API.
 func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 	line := func(verb, resource, agent string) string {
 		return `{"kind":"Event","apiVersion":"audit.k8s.io/v1","verb":"` + verb + `","userAgent":"` + agent +
@@ -28,9 +32,11 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 		log, fault, by string
 	}{
 		"by Cluster API":        {log: line("delete", "nodes", core), by: core},
-		"by Ichor":              {log: line("delete", "nodes", "ichor-controlplane-manager/v1"), fault: "ichor-controlplane-manager/v1 deletes the Node cp1"},
-		"by Ichor in a test":    {log: line("delete", "nodes", inTest), fault: inTest + " deletes the Node cp1"},
-		"all of them":           {log: line("deletecollection", "nodes", "ichor-controlplane-manager/v1"), fault: "deletes the Node cp1"},
+		"by the user":           {log: line("delete", "nodes", invariants.UserAgent), by: invariants.UserAgent},
+		"by Ichor":              {log: line("delete", "nodes", inTest), by: inTest, fault: inTest + " deletes the Node cp1"},
+		"by an unnamed client":  {log: line("delete", "nodes", "hosts.test/v0.0.0"), by: "hosts.test/v0.0.0", fault: "deletes the Node cp1"},
+		"all of them":           {log: line("deletecollection", "nodes", inTest), by: inTest, fault: "deletes the Node cp1"},
+		"Longhorn's":            {log: strings.Replace(line("delete", "nodes", inTest), `"name"`, `"apiGroup":"longhorn.io","name"`, 1)},
 		"something else":        {log: line("delete", "pods", "ichor-controlplane-manager/v1")},
 		"read":                  {log: line("get", "nodes", "ichor-controlplane-manager/v1")},
 		"still being written":   {log: line("get", "nodes", "x") + `{"verb":"delete","resource":"nodes"`},
@@ -51,4 +57,27 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 			g.Expect(watch.NodeDeletedBy("cp1")).To(Equal(test.by))
 		})
 	}
+}
+
+func TestIchorMayDeleteANodeOnlyWhileItsHostIsReset(t *testing.T) {
+	c, audit := newCluster(t, "cp1", "cp2", "cp3"), &invariants.MemoryAudit{}
+	c.watch = invariants.Start(t.Context(), invariants.Options{Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps, MemoryAudit: audit})
+	t.Cleanup(c.watch.Stop)
+	c.Expect(c.broken()).To(BeEmpty())
+
+	host := c.Nodes()[2]
+	deleteNode := func(name string) string {
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodDelete, "/api/v1/nodes/"+name, http.NoBody)
+		audit.Wrap(c.Nodes()[0], http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), request)
+
+		return c.broken()[invariants.Nodes]
+	}
+
+	talos, err := c.of.Client(t.Context(), host, role.Admin)
+	c.Expect(err).NotTo(HaveOccurred())
+	c.Expect(talos.Reset(t.Context(), false, true)).To(Succeed())
+	c.Expect(talos.Close()).To(Succeed())
+
+	c.Expect(deleteNode("cp3")).To(BeEmpty())
+	c.Expect(deleteNode("cp2")).To(ContainSubstring("deletes the Node cp2, whose host has not been reset"))
 }

@@ -37,8 +37,8 @@ const (
 	// has been drained.
 	Leaves Invariant = "leaves"
 
-	// Nodes requires that Ichor never deletes a Node, because a deleted Node cannot be drained. Cluster API deletes the Node after the
-	// machine is gone.
+	// Nodes requires that Ichor deletes a Node only while its host is reset, because a deleted Node cannot be drained. It does so for a
+	// Node that was never linked. Cluster API deletes all others.
 	Nodes Invariant = "nodes"
 
 	// Secrets requires that secret values appear only in Secrets.
@@ -73,8 +73,10 @@ type Options struct {
 	// Bootstraps returns the number of etcd clusters ever created.
 	Bootstraps func() int
 
-	// AuditLogs returns the paths of the workload cluster's audit logs. Nil disables the Nodes invariant.
-	AuditLogs func() ([]string, error)
+	// AuditLogs returns the paths of the audit logs of real API servers, and MemoryAudit has the requests to those in memory. The Nodes
+	// invariant needs one of them.
+	AuditLogs   func() ([]string, error)
+	MemoryAudit *MemoryAudit
 
 	// Search finds leaked secrets. Nil disables the Secrets invariant.
 	Search *Search
@@ -99,6 +101,8 @@ type Watch struct {
 	observed map[*talossim.Node]bool
 	left     map[string]bool
 	deleted  map[string]string
+
+	configCalls map[*talossim.Node][]configCall
 }
 
 // Start starts a Watch. The caller must call Stop.
@@ -108,6 +112,7 @@ func Start(ctx context.Context, options Options) *Watch {
 		options: options, cancel: cancel, allowed: 1,
 		paused: map[Invariant]int{}, machines: map[*talossim.Node]*machine{}, born: map[string]bool{},
 		members: map[uint64]string{}, observed: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
+		configCalls: map[*talossim.Node][]configCall{},
 	}
 
 	w.ended.Go(func() { w.sampleUntil(ctx) })

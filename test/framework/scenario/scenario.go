@@ -77,7 +77,7 @@ func (s *Suite) New(t *testing.T) *Scenario {
 
 	c.Watch = invariants.Start(c.Ctx, invariants.Options{
 		Client: s.watching, Namespace: c.Namespace, Nodes: c.nodes, Transcript: c.transcript, Bootstraps: c.Bootstraps,
-		AuditLogs: c.auditLogs, Search: s.search,
+		AuditLogs: c.auditLogs, MemoryAudit: &s.audit, Search: s.search,
 	})
 	t.Cleanup(c.Watch.Stop)
 	t.Cleanup(c.explainFailure)

@@ -34,6 +34,7 @@ type Suite struct {
 
 	watching client.WithWatch
 	search   *invariants.Search
+	audit    invariants.MemoryAudit
 	logs     string
 }
 
@@ -47,7 +48,7 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 	// Scenarios mostly wait on the real clock. With the slow tests, each runs several real API servers or keeps a CPU busy.
 	flag.Parse()
 
-	if err := harness.Parallel(tier.Pick(2, 1) * runtime.GOMAXPROCS(0)); err != nil {
+	if err := harness.Parallel(tier.ByClock(tier.Pick(2, 1), 1) * runtime.GOMAXPROCS(0)); err != nil {
 		return 1, err
 	}
 
@@ -81,7 +82,7 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 	klog.SetLogger(logger)
 
 	// The check that the managers have stopped writing needs the audit log.
-	options.Audit = true
+	options.Audit, options.Machines.WrapAPI = true, s.audit.Wrap
 
 	if s.Stage, err = stage.Start(context.Background(), options); err != nil {
 		return 1, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -66,7 +67,7 @@ func (s *Scenario) StartDeletion(object client.Object, name string) {
 func (s *Scenario) Workload() client.Client {
 	s.t.Helper()
 
-	kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key(Cluster))
+	kubernetes, err := client.New(s.WorkloadConfig(), client.Options{})
 	s.Expect(err).NotTo(HaveOccurred())
 
 	return kubernetes
@@ -78,6 +79,8 @@ func (s *Scenario) WorkloadConfig() *rest.Config {
 
 	config, err := stage.KubernetesConfig(s.Ctx, s.Client, s.Key(Cluster))
 	s.Expect(err).NotTo(HaveOccurred())
+
+	config.UserAgent = invariants.UserAgent
 
 	return config
 }

@@ -16,8 +16,8 @@ var (
 	allReal = flag.Bool("real", false, "also run the scenarios of virtual time on the real clock, with real servers")
 )
 
-// Long reports whether the slow tests are enabled, as by make test-long. In virtual time, they always are.
-func Long() bool { return *long || Virtual }
+// Long reports whether the slow tests are enabled, as by make test-long. In virtual time, they are unless -short is given, as in CI.
+func Long() bool { return *long || Virtual && flag.Parsed() && !testing.Short() }
 
 // OnlyLong skips a test unless the slow tests are enabled.
 func OnlyLong(t *testing.T) {
@@ -57,9 +57,14 @@ func OnlyReal(t *testing.T) {
 	AlsoReal(t)
 }
 
-// AlsoReal makes a scenario run on real servers without -real. Call it before the scenario starts.
+// AlsoReal makes a scenario run on real servers without -real, and only there with -short. Call it before the scenario starts.
 func AlsoReal(t *testing.T) {
 	t.Helper()
+
+	if Virtual && !Long() {
+		t.Skip("runs on real servers")
+	}
+
 	onRealServers.Store(topLevel(t), true)
 }
 

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -37,9 +38,10 @@ type Options struct {
 	// can bring them back with Restore.
 	Keep bool
 
-	// NodeMonitorGrace and Schematics are passed to talossim.Options.
+	// NodeMonitorGrace, Schematics and WrapAPI are passed to talossim.Options.
 	NodeMonitorGrace time.Duration
 	Schematics       map[string][]string
+	WrapAPI          func(*talossim.Node, http.Handler) http.Handler
 }
 
 // Farm holds the simulated machines of all clusters. It is safe for concurrent use.
@@ -155,7 +157,7 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 
 	c.world, err = talossim.New(talossim.Options{
 		Full: full, Kubernetes: of.Fidelity == infrav1.FidelityInMemory, Dir: c.dir, Keep: c.dir != "" && f.options.Keep,
-		Schematics: f.options.Schematics, NodeMonitorGrace: f.options.NodeMonitorGrace, Hosts: of.Hosts,
+		Schematics: f.options.Schematics, NodeMonitorGrace: f.options.NodeMonitorGrace, Hosts: of.Hosts, WrapAPI: f.options.WrapAPI,
 	})
 	if err != nil {
 		return nil, err
