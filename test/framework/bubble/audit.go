@@ -5,6 +5,7 @@ package bubble
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -42,6 +43,9 @@ type audit struct {
 	lines       map[string][]string
 	otherEvents []string
 
+	// violations is nil unless the test breaks invariants on purpose.
+	violations *string
+
 	// started lists the Machines in the order in which their operations began.
 	started []string
 
@@ -54,9 +58,40 @@ func newAudit(c *Cluster) *audit {
 }
 
 func (a *audit) Never(violated bool, format string, args ...any) {
-	if violated {
-		a.T.Errorf(format, args...)
+	if !violated {
+		return
 	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.violations == nil {
+		a.T.Errorf(format, args...)
+	} else {
+		*a.violations += fmt.Sprintf(format, args...) + "\n"
+	}
+}
+
+// Violations returns the violations of invariants from now on, as they accumulate. They then no longer fail the test.
+func (c *Cluster) Violations() func() string {
+	a := c.Audit
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.violations = new("")
+
+	return func() string {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+
+		return *a.violations
+	}
+}
+
+// checkRequest verifies that the manager deletes no Node. That needs the reset of a host, which no bubble has.
+func (a *audit) checkRequest(r *http.Request) {
+	a.Never(r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/api/v1/nodes"), "the manager deletes %s", r.URL.Path)
 }
 
 // Log leaves out a repetition of the last line, because the number of attempts depends on timing.
@@ -152,7 +187,7 @@ func callName(method string, request any) string {
 
 func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	call, name := callName(method, request), node.Name()
-	if call == "" || a.byHand.Load() {
+	if call == "" || a.byHand.Load() || a.replacesMachines {
 		return
 	}
 

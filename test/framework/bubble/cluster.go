@@ -35,6 +35,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -63,6 +64,10 @@ const (
 	TalosLast       = "v1.14.2"
 	kubernetesFirst = "v1.35.4"
 	KubernetesNext  = "v1.36.1"
+
+	// Schematic has the system extension Extension.
+	Schematic = "0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e"
+	Extension = "qemu-guest-agent"
 )
 
 // Timing is shorter than the default, because each poll costs CPU time.
@@ -127,6 +132,12 @@ type Cluster struct {
 	// tasks run at each tick.
 	tasks []func()
 
+	// replacesMachines is true for a ControlPlane, whose calls belong to no node operation and whose endpoint is a load balancer.
+	replacesMachines bool
+
+	// reconciler adds the reconciler under test to a new manager.
+	reconciler func(context.Context, ctrl.Manager, *talos.Pool) error
+
 	// options changes the Reconciler of the next manager. stopManager is nil while none runs.
 	options     func(*nodeoperations.Reconciler)
 	stopManager func()
@@ -148,6 +159,24 @@ type breakpoint struct {
 // Run runs a test in a bubble. It starts with a cluster that is up to date, and must end with one.
 func (s Shape) Run(t *testing.T, test func(*Cluster)) {
 	t.Helper()
+
+	inBubble(t, func(c *Cluster) {
+		c.start(s)
+		test(c)
+		c.Converge()
+	})
+}
+
+func (c *Cluster) start(s Shape) {
+	c.reconciler = c.nodeOperations
+	c.provision(s)
+	c.StartManager()
+	c.Converge()
+}
+
+// inBubble runs a test in parallel, with a cluster that has neither objects nor nodes.
+func inBubble(t *testing.T, test func(*Cluster)) {
+	t.Helper()
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -158,6 +187,7 @@ func (s Shape) Run(t *testing.T, test func(*Cluster)) {
 		c.Network, c.Audit = newNetwork(c), newAudit(c)
 		c.World = talossim.ForTest(t, talossim.Options{
 			Kubernetes: true, Network: c.Network, WrapAPI: c.Network.wrapAPI, KubeletTick: 3 * time.Second, NodeMonitorGrace: 20 * time.Second,
+			Schematics: map[string][]string{Schematic: {"siderolabs/" + Extension}},
 		})
 
 		t.Cleanup(func() {
@@ -168,11 +198,7 @@ func (s Shape) Run(t *testing.T, test func(*Cluster)) {
 			}
 		})
 
-		c.provision(s)
-		c.StartManager()
-		c.Converge()
 		test(c)
-		c.Converge()
 	})
 }
 
@@ -260,7 +286,7 @@ func (c *Cluster) Reports(reason string, parts ...string) {
 	c.RunUntil(fmt.Sprintf("the plan reports %s with %q", reason, parts), func() bool {
 		plan := c.Plan()
 
-		return plan.Reason == reason && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(plan.Message, part) })
+		return plan.Reason == reason && containsAll(plan.Message, parts)
 	})
 }
 

@@ -6,18 +6,22 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"net"
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	. "github.com/onsi/gomega"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -45,9 +49,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-var scheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme)
+var scheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrav1.AddToScheme, apiextensionsv1.AddToScheme)
 
 var mapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestOnlyStaticRESTMapper(scheme) })
 
@@ -55,10 +60,13 @@ var mapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestO
 // more than a reconcile.
 func newManagementAPI() client.WithWatch {
 	tracker := clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder())
+	byName := func(object client.Object) []string { return []string{object.GetName()} }
+	builder := fake.NewClientBuilder().WithScheme(scheme).WithRESTMapper(mapper()).WithIndex(&infrav1.SimMachine{}, metav1.ObjectNameField, byName)
 
-	return fake.NewClientBuilder().WithScheme(scheme).WithRESTMapper(mapper()).WithObjectTracker(tracker).WithInterceptorFuncs(interceptor.Funcs{
+	return builder.WithObjectTracker(tracker).WithInterceptorFuncs(interceptor.Funcs{
 		Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
-			if _, metadataOnly := object.(*metav1.PartialObjectMetadata); metadataOnly {
+			switch object.(type) {
+			case *metav1.PartialObjectMetadata, *unstructured.Unstructured:
 				return api.Get(ctx, key, object)
 			}
 
@@ -71,7 +79,12 @@ func newManagementAPI() client.WithWatch {
 
 			return err
 		},
-		List: func(_ context.Context, _ client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+		List: func(ctx context.Context, api client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			switch list.(type) {
+			case *metav1.PartialObjectMetadataList, *unstructured.UnstructuredList:
+				return api.List(ctx, list, options...)
+			}
+
 			kind := nodeopstest.Must(apiutil.GVKForObject(list, scheme))
 			kind.Kind = strings.TrimSuffix(kind.Kind, "List")
 			resource, _ := meta.UnsafeGuessKindToResource(kind)
@@ -85,6 +98,7 @@ func newManagementAPI() client.WithWatch {
 
 			return meta.SetList(list, items)
 		},
+		Apply: apply, SubResourceApply: applyConditions, SubResourcePatch: patchStatus,
 	}).Build()
 }
 
@@ -118,13 +132,22 @@ func (i *informers) GetInformer(ctx context.Context, object client.Object, _ ...
 
 	go informer.RunWithContext(i.ctx)
 
-	return informer, err
+	return liveInformer{informer}, err
 }
+
+// liveInformer reports that its store has every write, which is true of live reads.
+type liveInformer struct{ toolscache.SharedIndexInformer }
+
+func (i liveInformer) GetStore() toolscache.Store { return liveStore{i.SharedIndexInformer.GetStore()} }
+
+type liveStore struct{ toolscache.Store }
+
+func (liveStore) LastStoreSyncResourceVersion() string { return strconv.Itoa(math.MaxInt) }
 
 // IsWatchListSemanticsUnSupported makes the informers list.
 func (*informers) IsWatchListSemanticsUnSupported() bool { return true }
 
-// StartManager runs a new Reconciler in a real manager.
+// StartManager runs a new Reconciler in a real manager, beside any that is running.
 func (c *Cluster) StartManager() {
 	ctx, cancel := context.WithCancel(workload.WithDialer(c.Ctx, c.Network.dialFromManager))
 	caches := &informers{api: c.API, ctx: ctx}
@@ -143,7 +166,7 @@ func (c *Cluster) StartManager() {
 		},
 	})
 
-	mgr := nodeopstest.Must(ctrl.NewManager(c.Network.managerConfig(), ctrl.Options{
+	mgr := nodeopstest.Must(ctrl.NewManager(c.deletionsConfig(), ctrl.Options{
 		Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}, Controller: ctrlconfig.Controller{SkipNameValidation: new(true)},
 		BaseContext:    func() context.Context { return ctx },
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper(), nil },
@@ -153,8 +176,26 @@ func (c *Cluster) StartManager() {
 	pool := talos.NewPool(talos.Options{Dial: func(ctx context.Context, address string) (net.Conn, error) {
 		return c.Network.dialFromManager(ctx, "tcp", address)
 	}})
+	Must(errors.Join(mgr.Add(pool), c.reconciler(ctx, mgr, pool)))
+
+	ended, stopOther := make(chan error), c.stopManager
+	go func() { ended <- mgr.Start(ctx) }()
+
+	c.stopManager = func() {
+		cancel()
+
+		if stopOther != nil {
+			stopOther()
+		}
+
+		c.Expect(<-ended).To(Succeed())
+	}
+}
+
+func (c *Cluster) nodeOperations(_ context.Context, mgr ctrl.Manager, pool *talos.Pool) error {
+	api := mgr.GetClient()
 	reconciler := &nodeoperations.Reconciler{
-		Client: api, APIReader: api, Metadata: caches, Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
+		Client: api, APIReader: api, Metadata: mgr.GetCache(), Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
 		Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval, OperationTiming: Timing,
 	}
 
@@ -162,15 +203,7 @@ func (c *Cluster) StartManager() {
 		c.options(reconciler)
 	}
 
-	Must(errors.Join(mgr.Add(pool), reconciler.SetupWithManager(mgr, 4)))
-
-	ended := make(chan error)
-	go func() { ended <- mgr.Start(ctx) }()
-
-	c.stopManager = func() {
-		cancel()
-		c.Expect(<-ended).To(Succeed())
-	}
+	return reconciler.SetupWithManager(mgr, 4)
 }
 
 // Keeper returns a new keeper of the cluster's Secrets.

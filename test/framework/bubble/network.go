@@ -10,14 +10,18 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 
 	"google.golang.org/grpc/test/bufconn"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -101,11 +105,21 @@ func (n *network) endpointServer() *talossim.Node {
 	switch {
 	case n.EndpointDown.Load():
 		return nil
+	case n.cluster.replacesMachines:
+		return first(controlPlanes, (*talossim.Node).ServesAPI)
 	case len(controlPlanes) == 1:
 		return controlPlanes[0]
 	default:
 		return n.cluster.World.VIPHolder()
 	}
+}
+
+func first(nodes []*talossim.Node, matches func(*talossim.Node) bool) *talossim.Node {
+	if i := slices.IndexFunc(nodes, matches); i >= 0 {
+		return nodes[i]
+	}
+
+	return nil
 }
 
 func (n *network) Reject(status func(*talossim.Node, *http.Request) int) { n.rejects.Store(&status) }
@@ -118,6 +132,8 @@ func (n *network) wrapAPI(node *talossim.Node, api http.Handler) http.Handler {
 
 func (n *network) apiOf(node *talossim.Node) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n.cluster.Audit.checkRequest(r)
+
 		var code int
 		if rejects := n.rejects.Load(); rejects != nil {
 			code = (*rejects)(node, r)
@@ -165,7 +181,8 @@ func (n *network) endpoint() (http.Handler, error) {
 	controlPlanes, server := n.cluster.Nodes("cp"), n.endpointServer()
 	quorum := Count(controlPlanes, (*talossim.Node).EtcdRuns) > len(controlPlanes)/2
 
-	if server == nil || !server.ServesAPI() || !quorum || n.Offline.Load() {
+	// Behind a load balancer, nodes join and leave, and the invariant Quorum requires a majority of the members.
+	if server == nil || !server.ServesAPI() || !quorum && !n.cluster.replacesMachines || n.Offline.Load() {
 		return nil, clustercache.ErrClusterNotConnected
 	}
 
@@ -180,6 +197,14 @@ func (n *network) GetUncachedClient(context.Context, client.ObjectKey) (client.C
 
 func (n *network) GetReader(ctx context.Context, cluster client.ObjectKey) (client.Reader, error) {
 	return n.GetUncachedClient(ctx, cluster)
+}
+
+func (n *network) GetClient(ctx context.Context, cluster client.ObjectKey) (client.Client, error) {
+	return n.GetUncachedClient(ctx, cluster)
+}
+
+func (*network) GetClusterSource(string, func(context.Context, client.Object) []ctrl.Request, ...clustercache.GetClusterSourceOption) source.Source {
+	return source.Func(func(context.Context, workqueue.TypedRateLimitingInterface[ctrl.Request]) error { return nil })
 }
 
 func (n *network) GetRESTConfig(context.Context, client.ObjectKey) (*rest.Config, error) {

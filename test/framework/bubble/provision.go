@@ -55,8 +55,17 @@ func (c *Cluster) Create(objects ...client.Object) {
 	}
 }
 
-// Edit changes an object of the management cluster. As in the API server, a change to the spec increments the generation.
+// Edit changes an object of the management cluster. A TalosControlPlane then counts as observed.
 func Edit[T client.Object](c *Cluster, name string, object T, change func(T)) {
+	edit(c, name, object, change, func() {
+		if tcp, ok := any(object).(*controlplanev1.TalosControlPlane); ok {
+			tcp.Status.ObservedGeneration = tcp.Generation
+		}
+	})
+}
+
+// edit increments the generation if the spec changes, as the API server does, and then lets observe change the status.
+func edit[T client.Object](c *Cluster, name string, object T, change func(T), observe func()) {
 	spec := func(object client.Object) any {
 		return nodeopstest.Must(runtime.DefaultUnstructuredConverter.ToUnstructured(object))["spec"]
 	}
@@ -68,10 +77,7 @@ func Edit[T client.Object](c *Cluster, name string, object T, change func(T)) {
 		object.SetGeneration(object.GetGeneration() + 1)
 	}
 
-	if tcp, ok := any(object).(*controlplanev1.TalosControlPlane); ok {
-		tcp.Status.ObservedGeneration = tcp.Generation
-	}
-
+	observe()
 	Must(c.API.Patch(c.Ctx, object, client.MergeFrom(before)))
 }
 
@@ -95,6 +101,19 @@ func (c *Cluster) provision(s Shape) {
 		s.Prepare(c)
 	}
 
+	c.startNodes()
+
+	for _, node := range c.Nodes("w") {
+		c.AddPod(appOn(node.Name()), node.Name())
+	}
+
+	c.EachTick(c.syncMachines)
+	c.RunUntil("all nodes have joined", func() bool {
+		return !slices.ContainsFunc(c.Machines(), func(m clusterv1.Machine) bool { return !m.Status.NodeRef.IsDefined() })
+	})
+}
+
+func (c *Cluster) startNodes() {
 	c.Boot(c.Node("cp1"))
 	c.Talosctl("cp1", func(api machineapi.MachineServiceClient) error {
 		_, err := api.Bootstrap(c.Ctx, &machineapi.BootstrapRequest{})
@@ -108,15 +127,6 @@ func (c *Cluster) provision(s Shape) {
 		c.Boot(node)
 		c.RunUntil(node.Name()+" is ready", func() bool { return node.State() == talossim.NodeReady })
 	}
-
-	for _, node := range c.Nodes("w") {
-		c.AddPod(appOn(node.Name()), node.Name())
-	}
-
-	c.EachTick(c.syncMachines)
-	c.RunUntil("all nodes have joined", func() bool {
-		return !slices.ContainsFunc(c.Machines(), func(m clusterv1.Machine) bool { return !m.Status.NodeRef.IsDefined() })
-	})
 }
 
 func (c *Cluster) createCluster(s Shape) {

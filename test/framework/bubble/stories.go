@@ -40,19 +40,23 @@ func Tell(t *testing.T, stories map[string]Story) {
 }
 
 var (
-	seeds   = flag.Uint64("seeds", tier.Pick[uint64](3, 100), "the number of random sequences")
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](3, 300), "the number of random sequences")
 	oneSeed = flag.Uint64("seed", 0, "run only this sequence")
 )
 
 // RunSeeds runs a sequence for each seed. A seed fixes the events, but not how goroutines interleave.
 func (s Shape) RunSeeds(t *testing.T, run func(*Cluster, *rand.Rand)) {
 	t.Helper()
+	EachSeed(t, func(t *testing.T, random *rand.Rand) { s.Run(t, func(c *Cluster) { run(c, random) }) })
+}
+
+// EachSeed runs a subtest for each seed.
+func EachSeed(t *testing.T, run func(*testing.T, *rand.Rand)) {
+	t.Helper()
 	t.Parallel()
 
 	for seed := max(*oneSeed, 1); seed <= cmp.Or(*oneSeed, *seeds); seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s.Run(t, func(c *Cluster) { run(c, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
-		})
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { run(t, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
 	}
 }
 

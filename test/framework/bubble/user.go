@@ -158,16 +158,20 @@ func (c *Cluster) Talosctl(name string, call func(machineapi.MachineServiceClien
 	c.Audit.byHand.Store(true)
 	defer c.Audit.byHand.Store(false)
 
+	conn := c.dialTalos(name)
+	Must(errors.Join(call(machineapi.NewMachineServiceClient(conn)), conn.Close()))
+}
+
+func (c *Cluster) dialTalos(name string) *grpc.ClientConn {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: stdx509.NewCertPool(), Certificates: []tls.Certificate{*clientPair(Bundle().Certs.OS, "os:admin").Certificate},
 	}
 	config.RootCAs.AppendCertsFromPEM(Bundle().Certs.OS.Crt)
 
-	conn := nodeopstest.Must(grpc.NewClient("passthrough:///"+c.Node(name).Address()+":50000", grpc.WithTransportCredentials(credentials.NewTLS(config)),
+	return nodeopstest.Must(grpc.NewClient("passthrough:///"+c.Node(name).Address()+":50000", grpc.WithTransportCredentials(credentials.NewTLS(config)),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			return c.Network.DialContext(ctx, "tcp", address)
 		})))
-	Must(errors.Join(call(machineapi.NewMachineServiceClient(conn)), conn.Close()))
 }
 
 // ApplyByHand applies a machine config without a reboot.

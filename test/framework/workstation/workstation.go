@@ -62,6 +62,9 @@ type Workstation struct {
 
 	// Bin is the directory of the CLI.
 	Bin string
+
+	// Env is the environment of the CLI, besides HOME.
+	Env []string
 }
 
 // New creates a home directory. The caller must remove it with scratch.Remove.
@@ -77,7 +80,7 @@ func New(bin string) (*Workstation, error) {
 // Command returns a command of the CLI, which runs in the home directory.
 func (w *Workstation) Command(ctx context.Context, args ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, filepath.Join(w.Bin, "clusterctl-ichor"), args...)
-	command.Dir, command.Env = w.Home, []string{"HOME=" + w.Home}
+	command.Dir, command.Env = w.Home, append([]string{"HOME=" + w.Home}, w.Env...)
 
 	if os.Geteuid() == 0 {
 		command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}

@@ -8,7 +8,6 @@ import (
 	. "github.com/onsi/gomega"
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -16,8 +15,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // As on Metal3, a machine is provisioned only once its Node exists, and there is no spare host.
@@ -59,6 +58,10 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 		s.available()
 	})
 	s.Step("upgrade Talos in place", func() {
+		if !tier.Long() {
+			return // CI has the story upgrade.
+		}
+
 		machines, config := names(s.Machines(5)), &bootstrapv1.TalosClusterConfig{}
 		s.Patch(config, play.Cluster, func() { config.Spec.Talos.Version, config.Spec.Talos.Installer.Platform = "v1.14.2", "metal" })
 
@@ -69,16 +72,6 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 		s.settled(3)
 		s.Expect(names(s.Machines(5))).To(ConsistOf(machines))
 	})
-	s.DeleteCluster()
-}
-
-func TestPendingKubeletCSRIsReported(t *testing.T) {
-	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
-	name := s.settled(1)[0].Name
-	s.Node(name).SetFaults(talossim.Faults{KubeletCSRPending: true})
-	s.AwaitCondition(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")
-	s.Node(name).SetFaults(talossim.Faults{})
-	s.settled(1)
 	s.DeleteCluster()
 }
 

@@ -43,3 +43,9 @@ func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 	s.DeleteCluster()
 }
+
+func TestFirstMachineWithAForeignCAIsReported(t *testing.T) {
+	s := parallel(t, clusterOn(infrav1.FidelityLight, infrav1.SimMachineSpec{Faults: infrav1.Faults{WrongCA: true}}, 1))
+
+	s.Plans(controlplanev1.PlanWaitingForMachineReason, "to start", "a different Talos CA than the one in the cluster's secrets bundle", "delete the Machine")
+}

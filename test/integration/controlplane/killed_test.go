@@ -27,7 +27,7 @@ import (
 
 // strides is both the number of test runs and the interval between kills. Each run kills the manager at every fifth API request with the
 // same verb and resource, from a different offset, so together the runs cover every request. If all requests shared one counter, the
-// manager might be killed at the same request forever.
+// manager might be killed at the same request forever. CI has the first run, and TestRandomInterleavingsKeepQuorumAndConverge.
 const strides = 5
 
 // sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager just before it creates the first
@@ -43,7 +43,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 	// The test is not parallel, because other scenarios need the manager that it kills.
 	killed, early := map[string]int{}, 0
 
-	for run := range strides {
+	for run := range tier.Pick(1, strides) {
 		t.Run(fmt.Sprintf("from the %d. step of a kind on", run+1), func(t *testing.T) {
 			s := newScenario(t)
 

@@ -23,6 +23,7 @@ const awayFor = 10 * time.Second
 // that the node is empty, create another machine or bootstrap. It resumes once the node responds. Both management clusters share the same
 // machines.
 func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestRestoreWithAnUnreachableNodeDoesNotBootstrapAgain.
 	tier.OnlyReal(t)
 
 	// The test is not parallel, to limit the number of management clusters to two.

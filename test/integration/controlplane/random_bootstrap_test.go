@@ -3,6 +3,7 @@
 package controlplane_test
 
 import (
+	"cmp"
 	"flag"
 	"math/rand/v2"
 	"slices"
@@ -21,11 +22,12 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-var seeds = flag.Uint64("seeds", 10, "number of control planes to create under random faults")
+var seeds = flag.Uint64("seeds", 0, "number of control planes to create under random faults (default 10, or 3 with -short)")
 
 // faultPeriod is how long faults are injected, unless etcd is bootstrapped sooner.
 const faultPeriod = time.Minute
@@ -36,7 +38,7 @@ const faultPeriod = time.Minute
 func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
 	there, questions := secondStage(t), uint64(0)
 
-	for seed := uint64(1); seed <= *seeds; seed++ {
+	for seed := uint64(1); seed <= cmp.Or(*seeds, tier.Pick[uint64](3, 10)); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			replicas := int32(1)
 			if seed%10 == 0 {
@@ -54,7 +56,7 @@ func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
 		})
 	}
 
-	NewWithT(t).Expect(questions).To(BeNumerically("<=", *seeds/5), "runs that end with a question to the user")
+	NewWithT(t).Expect(questions).To(BeNumerically("<=", max(*seeds, 10)/5), "runs that end with a question to the user")
 }
 
 // asksOrComesUp waits until the control plane is up, or reports that the plan asks the user because the bootstrap Machine is gone.

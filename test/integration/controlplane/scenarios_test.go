@@ -69,6 +69,8 @@ func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 
 // The rollouts are triggered by a new Kubernetes version and then by a new infrastructure template.
 func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name, and a rollout on bare metal.
+
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 	before := names(s.settled(3))
 
@@ -94,19 +96,19 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	s.DeleteCluster()
 }
 
-func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
+// The cluster then serves to show that the invariants can fail on real servers.
+func TestControlPlaneScalesUpAndDownOnRealEtcd(t *testing.T) {
 	tier.OnlyReal(t)
 
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	s.settled(1)
 
-	for _, n := range []int32{3, 5, 3, 1} {
+	for _, n := range tier.Pick([]int32{3, 1, 3}, []int32{3, 5, 3, 1, 3}) {
 		s.change(replicas(n))
 		s.settled(int(n))
 	}
 
-	s.provesNodes()
-	s.DeleteCluster()
+	s.breaksEachInvariant()
 }
 
 // The simulated machine runs no Kubernetes and waits for its API server indefinitely, which does not prevent in-place changes.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/types"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
@@ -17,6 +18,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -152,4 +154,22 @@ func (s *scenario) threeOf(g Gomega) []client.Object {
 	}
 
 	return objects
+}
+
+// template switches the control plane to another infrastructure template.
+func (s *scenario) template(name string, machines infrav1.SimMachineSpec) {
+	s.t.Helper()
+	s.Create(builder.These{builder.Sim{MachineSpec: machines}.Template(name)})
+	s.change(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name = name
+	})
+}
+
+func containing(words []string) types.GomegaMatcher {
+	all := make([]types.GomegaMatcher, 0, len(words))
+	for _, word := range words {
+		all = append(all, ContainSubstring(word))
+	}
+
+	return And(all...)
 }

@@ -22,6 +22,6 @@ func TestMain(m *testing.M) {
 	tier.PreferVirtual()
 	play.Main(m, &suite, stage.Options{
 		CAPIFeatureGates: map[string]bool{"MachineTaintPropagation": true, "ClusterTopology": true},
-		Machines:         machines.Options{Schematics: schematics, NodeMonitorGrace: 25 * time.Second},
+		Machines:         machines.Options{NodeMonitorGrace: 25 * time.Second},
 	})
 }

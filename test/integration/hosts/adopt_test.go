@@ -170,7 +170,7 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	for _, shape := range []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
-	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.13.9", nextTalos, 13, 3, 5}, {"v1.14.0", nextTalos, 14, 1, 1}} {
+	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.13.9", nextTalos, 13, tier.Pick(1, 3), tier.Pick(1, 5)}, {"v1.14.0", nextTalos, 14, 1, 1}} {
 		t.Run(shape.from, func(t *testing.T) {
 			t.Parallel()
 

@@ -3,6 +3,7 @@
 package hosts_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -28,7 +29,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first random sequence")
-	seeds     = flag.Uint64("seeds", 6, "the number of random sequences")
+	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (default 6, or 2 with -short)")
 )
 
 // The chance that a write of a manager is lost, that its reply is lost, and that the manager is killed at either moment.
@@ -50,7 +51,7 @@ func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
 		t.Skip("needs virtual time: run make test-virtual")
 	}
 
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](2, 6)); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSequence(t, seed)
 			s.Step("create the cluster", s.createCluster)

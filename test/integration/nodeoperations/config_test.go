@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // configured waits until the running config of each node matches, and the cluster is up to date.
@@ -105,6 +106,8 @@ installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {dis
 }
 
 func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story firewall-cuts-the-node-off. This form serves make test-race-operations.
+
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
 	c.first("w1")
@@ -134,6 +137,10 @@ func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
 
 	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"TRY", "NO_REBOOT"}} {
 		t.Run(talos, func(t *testing.T) {
+			if talos != talos114 {
+				tier.OnlyLong(t) // CI has TestRegistryPasswordNeedsARebootOnOlderTalos.
+			}
+
 			c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos})
 			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": "first-Zq8vN2xL7wK4pT9m"}}
 

@@ -72,7 +72,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 	})
 
 	for _, patch := range harmfulPatches {
-		// Each patch runs on one of the two clocks. The long tier runs all on the real one.
+		// CI has the other patches in the bubble.
 		if patch.needsRealAPIServer == tier.Virtual && (tier.Virtual || !tier.Long()) {
 			continue
 		}
@@ -95,10 +95,12 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		})
 	}
 
-	if tier.Long() {
-		c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Succeed())
-		c.Expect(pod.Status.Reason).To(Equal("Evicted"), "an undo does not bring an evicted pod back")
+	if !tier.Long() {
+		return
 	}
+
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Succeed())
+	c.Expect(pod.Status.Reason).To(Equal("Evicted"), "an undo does not bring an evicted pod back")
 
 	c.Step("valid-flag", func() {
 		c.createFromFile("valid-flag")

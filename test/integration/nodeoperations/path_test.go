@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -136,6 +137,8 @@ func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 }
 
 func TestQuorumAndLonghornVolumesSurviveAnUpgradePath(t *testing.T) {
+	tier.OnlyLong(t) // CI has the path above, and TestTalosUpgradeKeepsVolumesReadable.
+
 	c := newPathCluster(t, 3)
 	sim := c.installLonghorn()
 

@@ -125,23 +125,9 @@ func (c *cluster) upgradedOnce(names ...string) {
 	}
 }
 
-func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
-	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
-	c.Step("upgrade", func() {
-		steps := c.killAtEachStep(func() { c.setVersion(talos114) }, func() bool {
-			plan := c.plan()
-
-			return plan.TalosVersion == talos114 && plan.UpToDate == plan.Total
-		}, func() {})
-
-		c.Expect(steps).To(ContainElements(append(
-			each([]string{"cp", "worker"}, "Pull", "Prepare", "Drain", "StopStorage", "Recheck", "Reboot", "Verify", "Restore", "end"),
-			"lease", "c Install", "w Install")))
-		c.upgradedOnce(c.all()...)
-	})
-}
-
 func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name. This form serves make test-race-operations.
+
 	c := newCluster(t, shape{controlPlanes: 3, workers: 2})
 
 	stop, err := c.StartSecondManager(c.Ctx, installation.ControlPlane)
@@ -159,6 +145,7 @@ func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
 }
 
 func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story install-loses-its-stream, and TestLastGoodConfigBelongsToItsMachine.
 	tier.OnlyReal(t)
 
 	c := newCluster(t, shape{workers: 2})
@@ -203,6 +190,8 @@ func (c *cluster) provideInClusterConfig() {
 }
 
 func TestManagerEvictedByItsOwnDrainResumesTheUpgrade(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story manager-runs-on-a-worker.
+
 	c := newCluster(t, shape{workers: 2, full: true})
 	c.provideInClusterConfig()
 

@@ -8,14 +8,10 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -25,8 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
-	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 func (c *cluster) installLonghorn() *scenario.Longhorn {
@@ -80,6 +74,8 @@ func (c *cluster) addPod(name, node string) *corev1.Pod {
 
 // The cluster has real etcd members and API servers. The scenario checks quorum ten times a second.
 func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestTalosUpgradeKeepsVolumesReadable and TestLegacyUpgradeKeepsVolumesReadable.
+
 	c := newCluster(t, shape{controlPlanes: 3, workers: 5, talos: talos112, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "detached", "", "w4", "w5")
@@ -102,59 +98,6 @@ func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
 		c.Expect(c.changes()).To(ConsistOf("w1 Reboot", "w2 Reboot"))
 		c.intact(sim)
 	})
-}
-
-func TestDrainAndStorageObstaclesDelayAnUpgrade(t *testing.T) {
-	c := parallel(t, shape{workers: 2, full: true})
-	sim := c.installLonghorn()
-	c.addVolume(sim, "data", c.controlPlanes[0], "w1", "w2")
-	c.addPod("slow", "w1")
-
-	c.Step("a pod is slow to terminate", func() {
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 600 })
-		c.Node("w1").SetFaults(talossim.Faults{PodsLinger: true})
-		c.setTarget(nodeops.System{Version: talos114}, "w1")
-		c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to terminate: default/slow")
-	})
-	c.Step("a webhook rejects the uncordon", func() {
-		c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
-		c.atStep("w1", nodeops.StepInstall)
-
-		webhook := c.breakNodeUpdates()
-		c.Node("w1").SetFaults(talossim.Faults{})
-		c.reports(controlplanev1.PlanOperationRunningReason, "failed to uncordon Node w1", "validator.longhorn.io")
-		c.Expect(c.kubernetes.Delete(c.Ctx, webhook)).To(Succeed())
-		c.upgraded(talos114, "w1")
-		c.intact(sim)
-	})
-	c.Step("Longhorn is unreadable", func() {
-		crd := &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "replicas.longhorn.io"}}
-		c.Expect(sim.Client().Patch(c.Ctx, crd,
-			client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":false}]`)))).To(Succeed())
-		c.Eventually(func() error { return sim.Client().List(c.Ctx, &lh.ReplicaList{}) }).ShouldNot(Succeed())
-		c.upgradeWorkers()
-		c.reports(controlplanev1.StorageUnsafeReason, "Machine w2", "Longhorn")
-		c.Expect(c.cordoned("w2")).To(BeFalse())
-	})
-}
-
-// breakNodeUpdates registers a webhook without a server that fails closed for changes to a Node's spec.
-func (c *cluster) breakNodeUpdates() client.Object {
-	webhook := &unstructured.Unstructured{}
-	c.Expect(yaml.Unmarshal([]byte(`
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingWebhookConfiguration
-metadata: {name: nodes}
-webhooks:
-- name: validator.longhorn.io
-  admissionReviewVersions: [v1]
-  sideEffects: None
-  clientConfig: {service: {namespace: default, name: missing}}
-  matchConditions: [{name: spec, expression: object.spec != oldObject.spec}]
-  rules: [{apiGroups: [""], apiVersions: [v1], resources: [nodes], operations: [UPDATE]}]`), webhook)).To(Succeed())
-	c.Expect(c.kubernetes.Create(c.Ctx, webhook)).To(Succeed())
-
-	return webhook
 }
 
 func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
@@ -217,37 +160,6 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 		c.workers = []string{"w1"}
 		c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
 		c.upgraded("v1.14.2", "w1")
-		c.Expect(sim.Violations()).To(BeEmpty())
-	})
-}
-
-// longhorn-manager exits at startup if the new image lacks iscsi-tools.
-func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
-	c := parallel(t, shape{workers: 2, full: true})
-	sim := c.installLonghorn()
-	c.addVolume(sim, "data", c.controlPlanes[0], c.controlPlanes[0], "w1")
-
-	c.Step("longhorn-manager does not start after the reboot", func() {
-		c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.NoISCSI["w1"] = true })).To(Succeed())
-		c.setTarget(nodeops.System{Version: talos114}, "w1")
-		c.atStep("w1", nodeops.StepHeal)
-		c.reports(controlplanev1.OperationStuckReason, "longhorn-manager", "system extensions", "abort the operation")
-	})
-	c.Step("the node dies and is remediated", func() {
-		check := builder.HealthCheck(scenario.Cluster, "impatient")
-		check[0].(*clusterv1.MachineHealthCheck).Spec.Selector = *named("w1")
-		c.Create(check)
-
-		c.Power("w1", "Off")
-		c.eventually(func(g Gomega) {
-			g.Expect(conditions.IsFalse(c.machine("w1"), clusterv1.MachineHealthCheckSucceededCondition)).To(BeTrue())
-			g.Expect(conditions.IsFalse(c.machine("w1"), clusterv1.MachineOwnerRemediatedCondition)).To(BeTrue())
-		})
-
-		// Delete the Machine as its MachineSet would during remediation.
-		c.Delete(&clusterv1.Machine{}, "w1")
-		c.workers = []string{"w2"}
-		c.upToDate()
 		c.Expect(sim.Violations()).To(BeEmpty())
 	})
 }

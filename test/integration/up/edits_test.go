@@ -21,6 +21,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -77,7 +78,11 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.up(0, "--prune")
 	l.Expect(string(worker.Config())).NotTo(ContainSubstring("vm.swappiness"))
 
-	l.resumesAChangeThatTalosHasUndone()
+	// CI has the story api-server-crashes-without-a-manager, and kills up during an upgrade.
+	if tier.Long() {
+		l.resumesAChangeThatTalosHasUndone()
+	}
+
 	l.upgradesKubernetes()
 
 	l.Expect(l.succeeds("diff", "--dir", folder)).To(And(ContainSubstring("up is not running"), ContainSubstring("0 of 4 change")))

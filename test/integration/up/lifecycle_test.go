@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -59,8 +60,13 @@ func (l *lab) upgradesAlthoughKilled() {
 	l.Expect(l.calls(installMethod)).To(BeZero())
 
 	l.killAt(installMethod, "lab-cp-1", "lab-cp-2", "lab-cp-3")
-	l.killAt("Reboot", "lab-cp-1", "lab-cp-2", "lab-cp-3")
-	l.killAt("Reboot", "lab-worker-1")
+
+	// CI has TestManagerKilledAtEachStepUpgradesEachNodeOnce.
+	if tier.Long() {
+		l.killAt("Reboot", "lab-cp-1", "lab-cp-2", "lab-cp-3")
+		l.killAt("Reboot", "lab-worker-1")
+	}
+
 	l.Expect(l.up(0, "--yes")).NotTo(ContainSubstring("Back that directory up"))
 
 	for name, node := range l.nodes {

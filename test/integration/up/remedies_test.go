@@ -12,6 +12,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -27,6 +28,7 @@ spec:
 
 // Each command has to start the management cluster itself. To share the time, other tests run enable-operations, rotate-ca and delete-cluster.
 func TestRemediesWorkAfterUpHasExited(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestRemedyCommandsAnnotateOrDeleteTheirTargets, TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked and TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause.
 	t.Parallel()
 
 	l := newLab(t, installed, talossim.Options{Kubernetes: true}, 1, 1)

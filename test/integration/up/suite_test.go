@@ -35,6 +35,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/framework/workstation"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -124,6 +125,12 @@ func newLab(t *testing.T, bin string, options talossim.Options, controlPlanes, w
 	l.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(l.removeHome)
 
+	// By default, up keeps its components small at the price of CPU time.
+	l.Env = tier.Pick([]string{"GOGC=300"}, nil)
+
+	audit := &invariants.MemoryAudit{}
+	options.WrapAPI = audit.Wrap
+
 	l.world, err = talossim.New(options)
 	l.Expect(err).NotTo(HaveOccurred())
 
@@ -132,7 +139,9 @@ func newLab(t *testing.T, bin string, options talossim.Options, controlPlanes, w
 	t.Cleanup(func() { l.Expect(errors.Join(l.balancer.Close(), l.world.Close())).To(Succeed()) })
 
 	l.endpoint, _ = l.balancer.Address()
-	l.watch = invariants.Start(t.Context(), invariants.Options{Nodes: l.world.Nodes, Transcript: l.world.Transcript, Bootstraps: l.world.Bootstraps})
+	l.watch = invariants.Start(t.Context(), invariants.Options{
+		Nodes: l.world.Nodes, Transcript: l.world.Transcript, Bootstraps: l.world.Bootstraps, AuditLogs: l.world.AuditLogs, MemoryAudit: audit,
+	})
 	t.Cleanup(l.watch.Stop)
 
 	arguments := []string{"init", folder, "--vip", l.endpoint, "--kubernetes-version", "v1.35.4", "--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers)}

@@ -3,6 +3,7 @@
 package reboots_test
 
 import (
+	"net/http"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -62,8 +63,21 @@ var rebootStories = map[string]bubble.Story{
 		c.DeleteMachine("w1")
 	}),
 	"uncordon-fails": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{PodsLinger: true})
 		c.RequestReboot("w1")
+		c.Reports(bubble.Running, "waiting for pods to terminate: default/app-w1")
+		c.Repair()
 		c.RunTo("w1", nodeops.StepRestore)
+
+		// As a webhook without a server would.
+		c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
+			if r.Method != http.MethodGet && r.URL.Path == "/api/v1/nodes/w1" {
+				return http.StatusInternalServerError
+			}
+
+			return 0
+		})
+		c.Reports(bubble.Running, "failed to uncordon Node w1", "the request was denied")
 		c.Network.EndpointDown.Store(true)
 		c.Reports(bubble.Stuck, "step Restore", "Restore access to the workload cluster, or abort the operation. However, the control-plane endpoint is down")
 		c.Repair()

@@ -60,7 +60,12 @@ var storageStories = map[string]bubble.Story{
 	}),
 	"longhorn-becomes-unreadable": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		c.InstallLonghorn("cp1", []string{"cp1", "w1"})
+		forbidLonghorn(c, true)
 		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(controlplanev1.StorageUnsafeReason, "Machine w1", "Longhorn")
+		c.Expect(c.Order()).To(BeEmpty())
+
+		forbidLonghorn(c, false)
 		c.RunTo("w1", nodeops.StepDrain)
 		forbidLonghorn(c, true)
 		c.Reports(bubble.Postponed, "the drain was undone", "Cannot read Longhorn")
@@ -92,6 +97,7 @@ var storageStories = map[string]bubble.Story{
 		sim.RemoveISCSI("w1", true)
 		c.RequestReboot("w1")
 		c.Reports(bubble.Stuck, "step Heal", longhornIsNotReady, "check its longhorn-manager pod and system extensions", "abort the operation")
+		c.Expect(c.Machine("w1").Annotations).NotTo(HaveKey(clusterv1.MachineSkipRemediationAnnotation), "a node that dies now must be remediated")
 		sim.RemoveISCSI("w1", false)
 	}),
 	"longhorn-needs-the-next-upgrade": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -152,3 +158,12 @@ var storageStories = map[string]bubble.Story{
 }
 
 func TestRebootsWithLonghorn(t *testing.T) { bubble.Tell(t, storageStories) }
+
+func TestLegacyUpgradeKeepsVolumesReadable(t *testing.T) {
+	bubble.Shape{Workers: 1, Talos: "v1.12.11"}.Run(t, func(c *bubble.Cluster) {
+		mountVolume(c, c.InstallLonghorn(""), "w1", "cp1", "w1")
+		c.SetTalos("w1", "v1.13.9")
+		c.Converge()
+		c.Expect(c.Node("w1").CallCount("Upgrade")).To(Equal(1))
+	})
+}

@@ -9,6 +9,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
@@ -115,3 +116,44 @@ var upgradeStories = map[string]bubble.Story{
 }
 
 func TestTalosUpgrades(t *testing.T) { bubble.Tell(t, upgradeStories) }
+
+func TestTalosIsUpgradedByOneMinorAtATimeAndNeverDowngraded(t *testing.T) {
+	bubble.Shape{Workers: 1, Talos: "v1.12.11"}.Run(t, func(c *bubble.Cluster) {
+		c.SetTalos("", bubble.TalosNext)
+		c.Reports(controlplanev1.UpgradeUnsupportedReason, "first upgrade to the latest patch release of v1.13")
+
+		for _, version := range []string{"v1.13.9", bubble.TalosNext} {
+			c.SetTalos("", version)
+			c.Converge()
+		}
+
+		c.SetTalos("", "v1.13.9")
+		c.Reports(controlplanev1.UpgradeUnsupportedReason, "is a downgrade", "replace the Machine")
+		c.StaysPut()
+		c.SetTalos("", bubble.TalosNext)
+
+		c.Expect(c.Order()).To(HaveExactElements("cp1", "w1", "cp1", "w1"))
+
+		for _, node := range c.Nodes("") {
+			c.Expect([]int{node.CallCount("Upgrade"), node.CallCount("Reboot")}).To(HaveEach(1), "Talos 1.12 alone gets the legacy call")
+		}
+	})
+}
+
+func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		setPools := func(pools ...bootstrapv1.TalosPool) {
+			bubble.Edit(c, bubble.ClusterName, &bootstrapv1.TalosClusterConfig{}, func(config *bootstrapv1.TalosClusterConfig) { config.Spec.Talos.Pools = pools })
+		}
+
+		node := c.Node("w1")
+		node.SetFaults(talossim.Faults{NeverReady: bubble.Schematic})
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ReadyTimeoutSeconds = 3600 })
+		setPools(bootstrapv1.TalosPool{Name: "pool", MachineSelector: c.Selector("w1"), SchematicID: bubble.Schematic})
+		c.Reports(bubble.Running, "schematic "+bubble.Schematic[:8], "waiting for the node to become ready")
+
+		setPools()
+		c.Converge()
+		c.Expect([]int{node.CallCount("Reboot"), node.CallCount("Rollback")}).To(HaveEach(1))
+	})
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package availability_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// The manager dies after it has stored a step, before it sees the response. At the install, it dies while the installer runs.
+func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		c.SetTalos("", bubble.TalosNext)
+
+		for _, machine := range []string{"cp1", "w1"} {
+			c.Node(machine).SetFaults(talossim.Faults{InstallTakes: 5 * bubble.Tick})
+
+			for _, step := range []nodeops.Step{
+				nodeops.StepPull, nodeops.StepPrepare, nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepInstall,
+				nodeops.StepRecheck, nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRestore, nodeops.StepEnd,
+			} {
+				c.RunTo(machine, step)
+
+				if step == nodeops.StepInstall {
+					c.RunFor(bubble.Tick)
+				}
+
+				c.RestartManagerAfter(bubble.Tick)
+			}
+		}
+
+		c.Upgraded("")
+	})
+}
+
+func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		c.StartManager()
+		c.SetTalos("", bubble.TalosNext)
+		c.Upgraded("")
+	})
+}
+
+func TestMachineDeletedMidwayDoesNotBlockTheUpgrade(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		deleted := c.Node("w1")
+		deleted.SetFaults(talossim.Faults{InstallHeld: true})
+		c.SetTalos("w", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepInstall)
+		c.RunFor(bubble.Tick)
+		c.DeleteMachine("w1")
+		c.Upgraded("w2")
+		c.Expect(deleted.CallCount("Reboot")).To(BeZero())
+	})
+}
+
+func TestNodeThatNeverReturnsBlocksTheUpgradeUntilItIsDeleted(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{BootHangs: ":" + bubble.TalosNext})
+		c.SetTalos("w", bubble.TalosNext)
+		c.Reports(bubble.Stuck, "has not returned", "delete the Machine")
+		c.StaysPut()
+		c.Expect(c.Machine("w1").Annotations).To(HaveKey(clusterv1.MachineSkipRemediationAnnotation))
+		c.Expect(c.Order()).To(HaveExactElements("w1"))
+
+		c.DeleteMachine("w1")
+		c.Upgraded("w2")
+	})
+}
+
+func TestInstalledImageBootsBeforeATargetThatWasSetDuringAPause(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		pause := func(paused bool) {
+			bubble.Edit(c, bubble.ClusterName, &clusterv1.Cluster{}, func(cluster *clusterv1.Cluster) { cluster.Spec.Paused = &paused })
+		}
+
+		node := c.Node("w1")
+		node.SetFaults(talossim.Faults{InstallHeld: true})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepInstall)
+		c.RunFor(bubble.Tick)
+
+		pause(true)
+		c.SetTalos("w1", bubble.TalosLast)
+		c.Repair()
+		c.RunFor(5 * bubble.Tick)
+		c.StaysPut()
+		c.Expect(node.Boots()).To(Equal(1))
+
+		pause(false)
+		c.Converge()
+		c.Expect(node.Version()).To(Equal(bubble.TalosLast))
+		c.Expect(node.Boots()).To(Equal(3))
+		c.Expect(c.Installs("w1")).To(Equal(2))
+	})
+}
+
+func TestTalosUpgradeKeepsVolumesReadable(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		sim := c.InstallLonghorn("w1", []string{"cp1", "cp2", "cp3"})
+		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("detached").Size(256<<20, 64<<20).On("cp3", "w1")))
+
+		c.SetTalos("cp", bubble.TalosNext)
+		c.Upgraded("cp")
+	})
+}
