@@ -205,11 +205,12 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
-VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation) ./test/realtalos ./test/framework/tier
-# Suites that have a target of their own.
-SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos)$$
+SCENARIO_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation)
+VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
+# Suites that have a target of their own, or that only make test-long runs.
+SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos|stress)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(bench|e2e|stress|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|nodeoperations|operations|ui))$$
+SLOW_PACKAGES = /test/(bench|e2e|stories/(availability|controlplane)|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|nodeoperations|operations|ui))$$
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
@@ -231,9 +232,9 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -vE '$(SLOW_PACKAGES)') $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: test-tools ## Test the control plane and node operations on real servers, admission, the installed managers, the web view and the test environment
+test-slow: test-tools ## Test the control plane and node operations in the bubble and on real servers, admission, the installed managers, the web view and the test environment
 	@go list -export -test ./... >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
 .PHONY: test-race
@@ -250,6 +251,10 @@ test-virtual: test-tools ## Run the scenarios of the control plane, node operati
 	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 90m $(VIRTUAL_PACKAGES) $(TESTFLAGS)
 
 test-failures: test-virtual
+
+.PHONY: test-real-servers
+test-real-servers: test-tools ## Run every scenario of SCENARIO_PACKAGES on real etcd, kube-apiserver and Cluster API
+	$(GO_TEST) -p 1 -count=1 -timeout 0 $(SCENARIO_PACKAGES) -real -long $(TESTFLAGS)
 
 .PHONY: test-sequences
 test-sequences: test-tools ## Run SEQUENCES random sequences of edits, faults and restarts on the whole system
@@ -275,7 +280,7 @@ RACE_SCENARIOS = ^Test(TwoManagers|MachineDeletedMidway|ChangeThatCutsTheNodeOff
 
 .PHONY: test-race-operations
 test-race-operations: test-tools ## Run node operations with the race detector
-	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' -real $(TESTFLAGS)
+	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' -real -long $(TESTFLAGS)
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1

@@ -29,7 +29,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-long, test-e2e, test-sequences]
+        target:
+          - test-long
+          - test-e2e
+          - test-sequences
+          - test-virtual
+          - test-race test-race-operations
+          # A job may take six hours, so each suite has its own.
+          - test-real-servers SCENARIO_PACKAGES=./test/integration/controlplane
+          - test-real-servers SCENARIO_PACKAGES=./test/integration/evacuation
+          - test-real-servers SCENARIO_PACKAGES=./test/integration/hosts
+          - test-real-servers SCENARIO_PACKAGES=./test/integration/nodeoperations
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,6 +49,6 @@ jobs:
           go-version-file: go.mod
       - run: go install github.com/rclone/rclone@v1.73.3
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # for Chromium's sandbox
-      - run: make "$TARGET"
+      - run: make $TARGET
         env:
           TARGET: ${{ matrix.target }}
