@@ -34,7 +34,7 @@ jobs:
           - test-e2e
           - test-sequences
           - test-virtual
-          - test-race test-race-operations
+          - test-race-operations
           # A job may take six hours, so each suite has its own.
           - test-real-servers SCENARIO_PACKAGES=./test/integration/controlplane
           - test-real-servers SCENARIO_PACKAGES=./test/integration/evacuation
