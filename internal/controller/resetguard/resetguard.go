@@ -117,8 +117,9 @@ func (r *reset) waived() bool {
 
 func (r *reset) obstacle(state *storage.State) string {
 	if reason, _ := state.Unavailable(); reason != "" {
-		// Only storage hooks show that a cluster which does not respond has Longhorn. Without them, a broken node must stay replaceable.
-		protected := conditions.IsTrue(r.machine, controlplanev1.MachineStorageEvacuatedCondition)
+		// Without a sign of Longhorn, a broken node of a cluster that does not respond must stay replaceable.
+		hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)
+		protected := hadHooks || r.governing != nil || reason == storage.ReasonUnknownVersion
 		initialized := ptr.Deref(r.cluster.Status.Initialization.ControlPlaneInitialized, false)
 
 		if reason == storage.ReasonNotInstalled || !protected || !initialized {

@@ -4,6 +4,7 @@ package resetguard
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -67,12 +68,16 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		machine, cluster string
 		holds            bool
 	}{
-		"protected":         {unreadable, protected, initialized, true},
-		"without hooks":     {unreadable, "", initialized, false},
-		"never initialized": {unreadable, protected, "", false},
-		"without Longhorn":  {storage.NotInstalled(), protected, initialized, false},
+		"protected":                      {unreadable, protected, initialized, true},
+		"its hooks were removed by hand": {unreadable, strings.Replace(protected, "True", "False", 1), initialized, true},
+		"without hooks":                  {unreadable, "", initialized, false},
+		"never initialized":              {unreadable, protected, "", false},
+		"without Longhorn":               {storage.NotInstalled(), protected, initialized, false},
 	} {
 		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
 		NewWithT(t).Expect(r.obstacle(test.state) != "").To(Equal(test.holds), name)
 	}
+
+	governed := reset{machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
+	NewWithT(t).Expect(governed.obstacle(unreadable)).NotTo(BeEmpty())
 }
