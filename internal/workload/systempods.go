@@ -73,7 +73,10 @@ func systemControllers(ctx context.Context, c kubernetes.Interface) (map[string]
 	}
 
 	for i := range deployments.Items {
-		controllers[nodeops.KindDeployment+" "+deployments.Items[i].Name] = deploymentController(&deployments.Items[i])
+		// Further replicas may need more nodes than the cluster has.
+		found := deploymentController(&deployments.Items[i])
+		found.desired = min(found.desired, 1)
+		controllers[nodeops.KindDeployment+" "+deployments.Items[i].Name] = found
 	}
 
 	return controllers, nil

@@ -51,6 +51,9 @@ type follower struct {
 	last    progress
 	changed time.Time
 
+	// podsAwaited is since when only the system pods have been missing.
+	podsAwaited time.Time
+
 	// complete is true if the last two snapshots had nothing pending. One could combine objects from before and after a change.
 	complete bool
 }
@@ -170,28 +173,6 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	return f.checkFinished(s)
-}
-
-// withSystemPods adds a line while only the system pods of a new cluster are missing. An adopted cluster is not new.
-func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
-	if !f.State.Starting || len(lines.pending()) > 0 {
-		return lines, nil
-	}
-
-	if !s.adopted() {
-		awaited, err := f.SystemPods(ctx, f.client, client.ObjectKeyFromObject(s.cluster))
-		if err != nil {
-			awaited = err.Error()
-		}
-
-		if awaited != "" {
-			return append(lines, line{name: s.cluster.Name, step: "Waiting for its system pods", detail: awaited, factual: true, activity: waiting}), nil
-		}
-	}
-
-	f.State.Starting = false
-
-	return lines, f.State.Save()
 }
 
 func (f *follower) checkFinished(s snapshot) (finished bool, err error) {

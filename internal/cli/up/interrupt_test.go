@@ -83,6 +83,7 @@ func TestNewClusterIsDoneOnlyOnceItsSystemPodsRun(t *testing.T) {
 		g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Adopted: test.adopted}.Store(&s.hosts[cp])).To(Succeed())
 
 		f := &follower{run: &run{Options: Options{
+			Timeout:    time.Hour,
 			State:      &local.State{Dir: t.TempDir(), Record: local.Record{Starting: test.starting}},
 			SystemPods: func(context.Context, client.Reader, client.ObjectKey) (string, error) { return test.awaited, test.err },
 		}}}
@@ -91,5 +92,13 @@ func TestNewClusterIsDoneOnlyOnceItsSystemPodsRun(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(lines.pending().String()).To(Equal(test.want), name)
 		g.Expect(f.State.Starting).To(Equal(test.want != ""), "the next run must wait too: "+name)
+
+		if test.want != "" {
+			f.podsAwaited = f.podsAwaited.Add(-f.Timeout)
+
+			_, err = f.withSystemPods(t.Context(), s, assessProgress(s))
+			g.Expect(err).To(MatchError(ContainSubstring("its system pods still wait: ")))
+			g.Expect(f.State.Starting).To(BeFalse())
+		}
 	}
 }

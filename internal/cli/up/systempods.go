@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// withSystemPods adds a line while only the system pods of a new cluster are missing. An adopted cluster is not new.
+// The wait ends once for all runs, because the pods may need something that the user installs later.
+func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
+	if !f.State.Starting || len(lines.pending()) > 0 {
+		return lines, nil
+	}
+
+	var awaited string
+
+	if !s.adopted() {
+		var err error
+		if awaited, err = f.SystemPods(ctx, f.client, client.ObjectKeyFromObject(s.cluster)); err != nil {
+			awaited = err.Error()
+		}
+	}
+
+	f.podsAwaited = cmp.Or(f.podsAwaited, time.Now())
+
+	if awaited != "" && time.Since(f.podsAwaited) < f.Timeout {
+		return append(lines, line{name: s.cluster.Name, step: "Waiting for its system pods", detail: awaited, factual: true, activity: working}), nil
+	}
+
+	f.State.Starting = false
+
+	if err := f.State.Save(); err != nil || awaited == "" {
+		return lines, err
+	}
+
+	return lines, refusef("the nodes of Cluster %s are ready, but after %s its system pods still wait: %s", s.cluster.Name, f.Timeout, awaited)
+}
