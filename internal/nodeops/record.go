@@ -165,6 +165,9 @@ type Before struct {
 	// Failing names the checks that did not pass.
 	Failing []string `json:"failing,omitempty"`
 
+	// WorkloadsUnknown is true if the node's workloads could not be read.
+	WorkloadsUnknown bool `json:"workloadsUnknown,omitempty"`
+
 	// DirectAPI is true if the manager could reach the API servers at their nodes' addresses.
 	DirectAPI bool `json:"directAPI,omitempty"`
 }

@@ -204,6 +204,8 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 
 	switch {
+	case !perNode && node.Spec.Unschedulable:
+		return nodeops.Outage{Cause: "the Node is cordoned"}, nil // its pods may fit nowhere else
 	case perNode || len(missing) > 0:
 		return outageOnNode(missing), nil
 	case found.created < found.desired:

@@ -151,6 +151,13 @@ var outageCases = map[string]outageCase{
 		func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas-- },
 		"web: Pod web is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed, stalled",
 	},
+	"a replica fits only on the Node, which the user keeps cordoned": {
+		func(w *workloads) {
+			w.unschedulable("web")
+			w.web.Status.AvailableReplicas--
+			w.node.Spec.Unschedulable = true
+		}, "web: the Node is cordoned",
+	},
 	"a replica is not replaced": {
 		func(w *workloads) { delete(w.pods, "db"); w.db.Status = appsv1.StatefulSetStatus{} }, "db: its controller has not replaced a Pod, blamed",
 	},
@@ -227,10 +234,11 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 
 func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 	for name, test := range map[string]outageCase{
-		"all run":     {func(*workloads) {}, ""},
-		"no pods yet": {func(w *workloads) { w.proxy.Status = appsv1.DaemonSetStatus{} }, "DaemonSet proxy: its controller has not created all Pods"},
+		"all run":                      {func(*workloads) {}, ""},
+		"no pods yet":                  {func(w *workloads) { w.proxy.Status = appsv1.DaemonSetStatus{} }, "DaemonSet proxy: its controller has not created all Pods"},
+		"no room for a second replica": {func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas = 1 }, ""},
 		"no room": {
-			func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas-- },
+			func(w *workloads) { w.unschedulable("web"); w.web.Status.AvailableReplicas = 0 },
 			"Deployment web: Pod web is unschedulable: 0/3 nodes are available: 1 Insufficient cpu",
 		},
 	} {

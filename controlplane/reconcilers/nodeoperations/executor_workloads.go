@@ -25,6 +25,8 @@ func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
 	case o.Deleting || !o.machine.Status.NodeRef.IsDefined():
 	case reads.Has(steps.ReadsWorkloads):
 		if o.Workloads, err = o.affectedWorkloads(ctx); err != nil {
+			o.WorkloadsUnknown = true
+
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's workloads; the operation will not check them")
 		}
 	case reads.Has(steps.ReadsOutages) && len(recorded) > 0:

@@ -3,6 +3,7 @@
 package steps
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -31,14 +32,23 @@ var (
 
 	canarySkipped = Consequence{"The change goes on without the canary", (*Operation).skipCanary}
 
-	canaryUnserved = Consequence{"A change to a control-plane component is taken back. Otherwise stuck", func(o *Operation, cause string) nodeops.State {
-		if len(o.State.Record.Work.Elected) > 0 && o.canTakeBack() {
-			return o.failInService(o.State, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
-		}
-
-		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
-	}}
+	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", (*Operation).unserved}
 )
+
+// unserved handles requests for the canary that keep failing. It counts the time anew, because the manager may have been down.
+func (o *Operation) unserved(cause string) nodeops.State {
+	s := o.State
+	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
+		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
+	}
+
+	s.Record.ProbeFailed = cmp.Or(s.Record.ProbeFailed, nodeops.Stamp(o.Now))
+	if o.Now.Sub(s.Record.ProbeFailed) < o.Timing.TryTimeout {
+		return s
+	}
+
+	return o.failInService(s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
+}
 
 func (o *Operation) canaryBefore() Decision {
 	switch {

@@ -282,6 +282,32 @@ func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
 	}
 }
 
+func TestCanaryRequestThatFailsAfterTheManagerWasDownTakesNothingBack(t *testing.T) {
+	work := kubeletChange
+	work.Elected = []string{"kube-scheduler"}
+
+	for failures, failed := range map[int]bool{2: false, 100: true} {
+		n := newCanaryNode(work, "")
+		resumed := false
+		n.before = func(n *canaryNode) {
+			if n.State.Record.Step != nodeops.StepCanaryAfter || failures == 0 {
+				return
+			}
+
+			if !resumed {
+				n.Now, resumed = n.Now.Add(time.Hour), true
+			}
+
+			n.Canary = nodeops.Canary{Obstacle: "not connected"}
+			failures--
+		}
+
+		g := NewWithT(t)
+		n.run(g)
+		g.Expect(n.State.Failed()).To(Equal(failed))
+	}
+}
+
 func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
 	g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
 	n.before = func(n *canaryNode) {

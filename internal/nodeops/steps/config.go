@@ -47,8 +47,7 @@ func (o *Operation) apply() Decision {
 		return o.wait("%s", unsafe)
 	}
 
-	s := o.withBaseline()
-	s.Record.Workloads = o.Workloads
+	s := o.withWorkloads(o.withBaseline(), o.Workloads)
 
 	// Talos resigns only while it has the API server's pod status. A node that does not serve has nothing to interrupt.
 	checks := o.health()
@@ -162,8 +161,13 @@ func (o *Operation) trackProbes(s nodeops.State) (nodeops.State, bool) {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
 	})
 
+	// A ready API server that rejects writes keeps its kubelet from reporting, and so explains the other problems.
+	rejectsWrites := checks.Passes(health.CheckReadyz) && slices.ContainsFunc(checks, func(check health.Check) bool {
+		return check.Name == health.ProbeWrites && check.Problem != "" && check.Severity == health.Failing
+	})
+
 	switch {
-	case !probeProblem || otherProblem || o.Unreachable != "":
+	case !probeProblem || otherProblem && !rejectsWrites || o.Unreachable != "":
 		s.Record.ProbeFailed = time.Time{}
 
 		return s, false

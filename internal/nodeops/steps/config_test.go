@@ -246,6 +246,17 @@ var liveChanges = map[string]struct {
 		}),
 		want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
 	},
+	"a ready API server that fails each write is undone": {
+		world: restartsThen(func(l *liveChange) {
+			l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated)
+			l.Health = append(l.Health, health.Check{Name: health.ProbeWrites, Problem: "status 500", Probe: true})
+		}),
+		want: "Try at 2s, Undo at 43s, Failed", message: "status 500",
+	},
+	"a change whose workloads are unknown proves nothing": {
+		world: func(l *liveChange) bool { l.WorkloadsUnknown = true; return restartsThen(serves)(l) },
+		want:  "Try at 2s, Confirm at 62s, Abandoned",
+	},
 	"a start-up sample is not the cause": {
 		world: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
 		want:  "Try at 2s, Undo at 284s, Failed", message: "its pod is not reported",

@@ -18,8 +18,7 @@ func (o *Operation) prepare() Decision {
 		return o.wait("%s", unsafe)
 	}
 
-	s := o.withBaseline()
-	s.Record.Workloads = recreatable(o.Workloads)
+	s := o.withWorkloads(o.withBaseline(), recreatable(o.Workloads))
 	d := o.Disruption
 
 	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone

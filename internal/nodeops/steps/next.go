@@ -83,6 +83,9 @@ type Operation struct {
 	// Workloads are those that the step is about to affect. Outages are those of the record that are unavailable, in any later step.
 	Workloads []nodeops.Workload
 	Outages   nodeops.Outages
+
+	// WorkloadsUnknown is true if Workloads could not be read.
+	WorkloadsUnknown bool
 }
 
 // Decision is the next step of an operation.

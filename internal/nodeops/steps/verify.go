@@ -103,7 +103,8 @@ func (o *Operation) stayedHealthy() (nodeops.State, bool) {
 // passed continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
 func (o *Operation) passed(s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
-	s.Record.Verified = len(o.health().Failing()) == 0
+	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
+	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked
 
 	if !s.Record.Cordons() {
 		s.Record.Workloads = o.Outages.Workloads()

@@ -40,6 +40,18 @@ func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
 	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod })
 }
 
+// withWorkloads records what must be available after the change.
+func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload) nodeops.State {
+	s.Record.Workloads = workloads
+	s.Record.Before.WorkloadsUnknown = o.WorkloadsUnknown
+
+	if o.WorkloadsUnknown {
+		return s.WithWarning("the node's workloads are not checked", "failed to read them before the change")
+	}
+
+	return s
+}
+
 // withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
 func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
 	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
