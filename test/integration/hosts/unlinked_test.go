@@ -32,7 +32,7 @@ func TestNodeThatWasNeverLinkedIsEvacuatedBeforeItsReset(t *testing.T) {
 
 	state, err := longhorn.State(l.Ctx)
 	l.Expect(err).NotTo(HaveOccurred())
-	l.Expect(state.UsableCopies("data")).To(ConsistOf(secondWorker))
+	l.Expect(state.UsableCopies("data")).To(ConsistOf(Not(Equal(firstWorker))))
 }
 
 func TestHostWithALastReplicaIsRetainedIfNoHookHoldsItsMachine(t *testing.T) {

@@ -35,7 +35,7 @@ func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testin
 		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
 		c.configured(ContainSubstring("262145"), c.all()...)
 		c.Node("w2").SetFaults(talossim.Faults{NodeNotReady: true})
-		c.reports(controlplanev1.OperationFailedReason, "undid the change", "Machine w2 is unhealthy")
+		c.reports(controlplanev1.OperationFailedReason, "The previous config is back, but Machine w2 is unhealthy")
 
 		for _, name := range c.all() {
 			c.eventually(func(g Gomega) { g.Expect(string(c.Node(name).Config()) == good[name]).To(BeTrue(), name) })
