@@ -135,9 +135,12 @@ func (i Identity) evidence(node *corev1.Node) int {
 		return 0
 	}
 
-	rank := 0
+	return rankOf(reportedName, sameProviderID, likelyName, sameAddress, sameSystem, ready)
+}
 
-	for _, fact := range []bool{reportedName, sameProviderID, likelyName, sameAddress, sameSystem, ready} {
+// rankOf reads facts as the digits of a binary number.
+func rankOf(facts ...bool) (rank int) {
+	for _, fact := range facts {
 		if rank *= 2; fact {
 			rank++
 		}

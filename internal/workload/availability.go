@@ -194,14 +194,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 		return nodeops.Outage{}, err
 	}
 
-	// A ReplicaSet keeps its failed pods, however old they are.
-	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return serving(pod) || finished(pod) && !perNode })
-
-	for i := range unplaced {
-		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
-			missing = append(missing, &unplaced[i])
-		}
-	}
+	missing := missingPods(node, onNode, unplaced, perNode)
 
 	switch {
 	case !perNode && node.Spec.Unschedulable:
@@ -213,6 +206,19 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	default:
 		return nodeops.Outage{Cause: "a Pod on another node is not ready"}, nil
 	}
+}
+
+// missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed pods, however old they are.
+func missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return serving(pod) || finished(pod) && !perNode })
+
+	for i := range unplaced {
+		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
+			missing = append(missing, &unplaced[i])
+		}
+	}
+
+	return missing
 }
 
 // provenPods is how many pods must have an update before the rest of a long rollout is left to Kubernetes. It replaces a further pod

@@ -26,7 +26,8 @@ import (
 )
 
 func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
-	ranBefore := func(o *operation) { o.shared.baseline("w1", &nodeops.Record{ID: "current"}).ran[health.ProbeAPIPort] = true }
+	current := &nodeops.Record{ID: "current"}
+	ranBefore := func(o *operation) { o.shared.baseline("w1", current).ran[health.ProbeAPIPort] = true }
 	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
 
