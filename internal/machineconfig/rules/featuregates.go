@@ -64,11 +64,15 @@ type gateSetting struct {
 // rejectedGates finds the feature gates with which a component does not start. A component that does not register a gate rejects it too,
 // so one table serves them all. Without a version in the image's tag, the component's version is an assumption, and a finding only warns.
 func (m *Machine) rejectedGates(documents []config.Document, image componentImage, args arguments) []Finding {
+	configured, flagged := configuredGates(documents, image.section()), flaggedGates(args)
+	if len(configured) == 0 && len(flagged) == 0 {
+		return nil
+	}
+
 	var findings []Finding
 
 	kubernetes := m.versionOf(image)
 	_, versionKnown := image.pinned()
-	configured, flagged := configuredGates(documents, image.section()), flaggedGates(args)
 
 	switch {
 	case image.id.Kind == k8s.KubeProxyConfig:

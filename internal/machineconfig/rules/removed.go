@@ -56,6 +56,10 @@ func (m *Machine) removedSettings(documents []config.Document) []Finding {
 
 // removedFlags finds the flags and admission plugins that a minor version no longer has.
 func removedFlags(args arguments, minor uint64) []Finding {
+	if len(args.args) == 0 {
+		return nil
+	}
+
 	var findings []Finding
 
 	check := func(flag, what, name string, removed removals) {
@@ -93,6 +97,10 @@ func (i componentImage) section() address {
 
 // items returns the comma-separated items of a flag's values.
 func (a arguments) items(flag string) []string {
+	if _, set := a.args[flag]; !set {
+		return nil
+	}
+
 	items := strings.Split(strings.Join(a.args.ToMap()[flag], ","), ",")
 	for i := range items {
 		items[i] = strings.TrimSpace(items[i])
