@@ -44,6 +44,14 @@ type Outage struct {
 
 	// Stalled is true if no pod is starting that could end it.
 	Stalled bool
+
+	// Unread is true if the workload's state is unknown.
+	Unread bool
+}
+
+// UnreadOutage stands for a workload that could not be read.
+func UnreadOutage(w Workload) Outage {
+	return Outage{Workload: w, Cause: "failed to read it", Unread: true}
 }
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }

@@ -24,6 +24,7 @@ import (
 type Availability struct {
 	Client kubernetes.Interface
 	Node   string
+	Now    time.Time
 
 	// StaticPods are those of the node's config, as NAMESPACE/NAME.
 	StaticPods []string
@@ -56,13 +57,21 @@ func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) (n int32) {
 	return n
 }
 
+// restarted reports whether a Pod is ready only since a crash a moment ago. Without a readiness probe, it is between any two crashes.
+func (a Availability) restarted(pod *corev1.Pod) bool {
+	return serving(pod) && restartedAfterCrash(pod, a.Now)
+}
+
+// available reports whether a Pod serves, and is likely to continue.
+func (a Availability) available(pod *corev1.Pod) bool { return serving(pod) && !a.restarted(pod) }
+
 // unwanted reports whether a workload is a static pod that the config lacks. The control plane's have their own checks.
 func (a Availability) unwanted(w nodeops.Workload) bool {
 	return w.Kind == nodeops.KindStaticPod && !slices.Contains(a.StaticPods, w.Namespace+"/"+w.Name)
 }
 
 // OnNode returns the workloads that have a stable, ready pod on the Node.
-func (a Availability) OnNode(ctx context.Context, now time.Time) ([]nodeops.Workload, error) {
+func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {
 		return nil, err
@@ -71,7 +80,7 @@ func (a Availability) OnNode(ctx context.Context, now time.Time) ([]nodeops.Work
 	var workloads []nodeops.Workload
 
 	for _, w := range slices.SortedFunc(maps.Keys(pods), func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) }) {
-		w.OnNode = count(pods[w], func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, now) })
+		w.OnNode = count(pods[w], func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
 		if w.OnNode == 0 || a.unwanted(w) {
 			continue
 		}
@@ -110,7 +119,8 @@ func (a Availability) InManifests(ctx context.Context, objects []map[string]any)
 	return workloads, nil
 }
 
-// Outages returns the workloads that are less available than they were, and should be.
+// Outages returns the workloads that are less available than they were, and should be. One that cannot be read hides no other, because
+// many outages need more requests than the caller may have time for.
 func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {
@@ -122,7 +132,7 @@ func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload)
 	for _, w := range workloads {
 		outage, err := a.outageOf(ctx, w, pods[nodeops.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}])
 		if err != nil {
-			return nil, err
+			outage = nodeops.UnreadOutage(w)
 		}
 
 		if outage.Cause != "" {
@@ -136,14 +146,14 @@ func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload)
 
 // outageOf returns the zero value for an available workload. onNode are its pods on the Node.
 func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode []*corev1.Pod) (nodeops.Outage, error) {
-	stayed := !w.InManifests && count(onNode, serving) >= max(w.OnNode, 1)
+	stayed := !w.InManifests && count(onNode, a.available) >= max(w.OnNode, 1)
 	ended := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
 
 	switch {
 	case stayed, ended, a.unwanted(w):
 		return nodeops.Outage{}, nil
 	case w.Kind == nodeops.KindPod, w.Kind == nodeops.KindStaticPod:
-		outage := outageOnNode(onNode)
+		outage := a.outageOnNode(onNode)
 		outage.Stalled = outage.Stalled && len(onNode) > 0 // the kubelet deletes a mirror pod before it creates the next
 
 		return outage, nil
@@ -166,11 +176,11 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 }
 
 // outageOnNode explains why none of some pods serves. One that may still do so takes precedence over one that has ended.
-func outageOnNode(pods []*corev1.Pod) nodeops.Outage {
+func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
 	outage := nodeops.Outage{Cause: "it has no Pod on the node", Blamed: true, Stalled: true}
 
 	for _, pod := range pods {
-		if outage.Stalled && !serving(pod) {
+		if outage.Stalled && !a.available(pod) {
 			outage.Cause, outage.Stalled = describePod(pod), finished(pod) || unschedulable(pod)
 		}
 	}
@@ -180,7 +190,9 @@ func outageOnNode(pods []*corev1.Pod) nodeops.Outage {
 
 func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, found controller, onNode []*corev1.Pod) (nodeops.Outage, error) {
 	perNode := w.Kind == nodeops.KindDaemonSet
-	if !perNode && found.available >= min(w.Available, found.desired) {
+	availableInCluster := found.available - count(onNode, a.restarted)
+
+	if !perNode && availableInCluster >= min(w.Available, found.desired) {
 		return nodeops.Outage{}, nil
 	}
 
@@ -194,13 +206,13 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 		return nodeops.Outage{}, err
 	}
 
-	missing := missingPods(node, onNode, unplaced, perNode)
+	missing := a.missingPods(node, onNode, unplaced, perNode)
 
 	switch {
 	case !perNode && node.Spec.Unschedulable:
 		return nodeops.Outage{Cause: "the Node is cordoned"}, nil // its pods may fit nowhere else
 	case perNode || len(missing) > 0:
-		return outageOnNode(missing), nil
+		return a.outageOnNode(missing), nil
 	case found.created < found.desired:
 		return nodeops.Outage{Cause: "its controller has not replaced a Pod", Blamed: true}, nil
 	default:
@@ -209,8 +221,8 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 }
 
 // missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed pods, however old they are.
-func missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
-	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return serving(pod) || finished(pod) && !perNode })
+func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || finished(pod) && !perNode })
 
 	for i := range unplaced {
 		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
@@ -233,7 +245,9 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 
 	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
 	failing := slices.IndexFunc(pods, func(pod corev1.Pod) bool {
-		return !finished(&pod) && pod.DeletionTimestamp == nil && containerProblem(&pod) != ""
+		wanted := !finished(&pod) && pod.DeletionTimestamp == nil
+
+		return wanted && (containerProblem(&pod) != "" || unschedulable(&pod) || a.restarted(&pod))
 	})
 	proven := found.observedGeneration >= found.generation && found.updated >= provenPods
 

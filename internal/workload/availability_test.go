@@ -3,6 +3,7 @@
 package workload
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -28,6 +29,7 @@ type workloads struct {
 	db         appsv1.StatefulSet
 	pods       map[string]*corev1.Pod
 	staticPods []string
+	now        time.Time
 }
 
 func inSystem(name string) metav1.ObjectMeta {
@@ -39,7 +41,7 @@ func newWorkloads() *workloads {
 		return &metav1.LabelSelector{MatchLabels: inSystem(app).Labels}
 	}
 
-	w := &workloads{pods: map[string]*corev1.Pod{}, staticPods: []string{"kube-system/static"}}
+	w := &workloads{pods: map[string]*corev1.Pod{}, staticPods: []string{"kube-system/static"}, now: time.Now()}
 	w.node.Name, w.node.Labels = "w1", map[string]string{"proxy": "on"}
 
 	w.proxy.ObjectMeta, w.proxy.Spec.Selector, w.proxy.Spec.Template.Spec.NodeSelector = inSystem("proxy"), selects("proxy"), w.node.Labels
@@ -89,6 +91,16 @@ func (w *workloads) crash(name, node string) {
 	w.pods[name].Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{{State: crashing}}}
 }
 
+// restart makes a Pod ready with a container that has failed, and has run again for some time.
+func (w *workloads) restart(name, reason string, running time.Duration) {
+	started := metav1.NewTime(w.now.Add(-running))
+
+	w.pods[name].Status.ContainerStatuses = []corev1.ContainerStatus{{
+		LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 255, Reason: reason, FinishedAt: started}},
+		State:                corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: started}},
+	}}
+}
+
 func (w *workloads) fail(name, reason string) {
 	w.pods[name].Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: reason}
 }
@@ -108,7 +120,7 @@ func (w *workloads) availability() Availability {
 		return true, list, nil
 	})
 
-	return Availability{Client: c, Node: "w1", StaticPods: w.staticPods}
+	return Availability{Client: c, Node: "w1", Now: w.now, StaticPods: w.staticPods}
 }
 
 func describeOutages(outages nodeops.Outages) string {
@@ -168,12 +180,17 @@ var outageCases = map[string]outageCase{
 	"a job is evicted":        {func(w *workloads) { w.fail("job", "Evicted") }, "job: Pod job was ended by its kubelet (Evicted), blamed, stalled"},
 	"a job fails by itself":   {func(w *workloads) { w.fail("job", "") }, ""},
 	"a job passes a deadline": {func(w *workloads) { w.fail("job", "DeadlineExceeded") }, ""},
+
+	"a DaemonSet between two crashes":  {func(w *workloads) { w.restart("proxy", "Error", 0) }, "proxy: Pod proxy has just restarted after a crash, blamed"},
+	"a replica between two crashes":    {func(w *workloads) { w.restart("web", "Error", 0) }, "web: Pod web has just restarted after a crash, blamed"},
+	"a pod has recovered from a crash": {func(w *workloads) { w.restart("proxy", "Error", time.Minute) }, ""},
+	"a reboot is no crash":             {func(w *workloads) { w.restart("proxy", "Unknown", 0) }, ""},
 }
 
 func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 	g, ctx := NewWithT(t), t.Context()
 
-	before, err := newWorkloads().availability().OnNode(ctx, time.Now())
+	before, err := newWorkloads().availability().OnNode(ctx)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(fmt.Sprint(before)).To(Equal("[DaemonSet kube-system/proxy Deployment kube-system/web Pod kube-system/bare Pod kube-system/job " +
 		"StatefulSet kube-system/db static Pod kube-system/static]"))
@@ -187,12 +204,32 @@ func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 }
 
 func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
-	g, w, now := NewWithT(t), newWorkloads(), time.Now()
-	crashed := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, FinishedAt: metav1.NewTime(now)}}
-	w.pods["db"].Status.ContainerStatuses = []corev1.ContainerStatus{{LastTerminationState: crashed}}
+	g, w := NewWithT(t), newWorkloads()
 
-	g.Expect(w.availability().OnNode(t.Context(), now)).NotTo(ContainElement(HaveField("Name", "db")))
-	g.Expect(w.availability().OnNode(t.Context(), now.Add(time.Hour))).To(ContainElement(HaveField("Name", "db")))
+	w.restart("db", "Error", time.Minute)
+	g.Expect(w.availability().OnNode(t.Context())).NotTo(ContainElement(HaveField("Name", "db")))
+
+	w.restart("db", "Error", time.Hour)
+	g.Expect(w.availability().OnNode(t.Context())).To(ContainElement(HaveField("Name", "db")))
+}
+
+func TestWorkloadThatCannotBeReadHidesNoOutage(t *testing.T) {
+	g, w := NewWithT(t), newWorkloads()
+
+	before, err := w.availability().OnNode(t.Context())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	delete(w.pods, "proxy")
+	delete(w.pods, "web")
+
+	after := w.availability()
+	after.Client.(*kubernetesfake.Clientset).PrependReactor("get", "deployments", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, &appsv1.Deployment{}, context.DeadlineExceeded
+	})
+
+	const want = "proxy: it has no Pod on the node, blamed, stalled; web: failed to read it"
+
+	g.Expect(after.Outages(t.Context(), before)).To(WithTransform(describeOutages, Equal(want)))
 }
 
 func TestWorkloadFromAnEarlierReleaseIsStillAwaited(t *testing.T) {
@@ -224,6 +261,12 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 		"the first pod starts":  {func(w *workloads) { update(w, 1) }, "proxy: its update has not finished"},
 		"the first pod crashes": {func(w *workloads) { update(w, 1); w.crash("proxy", "w2") }, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
 		"a long rollout":        {func(w *workloads) { update(w, provenPods) }, ""},
+		"the first pod does not fit": {
+			func(w *workloads) { update(w, 1); w.unschedulable("proxy") }, "proxy: Pod proxy is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed",
+		},
+		"its pods are ready between two crashes": {
+			func(w *workloads) { update(w, provenPods); w.restart("proxy", "Error", 0) }, "proxy: Pod proxy has just restarted after a crash, blamed",
+		},
 	} {
 		w := newWorkloads()
 		test.change(w)

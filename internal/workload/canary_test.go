@@ -3,6 +3,9 @@
 package workload
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -144,4 +147,24 @@ func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "nfs")).To(BeEmpty())
 	g.Expect(CanaryStorageClass(ctx, c, "cp1", "")).To(BeEmpty())
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "keep")).Error().To(MatchError(ContainSubstring("canaryPod.storageClassName")))
+}
+
+func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
+	for response, want := range map[string]string{"NXDOMAIN": "ok", "SERVFAIL": "failed"} {
+		g, dir := NewWithT(t), t.TempDir()
+		results := filepath.Join(dir, "results")
+
+		for name, body := range map[string]string{
+			"nc":       "true",
+			"nslookup": `case $1 in kubernetes.default.*) ;; *) echo "** server can't find $1: ` + response + `"; exit 1 ;; esac`,
+		} {
+			g.Expect(os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+body), 0o700)).To(Succeed())
+		}
+
+		script := exec.CommandContext(t.Context(), "sh", "-c", checkScript)
+		script.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "RESULTS=" + results}
+
+		g.Expect(script.Run()).To(Succeed())
+		g.Expect(os.ReadFile(results)).To(BeEquivalentTo("service=ok\ndns=ok\nupstream=" + want + "\n"))
+	}
 }

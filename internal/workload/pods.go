@@ -17,6 +17,12 @@ import (
 // crashPeriod is how long a container must run before the kubelet forgets that it has crashed.
 const crashPeriod = 10 * time.Minute
 
+// recoveryPeriod is how long a container must run after a crash before its Pod counts as available again.
+const recoveryPeriod = 30 * time.Second
+
+// endedByReboot is the reason that containerd gives to a container whose exit it has missed.
+const endedByReboot = "Unknown"
+
 // Reasons of a waiting container. Source: Kubernetes, pkg/kubelet/images and pkg/kubelet/kuberuntime.
 var (
 	startingReasons = []string{"", "ContainerCreating", "PodInitializing"}
@@ -59,6 +65,16 @@ func flapping(pod *corev1.Pod, now time.Time) bool {
 	})
 }
 
+// restartedAfterCrash reports whether a container has run for less than the recoveryPeriod since it failed.
+func restartedAfterCrash(pod *corev1.Pod, now time.Time) bool {
+	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(container corev1.ContainerStatus) bool {
+		last, running := container.LastTerminationState.Terminated, container.State.Running
+		crashed := last != nil && last.ExitCode != 0 && last.Reason != endedByReboot
+
+		return crashed && running != nil && now.Sub(running.StartedAt.Time) < recoveryPeriod
+	})
+}
+
 // containerProblem returns why one of a Pod's containers has failed or cannot start, or "".
 func containerProblem(pod *corev1.Pod) string {
 	for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
@@ -98,5 +114,11 @@ func podProblem(pod *corev1.Pod) string {
 	}
 }
 
-// describePod names a Pod that is not ready, with the reason.
-func describePod(pod *corev1.Pod) string { return "Pod " + pod.Name + " " + podProblem(pod) }
+// describePod names a Pod that is not available, with the reason.
+func describePod(pod *corev1.Pod) string {
+	if serving(pod) {
+		return "Pod " + pod.Name + " has just restarted after a crash"
+	}
+
+	return "Pod " + pod.Name + " " + podProblem(pod)
+}

@@ -32,7 +32,7 @@ func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
 	case reads.Has(steps.ReadsOutages) && len(recorded) > 0:
 		if o.Outages, err = o.outages(ctx); err != nil {
 			for _, w := range recorded {
-				o.Outages = append(o.Outages, nodeops.Outage{Workload: w, Cause: "failed to read it"})
+				o.Outages = append(o.Outages, nodeops.UnreadOutage(w))
 			}
 		}
 	}
@@ -42,7 +42,7 @@ func (o *operation) availability(ctx context.Context) (workload.Availability, er
 	clientset, err := o.clientset(ctx)
 	active, _ := configchange.Parse(o.Node.Active) // the assessment reports a config that cannot be parsed
 
-	return workload.Availability{Client: clientset, Node: o.nodeName(o.machine), StaticPods: active.StaticPods()}, err
+	return workload.Availability{Client: clientset, Node: o.nodeName(o.machine), Now: o.Now, StaticPods: active.StaticPods()}, err
 }
 
 func (o *operation) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, error) {
@@ -55,7 +55,7 @@ func (o *operation) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, 
 	}
 
 	if o.State.Record.Step != nodeops.StepSync {
-		return availability.OnNode(ctx, o.Now)
+		return availability.OnNode(ctx)
 	}
 
 	objects, err := o.nodes.Manifests(ctx, o.machine.Name, o.State.Record.Work.Manifests)

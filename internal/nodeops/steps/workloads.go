@@ -114,5 +114,9 @@ func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
 		return o.failInService(s, nodeops.HarmOf(check))
 	}
 
+	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unread }) {
+		s.Record.Verified = false
+	}
+
 	return s.WithWarning("workloads did not become available again", namesOf(o.Outages)).End()
 }

@@ -62,6 +62,7 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		"no pod can start":                          {work: kubeletChange, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + webIsDown},
 		"a change that restarts nothing":            {work: light, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + webIsDown},
 		"a workload fails elsewhere":                {work: kubeletChange, outage: elsewhere, lasts: time.Hour, confirmed: true, warning: notBack},
+		"a workload cannot be read":                 {work: upgrade, outage: nodeops.UnreadOutage(web), lasts: time.Hour, warning: notBack},
 		"a drained workload is slow":                {work: upgrade, outage: stalled, lasts: 4 * time.Minute},
 		"a drained workload fails elsewhere":        {work: upgrade, outage: elsewhere, lasts: time.Hour, warning: notBack},
 		"a workload does not return to the node": {
@@ -77,7 +78,7 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		g.Expect(string(n.Node.Persistent) == "new").To(Equal(test.confirmed), name)
 		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
 		g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
-		g.Expect(len(n.State.History.Verified) > 0).To(Equal(test.failure == ""), name)
+		g.Expect(len(n.State.History.Verified) > 0).To(Equal(test.failure == "" && !test.outage.Unread), name)
 		g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", min(test.lasts, 5*time.Minute)), name)
 	}
 }
