@@ -30,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/oldproviders"
 )
@@ -288,6 +289,7 @@ func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
 }
 
 func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) {
+	tier.AlsoReal(t)
 	t.Parallel()
 
 	o := newOld(t, 12, 1, func(generator *talosctl.Cluster, role string) map[string]any {

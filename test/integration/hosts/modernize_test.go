@@ -9,10 +9,12 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 func TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot(t *testing.T) {
+	tier.AlsoReal(t)
 	t.Parallel()
 
 	// Syncing Talos' manifests needs server-side apply.

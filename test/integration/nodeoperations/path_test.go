@@ -131,6 +131,8 @@ func (c *cluster) editAllVersions() {
 }
 
 func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
+	tier.AlsoReal(t)
+
 	c := newPathCluster(t, 1)
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 	c.followPath()
