@@ -11,8 +11,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
-// awsUserDataLimit is the maximum size of EC2 user data in bytes.
-const awsUserDataLimit = 16 << 10
+// userDataLimits has the maximum size of bootstrap data, by the kind of the infrastructure cluster.
+var userDataLimits = map[string]struct {
+	cloud string
+	bytes int
+}{
+	"AWSCluster":       {"AWS", 16 << 10},
+	"HetznerCluster":   {"Hetzner Cloud", 32 << 10},
+	"OpenStackCluster": {"OpenStack", 65535 / 4 * 3}, // Nova limits the base64 encoding.
+}
 
 // infrastructureWarnings reports where a config of the given size does not match the Cluster or its infrastructure.
 func infrastructureWarnings(cluster *clusterv1.Cluster, merged *merge.Config, machine Machine, size int) []string {
@@ -24,9 +31,9 @@ func infrastructureWarnings(cluster *clusterv1.Cluster, merged *merge.Config, ma
 			"patch apiPort of KubeAPIServerConfig, or cluster.controlPlane.localAPIServerPort before contract v1.14", cluster.Name, wanted, actual))
 	}
 
-	if cluster.Spec.InfrastructureRef.Kind == "AWSCluster" && size > awsUserDataLimit {
-		warnings = append(warnings, fmt.Sprintf("%s %s: the machine config has %d bytes, but AWS limits user data to %d; "+
-			"reference large inline manifests by URL instead", machine.Kind, machine.Name, size, awsUserDataLimit))
+	if limit, limited := userDataLimits[cluster.Spec.InfrastructureRef.Kind]; limited && size > limit.bytes {
+		warnings = append(warnings, fmt.Sprintf("%s %s: the machine config has %d bytes, but %s limits user data to %d; "+
+			"reference large inline manifests by URL instead", machine.Kind, machine.Name, size, limit.cloud, limit.bytes))
 	}
 
 	return warnings

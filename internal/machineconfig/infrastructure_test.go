@@ -10,18 +10,22 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) {
+func TestIgnoredAPIServerPortAndOversizedUserDataCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		port  int32
 		kind  string
 		names int
 		want  string
 	}{
-		"default port":    {port: 6443},
-		"other port":      {port: 443, want: "apiServerPort: 443 is not applied"},
-		"small on AWS":    {kind: "AWSCluster"},
-		"large on AWS":    {kind: "AWSCluster", names: 60, want: "AWS limits user data to 16384"},
-		"large elsewhere": {kind: "Metal3Cluster", names: 60},
+		"default port":       {port: 6443},
+		"other port":         {port: 443, want: "apiServerPort: 443 is not applied"},
+		"small on AWS":       {kind: "AWSCluster"},
+		"large on AWS":       {kind: "AWSCluster", names: 60, want: "AWS limits user data to 16384"},
+		"small on Hetzner":   {kind: "HetznerCluster", names: 60},
+		"large on Hetzner":   {kind: "HetznerCluster", names: 120, want: "Hetzner Cloud limits user data to 32768"},
+		"small on OpenStack": {kind: "OpenStackCluster", names: 120},
+		"large on OpenStack": {kind: "OpenStackCluster", names: 180, want: "OpenStack limits user data to 49149"},
+		"large elsewhere":    {kind: "Metal3Cluster", names: 180},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := input(t, "v1.14", test.port != 0)
