@@ -97,10 +97,11 @@ spec:
             - name: metal3
               platformMetadata:
                 ProviderID: "metal3://${NAMESPACE}/{{ .InstanceID }}/{{ .Hostname }}"
+  # The DaemonSet needs no pod network.
   - kind: KubeExternalManifestConfig
     kubeExternalManifestConfig:
       name: ccm-2-deployment
-      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager.yml}
+      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

@@ -48,7 +48,6 @@ spec:
     version: ${TALOS_VERSION:=v1.14.1}
     installer:
       platform: nocloud
-    # Install the Talos cloud controller manager, which sets provider IDs from the Proxmox metadata.
     cloudProvider: External
 ---
 # The address of the API server, which Talos moves between the control-plane machines.
@@ -66,11 +65,15 @@ spec:
     layer2VIPConfig:
       name: "${CONTROL_PLANE_ENDPOINT_HOST}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
-  # Talos API access for the cloud controller manager. Before Talos 1.14, use machine.features.kubernetesTalosAPIAccess of kind Config.
+  # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
   - kind: KubeTalosAPIAccessConfig
     kubeTalosAPIAccessConfig:
       allowedRoles: [os:reader]
       allowedKubernetesNamespaces: [kube-system]
+  - kind: KubeExternalManifestConfig
+    kubeExternalManifestConfig:
+      name: ccm
+      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

@@ -50,7 +50,11 @@ spec:
     version: ${TALOS_VERSION:=v1.14.1}
     installer:
       platform: vmware
-    # Install the vSphere cloud controller manager, which sets provider IDs.
+    # Upgrades install exactly these extensions. Keep the guest agent: without it, Machines have no addresses.
+    schematic:
+      extensions: [siderolabs/vmtoolsd-guest-agent]
+    imageFactory:
+      url: ${IMAGE_FACTORY_URL:=https://factory.talos.dev}
     cloudProvider: External
 ---
 # The address of the API server, which Talos moves between the control-plane machines.
@@ -68,6 +72,34 @@ spec:
     layer2VIPConfig:
       name: "${CONTROL_PLANE_ENDPOINT_HOST}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
+  # The cloud controller manager sets the provider IDs, unless it takes the virtual IP for a Node's address.
+  # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the example.
+  - kind: KubeInlineManifestConfig
+    kubeInlineManifestConfig:
+      name: ccm-1-config
+      manifest: |
+        apiVersion: v1
+        kind: ConfigMap
+        metadata:
+          name: vsphere-cloud-config
+          namespace: kube-system
+        data:
+          vsphere.conf: |
+            global:
+              secretName: vsphere-credentials
+              secretNamespace: kube-system
+            vcenter:
+              "${VSPHERE_SERVER}":
+                server: "${VSPHERE_SERVER}"
+                thumbprint: "${VSPHERE_TLS_THUMBPRINT}"
+                datacenters: ["${VSPHERE_DATACENTER}"]
+            nodes:
+              excludeInternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST}/32
+              excludeExternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST}/32
+  - kind: KubeExternalManifestConfig
+    kubeExternalManifestConfig:
+      name: ccm-2-deployment
+      url: ${VSPHERE_CCM_URL:=https://raw.githubusercontent.com/kubernetes/cloud-provider-vsphere/v1.36.0/releases/v1.36/vsphere-cloud-controller-manager.yaml}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

@@ -70,7 +70,8 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 
 	for _, template := range []string{
 		"cluster-template.yaml", "cluster-template-topology.yaml", "clusterclass-ichor.yaml",
-		"cluster-template-metal3.yaml", "cluster-template-proxmox.yaml", "cluster-template-vsphere.yaml",
+		"cluster-template-metal3.yaml", "cluster-template-proxmox.yaml", "cluster-template-vsphere.yaml", "cluster-template-hetzner.yaml",
+		"cluster-template-kubevirt.yaml", "cluster-template-openstack.yaml", "cluster-template-aws.yaml", "cluster-template-tinkerbell.yaml",
 	} {
 		check.EqualIn(t, template, read(t, root, "templates", template), read(t, options.Output, template))
 	}

@@ -15,7 +15,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -26,10 +25,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -37,7 +34,7 @@ import (
 const endpointHost = "CONTROL_PLANE_ENDPOINT_HOST"
 
 // templateVariables lists each template's variables without a default, other than clusterctl's flags. The test fails if a template's
-// variables differ. docs/how-to/cluster.md has the same list.
+// variables differ. docs/how-to/infrastructure.md has the same list.
 var templateVariables = map[string]map[string]string{
 	"cluster-template.yaml":          {},
 	"cluster-template-topology.yaml": {},
@@ -52,6 +49,16 @@ var templateVariables = map[string]map[string]string{
 		endpointHost: "", "VSPHERE_SERVER": "vcenter.example.com", "VSPHERE_TLS_THUMBPRINT": "AA:BB", "VSPHERE_DATACENTER": "dc",
 		"VSPHERE_DATASTORE": "ds", "VSPHERE_FOLDER": "talos", "VSPHERE_RESOURCE_POOL": "pool", "VSPHERE_TEMPLATE": "talos-v1.14.1", "VSPHERE_NETWORK": "VM Network",
 	},
+	"cluster-template-hetzner.yaml":  {"HCLOUD_IMAGE_NAME": "talos-v1.14.1"},
+	"cluster-template-kubevirt.yaml": {"IMAGE_URL": "https://images.example.com/openstack-amd64.raw.xz"},
+	"cluster-template-openstack.yaml": {
+		endpointHost: "", "OPENSTACK_EXTERNAL_NETWORK_ID": "6f1f7b52-3c0e-4d8a-9b57-0a4d2c9e8f11", "DNS_SERVERS": "[192.0.2.1]",
+		"OPENSTACK_FLAVOR": "m1.large", "OPENSTACK_IMAGE_NAME": "talos-v1.14.1",
+	},
+	"cluster-template-aws.yaml": {"AWS_REGION": "eu-west-1", "AWS_AMI_ID": "ami-0123456789abcdef0", "MANAGEMENT_CIDR": "198.51.100.0/24"},
+	"cluster-template-tinkerbell.yaml": {
+		endpointHost: "", "CONTROL_PLANE_ENDPOINT_LINK": "eno1", "IMAGE_URL": "https://images.example.com/metal-amd64.raw.zst",
+	},
 }
 
 // theirs is the API group of third-party infrastructure providers. TestTemplatesAreValidAgainstProviderCRDs validates the templates'
@@ -59,7 +66,8 @@ var templateVariables = map[string]map[string]string{
 const theirs = "infrastructure.cluster.x-k8s.io"
 
 // The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
-// and its control plane comes up. Simulated machines replace those of other providers.
+// and its control plane comes up. Simulated machines replace those of other providers. Templates that are only rendered are left to
+// TestProviderTemplatesRenderWhatTheirProvidersNeed.
 func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	t.Parallel()
 
@@ -73,6 +81,10 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))
 
 	for _, file := range files {
+		if slices.ContainsFunc(providerTemplates, func(p providerTemplate) bool { return p.onlyRendered && p.file() == file }) {
+			continue
+		}
+
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			s := parallel(t)
 
@@ -94,53 +106,16 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 					continue // The simulated provider has no equivalent.
 				}
 
+				if object.GetKind() == "TalosClusterConfig" { // Do not call the public Image Factory.
+					s.Expect(unstructured.SetNestedField(object.Object, "Disabled", "spec", "talos", "imageFactory", "registration")).To(Succeed())
+				}
+
 				object := simulated(object)
 				s.Expect(s.Client.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 			}
 
 			s.comesUp()
 			s.DeleteCluster()
-		})
-	}
-}
-
-func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
-	tier.OnlyReal(t)
-	dir := os.Getenv("ICHOR_PROVIDER_CRDS")
-	if dir == "" {
-		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
-	}
-
-	cluster := harness.ForTest(t, harness.Options{})
-
-	for _, provider := range []string{"metal3", "proxmox", "vsphere"} {
-		crds, err := harness.ReadCRDs(filepath.Join(dir, provider))
-		NewWithT(t).Expect(err).NotTo(HaveOccurred())
-		NewWithT(t).Expect(cluster.InstallCRDs(t.Context(), crds...)).To(Succeed())
-	}
-
-	for _, provider := range []string{"metal3", "proxmox", "vsphere"} {
-		t.Run(provider, func(t *testing.T) {
-			s, server := newScenario(t), cluster.Client()
-			file := "cluster-template-" + provider + ".yaml"
-			variables := maps.Clone(templateVariables[file])
-			variables[endpointHost] = "192.0.2.2"
-
-			objects := slices.DeleteFunc(s.generate(filepath.Join("..", "..", "..", "templates", file), variables),
-				func(object *unstructured.Unstructured) bool { return object.GroupVersionKind().Group != theirs })
-			s.Expect(objects).NotTo(BeEmpty())
-
-			for _, object := range objects {
-				object.SetNamespace(metav1.NamespaceDefault)
-				t.Run(object.GetKind(), func(t *testing.T) {
-					err := server.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))
-					if object.GetKind() == "Metal3DataTemplate" && meta.IsNoMatchError(err) {
-						t.Skip("ICHOR_PROVIDER_CRDS has no CRD for this kind")
-					}
-
-					NewWithT(t).Expect(err).NotTo(HaveOccurred())
-				})
-			}
 		})
 	}
 }
@@ -230,7 +205,7 @@ func (s *scenario) generate(file string, variables map[string]string) []*unstruc
 	s.Expect(err).NotTo(HaveOccurred())
 
 	for _, name := range required(s.t, content) {
-		s.Expect(variables).To(HaveKey(name), "give it a default, or say it in the test and in docs/how-to/cluster.md")
+		s.Expect(variables).To(HaveKey(name), "give it a default, or say it in the test and in docs/how-to/infrastructure.md")
 	}
 
 	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "generate", "cluster", "c", "--from", file, "--target-namespace", s.Namespace,

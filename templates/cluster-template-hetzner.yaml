@@ -1,0 +1,131 @@
+# A cluster on Hetzner Cloud (API v1beta1) with public addresses and a load balancer. Use a snapshot of Talos' hcloud image.
+# clusterctl generate cluster NAME --from cluster-template-hetzner.yaml
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks: ["${POD_CIDR:=10.244.0.0/16}"]
+    services:
+      cidrBlocks: ["${SERVICE_CIDR:=10.96.0.0/12}"]
+  controlPlaneRef:
+    apiGroup: controlplane.ichor.maesh.dev
+    kind: TalosControlPlane
+    name: ${CLUSTER_NAME}-control-plane
+  infrastructureRef:
+    apiGroup: infrastructure.cluster.x-k8s.io
+    kind: HetznerCluster
+    name: ${CLUSTER_NAME}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: HetznerCluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  controlPlaneRegions: ["${HCLOUD_REGION:=fsn1}"]
+  # The provider fills in the host, but creates no load balancer without this section.
+  controlPlaneEndpoint:
+    host: ""
+    port: 6443
+  controlPlaneLoadBalancer:
+    region: ${HCLOUD_REGION:=fsn1}
+  hcloudNetwork:
+    enabled: false
+  sshKeys: {}
+  # Create this Secret. The provider copies the token to the workload cluster, for the cloud controller manager.
+  hetznerSecretRef:
+    name: ${CLUSTER_NAME}-hetzner
+    key:
+      hcloudToken: token
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: HCloudMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  template:
+    spec:
+      imageName: "${HCLOUD_IMAGE_NAME}"
+      type: ${HCLOUD_MACHINE_TYPE:=cpx32}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosClusterConfig
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  clusterName: ${CLUSTER_NAME}
+  talos:
+    version: ${TALOS_VERSION:=v1.14.1}
+    installer:
+      platform: hcloud
+    cloudProvider: External
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
+  name: ${CLUSTER_NAME}-control-plane
+spec:
+  layer: Role
+  role: ControlPlane
+  clusterName: ${CLUSTER_NAME}
+  documents:
+  - kind: KubeExternalManifestConfig
+    kubeExternalManifestConfig:
+      name: ccm
+      url: ${HCLOUD_CCM_URL:=https://raw.githubusercontent.com/hetznercloud/hcloud-cloud-controller-manager/v1.35.0/deploy/ccm.yaml}
+---
+apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+kind: TalosControlPlane
+metadata:
+  name: ${CLUSTER_NAME}-control-plane
+spec:
+  replicas: ${CONTROL_PLANE_MACHINE_COUNT}
+  version: ${KUBERNETES_VERSION}
+  machineTemplate:
+    spec:
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: HCloudMachineTemplate
+        name: ${CLUSTER_NAME}
+  talosConfigSpec:
+    hostname:
+      # The cloud controller manager finds a server by the Node's name.
+      source: InfrastructureMachineName
+    patchRefs:
+    - name: ${CLUSTER_NAME}-control-plane
+  rollout:
+    strategy:
+      type: ${ROLLOUT_STRATEGY:=RollingUpdate}
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineDeployment
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  clusterName: ${CLUSTER_NAME}
+  replicas: ${WORKER_MACHINE_COUNT}
+  template:
+    spec:
+      clusterName: ${CLUSTER_NAME}
+      version: ${KUBERNETES_VERSION}
+      bootstrap:
+        configRef:
+          apiGroup: bootstrap.ichor.maesh.dev
+          kind: TalosConfigTemplate
+          name: ${CLUSTER_NAME}-workers
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: HCloudMachineTemplate
+        name: ${CLUSTER_NAME}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      hostname:
+        source: InfrastructureMachineName
