@@ -119,6 +119,8 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 		Bundle:       bundleFactsOf(in.Bundle),
 	}
 
+	facts.Machine.Labels = in.ownLabels()
+
 	if in.ClusterConfig != nil {
 		facts.ClusterConfig = &in.ClusterConfig.Spec
 	}

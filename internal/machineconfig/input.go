@@ -65,7 +65,8 @@ type Input struct {
 	Proposed bool
 
 	// Running is the config that the node runs, if there is a node. A change from it that is certain to cause an outage is an error.
-	// What the node already runs is only a warning. It holds secrets.
+	// What the node already runs is only a warning. It also keeps the node's config as it is where releases render differently, so
+	// Fingerprint needs it too. It holds secrets.
 	Running []byte
 
 	// FirstInstall is set for the config that a new machine boots from. What is certain to fail is then an error, unless the object that

@@ -145,7 +145,7 @@ func (s *system) hostname() error {
 func (s *system) nodeLabels() {
 	labels := map[string]string{}
 
-	for key, value := range s.in.Machine.Labels {
+	for key, value := range s.in.ownLabels() {
 		if strings.HasPrefix(key, nodeLabelPrefix) {
 			labels[key] = value
 		}

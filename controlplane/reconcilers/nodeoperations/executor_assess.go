@@ -114,7 +114,7 @@ func (o *operation) assess(ctx context.Context) error {
 
 	o.result = result{key: key}
 	subject := assess.Subject{
-		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations, Path: o.path,
+		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID, Path: o.path,
 		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig, TakeBack: o.TakesBack(),
 	}
 
@@ -193,6 +193,7 @@ func (o *operation) resolve(ctx context.Context, subject *assess.Subject) error 
 
 	o.nodes.Conceal(input.References.SecretValues()...)
 
+	input.Running = subject.Node.Active
 	input.Bundle = o.bundle
 	input.CARotation = o.caRotation
 	input.Contract, err = seen.Contract("")

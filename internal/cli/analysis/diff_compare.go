@@ -19,10 +19,9 @@ import (
 
 // diffSide is the desired state of a machine in one set of manifests.
 type diffSide struct {
-	input       machineconfig.Input
-	fingerprint string
-	talos       machineconfig.Talos
-	pinned      assess.PinnedInstaller
+	input  machineconfig.Input
+	talos  machineconfig.Talos
+	pinned assess.PinnedInstaller
 
 	// renderErr is set if the config does not render. input then has only what determines the target version.
 	renderErr error
@@ -45,9 +44,8 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	}
 
 	masked, maskErr := rendered.Masked()
-	fingerprint, fingerprintErr := machineconfig.Fingerprint(rendered.Input)
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
-	side := diffSide{input: rendered.Input, fingerprint: fingerprint, talos: settings, config: rendered.Bytes, result: rendered}
+	side := diffSide{input: rendered.Input, talos: settings, config: rendered.Bytes, result: rendered}
 
 	for _, missing := range rendered.Missing {
 		if missing.Ref.Kind != machineconfig.KindCluster {
@@ -58,13 +56,17 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	side.masked, err = configchange.Parse(masked)
 	side.pinned = assess.PinnedInstallerOf(side.masked, settings)
 
-	return side, errors.Join(maskErr, fingerprintErr, settingsErr, err)
+	return side, errors.Join(maskErr, settingsErr, err)
 }
 
 // diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
 func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
-	running.Input, running.InputErr, running.Fingerprint = s.input, s.renderErr, s.fingerprint
-	running.Stops = s.stops
+	running.Input, running.InputErr, running.Stops = s.input, s.renderErr, s.stops
+	running.Input.Running = running.Node.Active
+
+	if s.renderErr == nil {
+		running.Fingerprint, running.InputErr = machineconfig.Fingerprint(running.Input)
+	}
 
 	forecast := assess.ForecastOf(running)
 	diff := MachineDiff{

@@ -25,8 +25,9 @@ type Subject struct {
 	// Fingerprint is that of Input. Revision identifies the inputs of the whole cluster.
 	Fingerprint, Revision string
 
-	// Annotations are those of the Machine.
+	// Annotations and ProviderID are those of the Machine.
 	Annotations map[string]string
+	ProviderID  string
 
 	// KubeletVersion is the version that the Node reports.
 	KubeletVersion string
@@ -143,5 +144,9 @@ func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
 	input.Talos = talos
 	input.Running = a.Node.Active
 
-	return machineconfig.Render(input)
+	// The hash stays that of the rendered config, so that the goal does not depend on the provider.
+	config, err := machineconfig.Render(input)
+	config.Bytes = machineconfig.WithProviderID(config.Bytes, a.Node.Active, a.ProviderID)
+
+	return config, err
 }
