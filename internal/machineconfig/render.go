@@ -196,7 +196,10 @@ func prepare(in *Input) (*render, error) {
 		return nil, err
 	}
 
-	return r, r.addPatches(r.patches)
+	err = r.addPatches(r.patches)
+	r.addEndpointSANs()
+
+	return r, err
 }
 
 func (c contribution) step() (step, error) {

@@ -5,7 +5,10 @@ package machineconfig
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
@@ -159,6 +162,57 @@ func (s *system) certSANs(source Source, names []string) {
 		document.PodCertExtraSANs = names
 		s.put(source, document)
 	}
+}
+
+// addEndpointSANs adds the hosts of spec.talosAPI.endpoints to the Talos API certificate of a new control-plane node, so that the
+// talosconfig works. A running node keeps those that it has, and gets no others. The step is the last, in order to repeat no patch's name.
+func (r *render) addEndpointSANs() {
+	config := r.in.ClusterConfig
+	if config == nil || len(config.Spec.TalosAPI.Endpoints) == 0 || !r.in.Machine.ControlPlane {
+		return
+	}
+
+	var hosts []string
+
+	for _, endpoint := range config.Spec.TalosAPI.Endpoints {
+		host, _, err := net.SplitHostPort(endpoint)
+		if err != nil {
+			host = strings.Trim(endpoint, "[]")
+		}
+
+		hosts = append(hosts, host)
+	}
+
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
+
+	if len(r.in.Running) > 0 {
+		running, _ := merge.Legacy(runningDocuments(r.in.Running))
+		hosts = slices.DeleteFunc(hosts, func(host string) bool { return !slices.Contains(running.MachineCertSANs, host) })
+	}
+
+	r.steps = append(r.steps, step{
+		source: clusterConfigSource(LayerSystem, config, "spec.talosAPI.endpoints"), touches: []merge.ID{{Kind: merge.LegacyKind}},
+		apply: func(merged *merge.Config, observer merge.Observer) error {
+			return addMissingSANs(merged, hosts, observer)
+		},
+	})
+}
+
+func addMissingSANs(merged *merge.Config, names []string, observer merge.Observer) error {
+	present, _ := merge.Legacy(merged.Documents())
+
+	missing := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(present.MachineCertSANs, name) })
+	if len(missing) == 0 {
+		return nil
+	}
+
+	patch, err := merge.Build(legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) { machine.MachineCertSANs = missing }))
+	if err != nil {
+		return err
+	}
+
+	return merged.Apply(patch, observer)
 }
 
 func (s *system) allowScheduling(source Source) {

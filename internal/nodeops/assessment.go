@@ -23,11 +23,8 @@ type Node struct {
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 	FailedKeySyncs map[string]int
 
-	// HasExtensions is true if the image has system extensions.
-	HasExtensions bool
-
-	// HasISCSI is true if ISCSIExtension is among them.
-	HasISCSI bool
+	// Extensions are the names of the image's system extensions, such as ISCSIExtension.
+	Extensions []string
 
 	BootID string
 

@@ -8,6 +8,7 @@ import (
 	stdx509 "crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -124,9 +125,36 @@ func (a *authority) issue(of role.Role) (issued, error) {
 	return issued{certificate: &certificate, until: now.Add(reuse)}, nil
 }
 
-// config returns a mutual TLS config. The node's certificate must come from a trusted CA and cover the dialed address.
-func (a *authority) config(own issued) *tls.Config {
-	return &tls.Config{
+// config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or one of the addresses
+// behind it. A node that is older than its load balancer does not have that name, and could be given it only over this connection.
+func (a *authority) config(own issued, host string, behind []string) *tls.Config {
+	config := &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,
 	}
+
+	if len(behind) > 0 {
+		config.InsecureSkipVerify = true // crypto/tls verifies only one name, so VerifyConnection takes its place
+		config.VerifyConnection = func(state tls.ConnectionState) error { return a.verify(state.PeerCertificates, host, behind) }
+	}
+
+	return config
+}
+
+// verify checks a server's chain as crypto/tls does, which has already rejected an empty one.
+func (a *authority) verify(chain []*stdx509.Certificate, host string, behind []string) error {
+	options := stdx509.VerifyOptions{DNSName: host, Roots: a.roots, Intermediates: stdx509.NewCertPool(), CurrentTime: a.clock.Now()}
+
+	if i := slices.IndexFunc(behind, func(address string) bool { return chain[0].VerifyHostname(address) == nil }); i >= 0 {
+		options.DNSName = behind[i]
+	}
+
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+
+	if _, err := chain[0].Verify(options); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+
+	return nil
 }

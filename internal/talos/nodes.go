@@ -13,6 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
@@ -23,6 +24,9 @@ type Machine struct {
 
 	// Addresses are from the Machine's status.
 	Addresses []clusterv1.MachineAddress
+
+	// LastKnown is the value of its LastKnownNodeAnnotation.
+	LastKnown string
 
 	// NodeName is empty until Cluster API links a Node. It is unique within a cluster, and so the strongest evidence of
 	// identity.
@@ -42,7 +46,7 @@ type Machine struct {
 func MachineOf(machine *clusterv1.Machine) Machine {
 	m := Machine{
 		Name: machine.Name, Addresses: machine.Status.Addresses, NodeName: machine.Status.NodeRef.Name,
-		ControlPlane: util.IsControlPlaneMachine(machine),
+		ControlPlane: util.IsControlPlaneMachine(machine), LastKnown: machine.Annotations[controlplanev1.LastKnownNodeAnnotation],
 	}
 
 	if machine.Status.NodeInfo != nil {
@@ -62,6 +66,9 @@ type Nodes struct {
 	machines map[string]*Machine
 	shared   map[string][]string
 
+	// behindEndpoints are the addresses of the control-plane Machines, if the cluster is reached through endpoints.
+	behindEndpoints []string
+
 	// idle is set by Sharing.
 	idle *idleSession
 }
@@ -79,6 +86,10 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 		routes, _ := reach.candidates(&machines[i], n.shared)
 		for _, route := range routes {
 			used[route.dial] = true
+
+			if route.node != "" && machines[i].ControlPlane {
+				n.behindEndpoints = append(n.behindEndpoints, route.node)
+			}
 		}
 	}
 

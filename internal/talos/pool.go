@@ -167,7 +167,7 @@ type Cluster struct {
 
 // connect returns a connection for a role, which the caller must release. Reader connections are shared; all others are
 // single-use.
-func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
+func (c *Cluster) connect(address string, behind []string, of role.Role) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -190,7 +190,7 @@ func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 		return nil, &nodeError{ErrFailed, err.Error()}
 	}
 
-	made, err := dial(c.dial, address, c.authority.config(own), own.until, c.timeout)
+	made, err := dial(c.dial, address, c.authority.config(own, hostOf(address), behind), own.until, c.timeout)
 	if err != nil {
 		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}

@@ -162,8 +162,7 @@ func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error 
 		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
 			node.Schematic = metadata.Version
 		} else {
-			node.HasExtensions = true
-			node.HasISCSI = node.HasISCSI || metadata.Name == nodeops.ISCSIExtension
+			node.Extensions = append(node.Extensions, metadata.Name)
 		}
 	}
 

@@ -55,7 +55,7 @@ var defaultAddressTypes = []clusterv1.MachineAddressType{clusterv1.MachineIntern
 
 // candidates returns the routes to a Machine's node, best first. why explains an empty or truncated result.
 func (r Reach) candidates(m *Machine, shared map[string][]string) (routes []candidate, why string) {
-	targets, why := r.targets(m, shared)
+	targets, why := r.targets(m, m.KnownAddresses(), shared)
 
 	if len(r.API.Endpoints) == 0 {
 		for _, target := range targets {
@@ -84,8 +84,8 @@ func (r Reach) candidates(m *Machine, shared map[string][]string) (routes []cand
 	return routes, why
 }
 
-// targets are a machine's own addresses.
-func (r Reach) targets(m *Machine, shared map[string][]string) (targets []string, why string) {
+// targets selects a machine's own addresses.
+func (r Reach) targets(m *Machine, addresses []clusterv1.MachineAddress, shared map[string][]string) (targets []string, why string) {
 	types := r.API.AddressTypes
 	if len(types) == 0 {
 		types = defaultAddressTypes
@@ -94,7 +94,7 @@ func (r Reach) targets(m *Machine, shared map[string][]string) (targets []string
 	var refused []string
 
 	for _, kind := range types {
-		for _, address := range m.Addresses {
+		for _, address := range addresses {
 			if address.Type != kind {
 				continue
 			}
@@ -113,7 +113,7 @@ func (r Reach) targets(m *Machine, shared map[string][]string) (targets []string
 	switch {
 	case len(targets) > 0:
 		return targets, ""
-	case len(m.Addresses) == 0:
+	case len(addresses) == 0:
 		return nil, "it has no address yet (its infrastructure machine reports none in status.addresses; some platforms need a guest agent for that)"
 	case len(refused) == 0:
 		return nil, fmt.Sprintf("it has no address of the types %s; see spec.talosAPI.addressTypes of the TalosClusterConfig", joined(types))
@@ -220,14 +220,15 @@ func joined(types []clusterv1.MachineAddressType) string {
 	return strings.Join(names, ", ")
 }
 
-// OwnAddresses returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane endpoint.
+// OwnAddresses returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane endpoint,
+// and last known addresses, which the caller could not verify.
 func (r Reach) OwnAddresses(machines []Machine) []string {
 	shared := sharedAddresses(machines)
 
 	var addresses []string
 
 	for i := range machines {
-		if targets, _ := r.targets(&machines[i], shared); len(targets) > 0 {
+		if targets, _ := r.targets(&machines[i], machines[i].Addresses, shared); len(targets) > 0 {
 			addresses = append(addresses, targets[0])
 		}
 	}

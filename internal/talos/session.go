@@ -159,7 +159,7 @@ func mostRelevantError(failures []error) error {
 
 // try connects over one route and verifies the node's identity.
 func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Role) (*session, error) {
-	conn, err := n.cluster.connect(route.dial, of)
+	conn, err := n.cluster.connect(route.dial, n.behindEndpoints, of)
 	if err != nil {
 		return nil, err
 	}
@@ -168,6 +168,10 @@ func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Ro
 
 	if err := s.verifyIdentity(ctx); err != nil {
 		s.close()
+
+		if m.fallback().has(route) {
+			return nil, explainFallback(err, route)
+		}
 
 		return nil, n.explain(ctx, err, route)
 	}
@@ -183,6 +187,12 @@ func (s *session) verifyIdentity(ctx context.Context) error {
 		return err
 	}
 
+	if known := s.m.fallback(); known.has(s.route) {
+		if err := known.verify(s.facts); err != nil {
+			return err
+		}
+	}
+
 	s.proof, err = s.nodes.identify(s.m, s.facts)
 
 	return err
@@ -190,14 +200,14 @@ func (s *session) verifyIdentity(ctx context.Context) error {
 
 // explain checks whether a node with an untrusted certificate is in maintenance mode.
 func (n *Nodes) explain(ctx context.Context, err error, route candidate) error {
-	untrusted := errors.Is(err, ErrForeign) || errors.Is(err, errStarting)
-
-	if untrusted && route.node == "" && n.cluster.inMaintenance(ctx, route) {
+	if isUntrusted(err) && route.node == "" && n.cluster.inMaintenance(ctx, route) {
 		return &nodeError{ErrMaintenance, "its node at " + route.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
 	}
 
 	return err
 }
+
+func isUntrusted(err error) bool { return errors.Is(err, ErrForeign) || errors.Is(err, errStarting) }
 
 func (s *session) close() { s.conn.release() }
 

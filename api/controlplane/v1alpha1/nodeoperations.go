@@ -36,6 +36,13 @@ const (
 	// AbortOperationAnnotation aborts the running operation and stops the rollout, as a failure does. The controller removes it.
 	AbortOperationAnnotation = "controlplane.ichor.maesh.dev/abort-operation"
 
+	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
+	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
+
+	// LastKnownNodeAnnotation holds the node's identity and addresses, as JSON, for when the infrastructure provider reports no IP address.
+	// Remove it to have it recorded again from the Machine's Node.
+	LastKnownNodeAnnotation = "controlplane.ichor.maesh.dev/last-known-node"
+
 	// OperationAnnotation is the write-ahead record of the running operation, as JSON. Do not edit it.
 	OperationAnnotation = "controlplane.ichor.maesh.dev/operation"
 

@@ -73,6 +73,7 @@ func withoutOperation(annotations map[string]string) map[string]string {
 	for _, name := range []string{
 		controlplanev1.OperationAnnotation, controlplanev1.OperationHistoryAnnotation, clusterv1.MachineSkipRemediationAnnotation,
 		bootstrapv1.RunningInputsAnnotation, bootstrapv1.RunningHashAnnotation, bootstrapv1.RunningFingerprintAnnotation,
+		controlplanev1.LastKnownNodeAnnotation,
 	} {
 		delete(rest, name)
 	}

@@ -31,6 +31,9 @@ type operation struct {
 	config  *bootstrapv1.TalosConfig
 	lease   *disruption.Lease
 
+	// lastKnown is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
+	lastKnown string
+
 	result  result
 	safety  safetyReading
 	drain   *workload.Drain

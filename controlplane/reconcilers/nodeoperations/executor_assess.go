@@ -105,7 +105,7 @@ func (o *operation) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.basis(), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Booted, o.Node.Facts(), o.TakesBack()))
+		o.State.History.Booted, o.Node.Facts(), o.TakesBack(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation]))
 
 	o.result = o.shared.result(o.machine.Name)
 	if o.result.key == key {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -13,11 +14,13 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -31,6 +34,7 @@ func (o *operation) observe(ctx context.Context) error {
 	o.Verdict = o.shared.verdict()
 	o.Orders = o.Verdict.Orders[o.machine.Name]
 	o.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
+	o.lastKnown = o.observeAddresses(ctx)
 
 	if !o.Deleting {
 		o.poll(ctx)
@@ -65,6 +69,24 @@ func (o *operation) observe(ctx context.Context) error {
 	}
 
 	return nil
+}
+
+// observeAddresses reads the linked Node only if the provider reports no IP address. If that fails, the recorded addresses stay.
+func (o *operation) observeAddresses(ctx context.Context) string {
+	machine, node := talos.MachineOf(o.machine), &corev1.Node{}
+
+	if machine.NodeName != "" && !machine.ReportsIP() {
+		reader, err := o.ClusterCache.GetReader(ctx, o.key)
+		if err == nil {
+			err = reader.Get(ctx, client.ObjectKey{Name: machine.NodeName}, node)
+		}
+
+		if err != nil {
+			ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
+		}
+	}
+
+	return machine.NextLastKnown(node.Status.Addresses)
 }
 
 func (o *operation) observeStep(ctx context.Context, reads steps.Reads) {

@@ -36,6 +36,10 @@ func (o *operation) save(ctx context.Context, next nodeops.State) error {
 		maps.Copy(changed.Annotations, o.machine.Annotations)
 		o.recordHop(changed.Annotations, next)
 
+		if o.lastKnown != "" {
+			changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
+		}
+
 		if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -111,7 +112,8 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 
 		m := s.machineOf(v, object, results[object.Name])
 		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].ready
-		m.IsEndpoint = slices.ContainsFunc(object.Status.Addresses, func(a clusterv1.MachineAddress) bool {
+		known := talos.MachineOf(object)
+		m.IsEndpoint = slices.ContainsFunc(known.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
 			return a.Address == s.cluster.Spec.ControlPlaneEndpoint.Host
 		})
 

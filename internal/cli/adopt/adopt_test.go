@@ -8,6 +8,11 @@ import (
 	. "github.com/onsi/gomega"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
+	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
+	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
+	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/schematic"
@@ -78,4 +83,20 @@ func TestAddressAndHostnameOfAPoolsOnlyNodeStayOutOfSharedPatches(t *testing.T) 
 		g.Expect(yamlsyntax.MarshalAll(model.Members[1].Objects...)).To(And(ContainSubstring("198.18.0.5"), ContainSubstring("fixed-name")))
 		g.Expect(model.Notes).To(ContainElement(ContainSubstring("new Machines do not get them")))
 	}
+}
+
+func TestNodeWhoseAddressIsTheEndpointIsAdoptedWithoutAChange(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	node := newNode(g, newCluster(g, 13, "ghcr.io/siderolabs/installer:v1.13.9"), "cp", "")
+	node.Address = "192.0.2.10"
+
+	model, err := adopt.Analyze([]adopt.Node{node}, adopt.Options{Name: "lab", Namespace: "default", NodeLabel: infrastructurev1.HostLabel})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	schemas, err := admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(model.VerifiedFolder(nil, schemas)).Error().NotTo(HaveOccurred())
+	g.Expect(model.ClusterConfig.Spec.TalosAPI.Endpoints).To(ConsistOf(node.Address))
 }

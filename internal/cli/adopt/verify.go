@@ -36,6 +36,11 @@ func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*ve
 		return nil, err
 	}
 
+	// Only new nodes get the endpoints in their certificates, so those are no difference to an adopted one.
+	for _, config := range set.TalosClusterConfigs {
+		config.Spec.TalosAPI.Endpoints = nil
+	}
+
 	p := &verifier{model: model, set: set, machines: map[string]*inventory.Subject{}}
 	subjects, _, err := inventory.Subjects(set)
 

@@ -78,7 +78,7 @@ func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 		"drift":                 {func(s *assess.Subject) { record(s); differ(s) }, "repair config drift at Config:/debug", ""},
 		"upgrade":               {raise, "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1", ""},
 		"config before upgrade": {func(s *assess.Subject) { raise(s); differ(s) }, "apply config changes", ""},
-		"unknown extensions":    {func(s *assess.Subject) { raise(s); s.Node.HasExtensions = true }, "", "set spec.talos.schematic or schematicID"},
+		"unknown extensions":    {func(s *assess.Subject) { raise(s); s.Node.Extensions = []string{"tailscale"} }, "", "set spec.talos.schematic or schematicID"},
 		"kubelet too old":       {func(s *assess.Subject) { raise(s); s.KubeletVersion = "v1.31.0" }, "", "v1.31.0"},
 		"own image":             {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1" }, "r.example/own:v1.14.1", ""},
 		"outdated own image":    {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9" }, "", "not tagged v1.14.1"},

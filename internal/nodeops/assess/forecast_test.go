@@ -23,7 +23,7 @@ func TestForecastPredictsTheOperationsOfANode(t *testing.T) {
 
 	differ := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = withDebug(s.Node.Active), nil }
 	stage := func(s *assess.Subject) { s.Node.Persistent = withDebug(s.Node.Active) }
-	extend := func(s *assess.Subject) { s.Node.HasExtensions = true }
+	extend := func(s *assess.Subject) { s.Node.Extensions = []string{"tailscale"} }
 	otherDisk := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }
 	kernelArgs := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }
 	unsupported := func(s *assess.Subject) { s.Node.Version = "v1.2.0" }

@@ -4,12 +4,15 @@ package assess_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
@@ -105,5 +108,71 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID, v: "2"}}}}}`)(s)
 			g.Expect(string(assess.Assess(*s).Config)).To(ContainSubstring("provider-id: " + test.want + "\n"))
 		})
+	}
+}
+
+func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
+	const agent = "vmtoolsd-guest-agent"
+
+	allow := func(name string) func(*assess.Subject) {
+		return func(s *assess.Subject) {
+			s.Annotations = map[string]string{controlplanev1.DropExtensionAnnotation: name}
+		}
+	}
+	byID := func(id string) func(*assess.Subject) {
+		return func(s *assess.Subject) {
+			s.Input.ClusterConfig.Spec.Talos.Schematic, s.Input.ClusterConfig.Spec.Talos.SchematicID = bootstrapv1.Schematic{}, id
+		}
+	}
+	pin := func(s *assess.Subject) {
+		s.Input.TalosConfig.Spec.Install.Image = "r.example/" + machineconfig.VanillaSchematic + ":" + target.Version
+	}
+
+	for name, test := range map[string]struct {
+		change func(*assess.Subject)
+		starts bool
+	}{
+		"dropped":               {func(*assess.Subject) {}, false},
+		"no extensions":         {byID(machineconfig.VanillaSchematic), false},
+		"own image without any": {pin, false},
+		"another one allowed":   {allow("tailscale"), false},
+		"allowed":               {allow(agent), true},
+		"listed": {func(s *assess.Subject) {
+			s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions[0] = "siderolabs/" + agent
+		}, true},
+		"same schematic":    {byID(""), true},
+		"unknown schematic": {byID(strings.Repeat("b", 64)), true},
+		"never had it":      {func(s *assess.Subject) { s.Node.Extensions = nil }, true},
+		"another provider":  {func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, true},
+	} {
+		s := onTalos(before.Version)
+		s.Node.Schematic, s.Node.Extensions = strings.Repeat("a", 64), []string{agent}
+		s.Input.Cluster.Spec.InfrastructureRef.Kind = "VSphereCluster"
+		s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{Extensions: []string{"siderolabs/iscsi-tools"}}
+		raise(s)
+		test.change(s)
+
+		if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {
+			t.Errorf("%s: got work %q and problem %q", name, got.Work.Summary, got.Problem.Message)
+		}
+	}
+}
+
+func TestOnlyNewNodesGetTheEndpointsInTheirCertificates(t *testing.T) {
+	for _, talos := range []string{before.Version, target.Version} {
+		g, s := NewWithT(t), onTalos(talos)
+		s.Input.Machine.ControlPlane = true
+		patch(`{kind: Config, config: {machine: {certSANs: [patched.example.com]}}}`)(s)
+		boot(s) // as an earlier release did, whatever the endpoints were
+
+		s.Input.ClusterConfig.Spec.TalosAPI.Endpoints = []string{"lb.example.com", "lb.example.com:50001", "[fd00::1]:50000", "patched.example.com"}
+		expectNoChange(g, s)
+
+		boot(s)
+		expectNoChange(g, s)
+
+		for _, host := range []string{"lb.example.com", "fd00::1", "patched.example.com"} {
+			g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), host)
+		}
 	}
 }

@@ -25,7 +25,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
 	}
 
-	a.UsesISCSI = a.Node.HasISCSI || UsesISCSI(settings, a.Node.Active)
+	a.UsesISCSI = slices.Contains(a.Node.Extensions, nodeops.ISCSIExtension) || UsesISCSI(settings, a.Node.Active)
 
 	// A node that waits has no goal, so that waiting neither cancels its operation nor clears its failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
@@ -135,12 +135,16 @@ func (a *assessor) installer(config []byte, target *nodeops.System) (string, err
 
 		target.Schematic = pinned.Installs.Schematic
 
-		return pinned.Image, nil
+		return pinned.Image, a.checkProviderExtension(settings, target.Schematic)
 	case a.Node.SecureBoot && a.Node.Schematic == "" && settings.Installer.Registry == "":
 		// Every Secure Boot image that Sidero signs comes from the Image Factory, and so has a schematic.
 		return "", errors.New("the node uses Secure Boot with its own keys and would not boot Sidero's installer; set install.image to an installer signed with those keys")
-	case target.Schematic == "" && a.Node.HasExtensions:
+	case target.Schematic == "" && len(a.Node.Extensions) > 0:
 		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematic or schematicID in the TalosClusterConfig")
+	}
+
+	if err := a.checkProviderExtension(settings, target.Schematic); err != nil {
+		return "", err
 	}
 
 	settings.Version = target.Version
@@ -153,10 +157,34 @@ func (a *assessor) installer(config []byte, target *nodeops.System) (string, err
 	return settings.InstallerImage()
 }
 
+// providerExtensions are the extensions through which a provider learns a running node's addresses, by kind of infrastructure cluster.
+var providerExtensions = map[string]string{
+	"VSphereCluster": "vmtoolsd-guest-agent", // Source: cluster-api-provider-vsphere, reconcileNetwork.
+}
+
+// checkProviderExtension returns an error if a schematic is known to drop the extension that the infrastructure provider needs.
+func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schematicID string) error {
+	needed := providerExtensions[a.Input.Cluster.Spec.InfrastructureRef.Kind]
+	mustKeep := slices.Contains(a.Node.Extensions, needed) && a.Annotations[controlplanev1.DropExtensionAnnotation] != needed
+
+	contentKnown := settings.Schematic != nil && settings.SchematicID == schematicID
+	drops := schematicID == machineconfig.VanillaSchematic || contentKnown && !listsExtension(settings.Schematic, needed)
+
+	if !mustKeep || !drops {
+		return nil
+	}
+
+	return fmt.Errorf("the new image lacks the extension through which the infrastructure provider learns the node's addresses; "+
+		"add siderolabs/%s to the schematic in spec.talos of the TalosClusterConfig, or annotate the Machine with %s=%s",
+		needed, controlplanev1.DropExtensionAnnotation, needed)
+}
+
+func listsExtension(schematic *bootstrapv1.Schematic, name string) bool {
+	return schematic != nil && slices.ContainsFunc(schematic.Extensions, func(extension string) bool { return strings.HasSuffix(extension, name) })
+}
+
 // UsesISCSI reports whether a machine's schematic has the iSCSI initiator, or its config prepares for Longhorn. A schematic ID alone does
 // not show its extensions.
 func UsesISCSI(settings machineconfig.Talos, config []byte) bool {
-	isInitiator := func(extension string) bool { return strings.HasSuffix(extension, nodeops.ISCSIExtension) }
-
-	return settings.Schematic != nil && slices.ContainsFunc(settings.Schematic.Extensions, isInitiator) || bytes.Contains(config, []byte("/longhorn"))
+	return listsExtension(settings.Schematic, nodeops.ISCSIExtension) || bytes.Contains(config, []byte("/longhorn"))
 }

@@ -36,6 +36,8 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "RebootAnnotation", "Machine"},
 	{"controlplane", "AbortOperationAnnotation", "Machine"},
 	{"controlplane", "OperationFailedAnnotation", "Machine"},
+	{"controlplane", "DropExtensionAnnotation", "Machine"},
+	{"controlplane", "LastKnownNodeAnnotation", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},
 	{"bootstrap", "AcknowledgeStrictLocalAnnotation", "Machine"},
 	{"bootstrap", "RotateAnnotation", "Secret `<cluster>-talosconfig`"},

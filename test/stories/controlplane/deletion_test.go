@@ -7,7 +7,10 @@ import (
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -97,5 +100,19 @@ func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
 
 		p.Repair()
 		p.Settled(1)
+	})
+}
+
+func TestMachineIsReplacedAfterTheProviderLostAllAddresses(t *testing.T) {
+	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
+		p.EditMachines("", func(m *clusterv1.Machine) {
+			known := talos.MachineOf(m)
+			m.Annotations[controlplanev1.LastKnownNodeAnnotation] = known.NextLastKnown(nil) // as node operations do
+			m.Status.Addresses = nil
+		})
+
+		p.DeleteMachine("cp2")
+		p.Gone("cp2")
+		p.Expect(p.Settled(3)).To(ContainElements("cp1", "cp3"))
 	})
 }
