@@ -22,8 +22,8 @@ func controlledBy(owner client.Object, kind string) []metav1.OwnerReference {
 }
 
 // runDaemonSet acts as the controller and the scheduler for a DaemonSet on w1. Its pod is replaced at once whenever the node starts or
-// stops having room for it, so no failed pod is ever seen.
-func runDaemonSet(c *bubble.Cluster, full func(*talossim.Node) bool) {
+// stops having room for it, so no failed pod is ever seen. It returns what it does at each tick.
+func runDaemonSet(c *bubble.Cluster, full func(*talossim.Node) bool) (reconcile func()) {
 	set := &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}
 	set.Spec.Selector = &metav1.LabelSelector{MatchLabels: set.Labels}
 	bubble.Must(c.Kubernetes.Create(c.Ctx, set))
@@ -31,7 +31,7 @@ func runDaemonSet(c *bubble.Cluster, full func(*talossim.Node) bool) {
 	set.Status.DesiredNumberScheduled = 1
 	bubble.Must(c.Kubernetes.Status().Patch(c.Ctx, set, client.MergeFrom(&appsv1.DaemonSet{ObjectMeta: set.ObjectMeta})))
 
-	c.EachTick(func() {
+	reconcile = func() {
 		pod, fits := &corev1.Pod{ObjectMeta: bubble.InDefault("agent")}, !full(c.Node("w1"))
 
 		if c.Kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod) == nil {
@@ -55,8 +55,12 @@ func runDaemonSet(c *bubble.Cluster, full func(*talossim.Node) bool) {
 			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "1 Insufficient cpu"}}
 			bubble.Must(c.Kubernetes.Status().Update(c.Ctx, pod))
 		}
-	})
+	}
+
+	c.EachTick(reconcile)
 	c.RunFor(4 * bubble.Tick)
+
+	return reconcile
 }
 
 const agentIsDown = "DaemonSet default/agent is no longer available: Pod agent is unschedulable: 1 Insufficient cpu"
@@ -77,9 +81,11 @@ var workloadStories = map[string]bubble.Story{
 		c.DeletePatch("harm")
 	}),
 	"daemonset-does-not-return-from-an-upgrade": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		runDaemonSet(c, func(node *talossim.Node) bool { return node.Version() == bubble.TalosNext })
+		reconcile := runDaemonSet(c, func(node *talossim.Node) bool { return node.Version() == bubble.TalosNext })
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
 		c.SetTalos("w", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepRestore)
+		reconcile() // the reboot and the rest of the operation can fit between two ticks
 		c.Stops("since the upgrade", agentIsDown)
 		c.Expect(c.Order()).To(ConsistOf("w1"))
 		c.Retry()
