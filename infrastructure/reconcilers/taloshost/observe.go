@@ -5,6 +5,7 @@ package taloshost
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -191,15 +192,37 @@ func (s *scope) connect(ctx context.Context, machine talos.Machine) error {
 
 	bundle, bundleErr := s.bundle(secret)
 	rotation, err := secrets.CARotationOf(secret)
+	others, listErr := s.otherControlPlanes(ctx)
 
-	if err := cmp.Or(bundleErr, err); err != nil {
+	if err := cmp.Or(bundleErr, err, listErr); err != nil {
 		return err
 	}
 
 	readers := talos.Readers{Objects: s.Client, Metadata: s.APIReader, Live: s.APIReader}
-	s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, rotation, []talos.Machine{machine})
+	s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
 
 	return err
+}
+
+// otherControlPlanes returns the Machines on other hosts whose certificate an endpoint of the Talos API may present.
+func (s *scope) otherControlPlanes(ctx context.Context) ([]talos.Machine, error) {
+	list := &clusterv1.MachineList{}
+	inCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: s.cluster.Name}
+
+	if err := s.Client.List(ctx, list, client.InNamespace(s.cluster.Namespace), inCluster, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
+		return nil, err
+	}
+
+	var others []talos.Machine
+
+	for _, m := range list.Items {
+		sameAddress := slices.ContainsFunc(m.Status.Addresses, func(a clusterv1.MachineAddress) bool { return a.Address == s.Spec.Address })
+		if m.Name != s.machine.Name && !sameAddress {
+			others = append(others, talos.Machine{Name: m.Name, ControlPlane: true, Addresses: m.Status.Addresses})
+		}
+	}
+
+	return others, nil
 }
 
 func (s *scope) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {

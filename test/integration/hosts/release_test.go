@@ -4,6 +4,8 @@ package hosts_test
 
 import (
 	"context"
+	"io"
+	"net"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -23,6 +26,36 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+// forwardTalosAPI returns another address that leads to a node's Talos API.
+func forwardTalosAPI(t *testing.T, node *talossim.Node) string {
+	t.Helper()
+
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.2:0")
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() { _ = listener.Close() })
+
+	pipe := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+
+	go func() {
+		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
+			far, err := new(net.Dialer).DialContext(t.Context(), "tcp", net.JoinHostPort(node.Address(), "50000"))
+			if err != nil {
+				_ = near.Close()
+
+				continue
+			}
+
+			go pipe(far, near)
+			go pipe(near, far)
+		}
+	}()
+
+	return listener.Addr().String()
+}
 
 func TestHostIsProvisionedAndReleased(t *testing.T) {
 	tier.AlsoReal(t)
@@ -38,6 +71,11 @@ func TestHostIsProvisionedAndReleased(t *testing.T) {
 			l.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
 			l.Expect(node.CallCount("ApplyConfiguration")).To(Equal(1), name)
 		}
+	})
+
+	l.Step("the Talos API moves behind an endpoint that no certificate covers", func() {
+		config, endpoint := &bootstrapv1.TalosClusterConfig{}, forwardTalosAPI(t, l.nodes["c-cp-1"])
+		l.Patch(config, cluster, func() { config.Spec.TalosAPI.Endpoints = []string{endpoint} })
 	})
 
 	l.Step("scaling down returns the worker's host to maintenance mode", func() {
