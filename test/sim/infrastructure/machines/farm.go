@@ -254,13 +254,13 @@ func (f *Farm) Machines(key client.ObjectKey) []*Machine {
 	return machines
 }
 
-// Make creates a machine in a cluster without powering it on. The options must have a provider ID.
-func (f *Farm) Make(of Cluster, options talossim.NodeOptions) (*Machine, error) {
+// Make creates a machine in a cluster without powering it on. The options have the provider ID only if the Node gets it at once.
+func (f *Farm) Make(of Cluster, providerID string, options talossim.NodeOptions) (*Machine, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	if options.ProviderID == "" || f.machines[options.ProviderID] != nil {
-		return nil, fmt.Errorf("machine %s: has no provider ID, or is there already: %q", options.Name, options.ProviderID)
+	if providerID == "" || f.machines[providerID] != nil {
+		return nil, fmt.Errorf("machine %s: has no provider ID, or is there already: %q", options.Name, providerID)
 	}
 
 	c, err := f.cluster(of)
@@ -274,9 +274,29 @@ func (f *Farm) Make(of Cluster, options talossim.NodeOptions) (*Machine, error) 
 	}
 
 	machine := &Machine{Node: node, cluster: c}
-	f.machines[options.ProviderID] = machine
+	f.machines[providerID] = machine
 
 	return machine, nil
+}
+
+// Recreate boots a machine's config on a fresh disk at a new address, as when a VM's pod is recreated. The provider then reports that
+// address. Source: cluster-api-provider-kubevirt, KubevirtMachineReconciler.reconcileNormal.
+func (f *Farm) Recreate(ctx context.Context, providerID, image string) error {
+	old := f.Machine(providerID)
+
+	// Claim the new address before the old one is free.
+	node, err := old.cluster.world.NewNode(talossim.NodeOptions{Name: old.Node.Name(), ProviderID: providerID, Image: image})
+	if err != nil {
+		return err
+	}
+
+	node.SetUserData(old.Node.Config())
+
+	f.mu.Lock()
+	f.machines[providerID] = &Machine{Node: node, cluster: old.cluster, provisioned: true}
+	f.mu.Unlock()
+
+	return errors.Join(old.Node.Destroy(), node.PowerOn(ctx))
 }
 
 // Restore boots a machine that an earlier process kept, with its disk intact, as after a power failure. It returns nil if no machine has

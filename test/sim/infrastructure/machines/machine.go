@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -25,11 +26,30 @@ type Machine struct {
 	// Node is the simulated node. Tests may change it freely: the provider sets its faults only when the SimMachine's faults change.
 	Node *talossim.Node
 
+	// Initialized is set once a cloud controller in the pod network has initialized the Node.
+	Initialized atomic.Bool
+
 	cluster *cluster
 
 	mu          sync.Mutex
 	faults      talossim.Faults
 	provisioned bool
+	bootID      string
+	booted      time.Time
+}
+
+// Uptime returns the time since the first call during the current boot, or zero if the machine is down.
+func (m *Machine) Uptime() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if id := m.Node.BootID(); id == "" || id != m.bootID {
+		m.bootID, m.booted = id, time.Now()
+
+		return 0
+	}
+
+	return time.Since(m.booted)
 }
 
 // Provisioned reports whether the machine has received its config.

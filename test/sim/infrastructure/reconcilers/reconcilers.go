@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reconcilers reconciles SimClusters, SimMachines and SimMachinePools. It is not pure.
+// Package reconcilers reconciles SimClusters, SimMachines, SimMachinePools and SimRemediations. It is not pure.
 package reconcilers
 
 import (
@@ -34,7 +34,7 @@ type provider struct {
 func Add(ctx context.Context, mgr ctrl.Manager, farm *machines.Farm) error {
 	p := &provider{client: mgr.GetClient(), secrets: mgr.GetAPIReader(), farm: farm}
 
-	return errors.Join(simClusters{p}.addTo(ctx, mgr), simMachinePools{p}.addTo(ctx, mgr), simMachines{p}.addTo(mgr))
+	return errors.Join(simClusters{p}.addTo(ctx, mgr), simMachinePools{p}.addTo(ctx, mgr), simMachines{p}.addTo(mgr), simRemediations{p}.addTo(mgr))
 }
 
 // write writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache

@@ -24,7 +24,7 @@ import (
 
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachines,verbs=list;watch;patch
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachines/status,verbs=patch
-// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=list;watch;patch
 
 // concurrentMachines is how many SimMachines are reconciled at once.
 const concurrentMachines = 20
@@ -47,6 +47,10 @@ func (r simMachines) addTo(mgr ctrl.Manager) error {
 
 // idOf returns the machine's current or future provider ID.
 func idOf(object *infrav1.SimMachine) string {
+	if object.Spec.ProviderIDSource == infrav1.ProviderIDSourcePlaceholder {
+		return cmp.Or(object.Spec.ProviderID, fmt.Sprintf("tinkerbell://%s/%s", object.Namespace, object.UID))
+	}
+
 	return cmp.Or(object.Spec.ProviderID, fmt.Sprintf("sim:///%s/%s/%s", object.Namespace, object.Name, object.UID))
 }
 
@@ -80,7 +84,7 @@ func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	}
 
 	if machine == nil || !machine.Provisioned() {
-		config, missing, err := r.bootstrapData(ctx, cluster, owner.Namespace, owner.Spec.Bootstrap)
+		config, missing, err := r.userData(ctx, cluster, owner, object)
 		if config == nil {
 			setReady(object, metav1.ConditionFalse, missing.reason, missing.message)
 
@@ -93,14 +97,14 @@ func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 				return ctrl.Result{}, err
 			}
 
-			if machine, err = r.farm.Make(of, nodeOptions(object.Name, idOf(object), object.Spec)); err != nil {
+			if machine, err = r.farm.Make(of, idOf(object), nodeOptions(object.Name, idOf(object), object.Spec)); err != nil {
 				setReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
 
 				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
 		}
 
-		machine.SetFaults(nodeFaults(object.Spec.Faults))
+		machine.SetFaults(nodeFaults(object.Spec, machine))
 
 		if object.Spec.Power == infrav1.PowerOff {
 			setReady(object, metav1.ConditionFalse, infrav1.PoweredOffReason, "spec.power is Off: the machine has never been on")
@@ -109,13 +113,14 @@ func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 		}
 
 		if err := machine.Provision(ctx, config, object.Spec.FirstBoot == infrav1.FirstBootMaintenance); err != nil {
-			return r.notProvisioned(object, machine, owner, err)
+			return r.notProvisioned(cluster, object, machine, owner, err)
 		}
 	}
 
-	r.observe(ctx, owner, object, machine)
+	r.runCloudController(ctx, cluster, object, machine)
+	r.observe(ctx, cluster, owner, object, machine)
 
-	return ctrl.Result{RequeueAfter: pollInterval}, nil
+	return ctrl.Result{RequeueAfter: pollInterval}, r.labelHypervisor(ctx, owner, object)
 }
 
 func creationFailure(err error) string {
@@ -127,8 +132,10 @@ func creationFailure(err error) string {
 }
 
 // notProvisioned reports why an existing machine did not get its config.
-func (r simMachines) notProvisioned(object *infrav1.SimMachine, machine *machines.Machine, owner *clusterv1.Machine, err error) (ctrl.Result, error) {
-	setProvisioned(object, owner, machine)
+func (r simMachines) notProvisioned(
+	cluster *clusterv1.Cluster, object *infrav1.SimMachine, machine *machines.Machine, owner *clusterv1.Machine, err error,
+) (ctrl.Result, error) {
+	setProvisioned(cluster, object, owner, machine)
 
 	switch {
 	case errors.Is(err, machines.ErrRefused):
@@ -143,9 +150,9 @@ func (r simMachines) notProvisioned(object *infrav1.SimMachine, machine *machine
 }
 
 // observe applies the spec's faults and power state, and reports the machine's state.
-func (r simMachines) observe(ctx context.Context, owner *clusterv1.Machine, object *infrav1.SimMachine, machine *machines.Machine) {
+func (r simMachines) observe(ctx context.Context, cluster *clusterv1.Cluster, owner *clusterv1.Machine, object *infrav1.SimMachine, machine *machines.Machine) {
 	node := machine.Node
-	machine.SetFaults(nodeFaults(object.Spec.Faults))
+	machine.SetFaults(nodeFaults(object.Spec, machine))
 
 	switch object.Spec.Power {
 	case infrav1.PowerOff:
@@ -155,7 +162,7 @@ func (r simMachines) observe(ctx context.Context, owner *clusterv1.Machine, obje
 		_ = node.PowerOn(ctx)
 	}
 
-	setProvisioned(object, owner, machine)
+	setProvisioned(cluster, object, owner, machine)
 
 	maintenance, refusal := node.Maintenance()
 
@@ -180,14 +187,25 @@ func refused(owner *clusterv1.Machine) string {
 }
 
 // setProvisioned reports that the machine exists, with its addresses.
-func setProvisioned(object *infrav1.SimMachine, owner *clusterv1.Machine, machine *machines.Machine) {
+func setProvisioned(cluster *clusterv1.Cluster, object *infrav1.SimMachine, owner *clusterv1.Machine, machine *machines.Machine) {
+	object.Status.FailureDomain = owner.Spec.FailureDomain
+
+	switch source := object.Spec.AddressSource; {
+	case source == infrav1.AddressSourceGuestAgent:
+		reported := guestAddresses(cluster, object, machine)
+		object.Status.Addresses = append(reported, clusterv1.MachineAddress{Type: clusterv1.MachineInternalDNS, Address: object.Name})
+
+		if len(reported) == 0 {
+			return
+		}
+	case source != infrav1.AddressSourceCreation || object.Spec.ProviderID == "":
+		object.Status.Addresses = addresses(object.Spec.Faults, machine)
+	}
+
 	if object.Spec.ProvisionedWhen != infrav1.ProvisionedWhenNodeRegistered || machine.Node.Registered() {
 		object.Spec.ProviderID = idOf(object)
 		object.Status.Initialization.Provisioned = new(true)
 	}
-
-	object.Status.FailureDomain = owner.Spec.FailureDomain
-	object.Status.Addresses = addresses(object.Spec.Faults, machine)
 }
 
 // addresses returns the machine's addresses as the platform knows them.
@@ -208,6 +226,10 @@ func addresses(faults infrav1.Faults, machine *machines.Machine) []clusterv1.Mac
 
 // nodeOptions returns the options for a node with the given name and provider ID.
 func nodeOptions(name, providerID string, spec infrav1.SimMachineSpec) talossim.NodeOptions {
+	if spec.ProviderIDSource != "" {
+		providerID = "" // turns the node's own cloud controller off
+	}
+
 	return talossim.NodeOptions{
 		Name: name, ProviderID: providerID, Image: spec.Image,
 		Blank: spec.Disk == infrav1.DiskBlank, Metal: spec.Platform == infrav1.PlatformMetal,
@@ -215,12 +237,14 @@ func nodeOptions(name, providerID string, spec infrav1.SimMachineSpec) talossim.
 }
 
 // nodeFaults converts the faults in a SimMachine's spec into the simulator's type.
-func nodeFaults(f infrav1.Faults) talossim.Faults {
+func nodeFaults(spec infrav1.SimMachineSpec, machine *machines.Machine) talossim.Faults {
+	f := spec.Faults
+
 	return talossim.Faults{
 		Unreachable: f.Unreachable, BlackHole: f.BlackHole, Delay: time.Duration(f.DelayMilliseconds) * time.Millisecond,
 		WrongCA: f.WrongCA, ClockSkew: time.Duration(f.ClockSkewSeconds) * time.Second, Hostname: f.Hostname, TimeUnsynced: f.TimeUnsynced,
 		LeaveFails: f.LeaveFails, EtcdNeverStarts: f.EtcdNeverStarts, EtcdNeverCatchesUp: f.EtcdNeverCatchesUp,
 		BootFails: f.BootFails, NeverReady: f.NeverReady,
-		ServiceWaits: f.ServiceWaits, NodeNotReady: f.NodeNotReady,
+		ServiceWaits: f.ServiceWaits, NodeNotReady: f.NodeNotReady || awaitsPodNetwork(spec, machine),
 	}
 }

@@ -83,7 +83,7 @@ func (r simMachinePools) reconcile(ctx context.Context, cluster *clusterv1.Clust
 		}
 
 		name := object.Name + "-" + rand.String(5)
-		if _, err := r.farm.Make(of, talossim.NodeOptions{Name: name, ProviderID: below(object) + name}); err != nil {
+		if _, err := r.farm.Make(of, below(object)+name, talossim.NodeOptions{Name: name, ProviderID: below(object) + name}); err != nil {
 			setReady(object, metav1.ConditionFalse, infrav1.InvalidSpecReason, err.Error())
 			return ctrl.Result{RequeueAfter: pollInterval}, nil
 		}

@@ -31,7 +31,7 @@ const (
 	// WaitingForBootstrapDataReason: Cluster API has not set the Machine's bootstrap data Secret yet.
 	WaitingForBootstrapDataReason = clusterv1.WaitingForBootstrapDataReason
 
-	// BootstrapDataUnusableReason: the Secret with the machine config has no value.
+	// BootstrapDataUnusableReason: the Secret with the machine config has no value, or one that is too large.
 	BootstrapDataUnusableReason = "BootstrapDataUnusable"
 
 	// WaitingForHostReason means that all hosts of the SimCluster are in use.

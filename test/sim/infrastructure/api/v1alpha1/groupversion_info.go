@@ -23,6 +23,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SimCluster{}, &SimClusterList{}, &SimClusterTemplate{}, &SimClusterTemplateList{},
 		&SimMachine{}, &SimMachineList{}, &SimMachineTemplate{}, &SimMachineTemplateList{},
 		&SimMachinePool{}, &SimMachinePoolList{},
+		&SimRemediation{}, &SimRemediationList{}, &SimRemediationTemplate{},
 	)
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 

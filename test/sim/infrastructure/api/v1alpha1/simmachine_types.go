@@ -47,6 +47,37 @@ const (
 	ProvisionedWhenNodeRegistered ProvisionedWhen = "NodeRegistered"
 )
 
+// AddressSource is how the provider learns a machine's addresses.
+// +kubebuilder:validation:Enum=GuestAgent;Creation
+type AddressSource string
+
+const (
+	// AddressSourceGuestAgent reports the machine's name and, from a while after each boot, what is on its link, including a virtual IP.
+	// The machine is not provisioned before that. Source: cluster-api-provider-vsphere, GetNetworkStatus and both reconcileNetwork.
+	AddressSourceGuestAgent AddressSource = "GuestAgent"
+
+	// AddressSourceCreation writes the addresses only while it provisions the machine, so a move loses them for good.
+	// Source: cluster-api-provider-proxmox v0.9.0, reconcileMachineAddresses and reconcileVirtualMachineConfig.
+	AddressSourceCreation AddressSource = "Creation"
+)
+
+// ProviderIDSource is how a Node gets its provider ID.
+// +kubebuilder:validation:Enum=Placeholder;Deployment
+type ProviderIDSource string
+
+const (
+	// ProviderIDSourcePlaceholder replaces PROVIDER_ID in the bootstrap data with tinkerbell://NAMESPACE/ID. No cloud controller runs.
+	// Source: cluster-api-provider-tinkerbell, ensureHardware and ensureHardwareUserData.
+	ProviderIDSourcePlaceholder ProviderIDSource = "Placeholder"
+
+	// ProviderIDSourceDeployment is a cloud controller that needs the pod network. Until Flannel's ConfigMap exists, the Node is not ready
+	// and has no provider ID. Source: talos-cloud-controller-manager, docs/deploy/cloud-controller-manager.yml, which has no hostNetwork.
+	ProviderIDSourceDeployment ProviderIDSource = "Deployment"
+)
+
+// HypervisorLabel is set on a running Machine. Source: cluster-api-provider-vsphere, patchMachineLabelsWithHostInfo.
+const HypervisorLabel = "node.cluster.x-k8s.io/esxi-host"
+
 // Disk is the initial content of a machine's disk.
 // +kubebuilder:validation:Enum=Image;Blank
 type Disk string
@@ -73,7 +104,7 @@ const (
 
 // SimMachineSpec describes a simulated machine. Unless noted otherwise, its fields are read only when the machine is created.
 type SimMachineSpec struct {
-	// providerID is sim:///NAMESPACE/NAME/ID, set by the provider. It is unique even among machines with the same name.
+	// providerID is sim:///NAMESPACE/NAME/ID by default, set by the provider. It is unique even among machines with the same name.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -101,6 +132,26 @@ type SimMachineSpec struct {
 	// provisionedWhen selects when a SimMachine reports its provider ID and that it is provisioned. Unset: Booted.
 	// +optional
 	ProvisionedWhen ProvisionedWhen `json:"provisionedWhen,omitempty"`
+
+	// addressSource is how the provider learns the addresses. Unset: it always knows them.
+	// +optional
+	AddressSource AddressSource `json:"addressSource,omitempty"`
+
+	// providerIDSource is how the Node gets its provider ID. Unset: from a cloud controller, as soon as it registers.
+	// +optional
+	ProviderIDSource ProviderIDSource `json:"providerIDSource,omitempty"`
+
+	// maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner, createServer,
+	// which passes the data to an API that accepts 32 KiB.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	MaxUserDataBytes int32 `json:"maxUserDataBytes,omitempty"`
+
+	// hypervisor is copied to a label of the Machine. It can change at any time, as in a live migration.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Hypervisor string `json:"hypervisor,omitempty"`
 
 	// power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
 	// unset, the machine is powered on once, and stays off after a shutdown.
@@ -209,7 +260,7 @@ type SimMachineStatus struct {
 	// +optional
 	Initialization InitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// addresses are a Hostname and one InternalIP, at which the Talos API listens on port 50000. spec.faults can change them.
+	// addresses are a Hostname and one InternalIP, at which the Talos API listens on port 50000. The spec can change them.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16

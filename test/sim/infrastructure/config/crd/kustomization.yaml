@@ -7,3 +7,5 @@ resources:
 - bases/infrastructure.ichor.maesh.dev_simmachines.yaml
 - bases/infrastructure.ichor.maesh.dev_simmachinepools.yaml
 - bases/infrastructure.ichor.maesh.dev_simmachinetemplates.yaml
+- bases/infrastructure.ichor.maesh.dev_simremediations.yaml
+- bases/infrastructure.ichor.maesh.dev_simremediationtemplates.yaml

@@ -14,6 +14,8 @@ rules:
   - simmachinepools
   - simmachines
   - simmachinetemplates
+  - simremediations
+  - simremediationtemplates
   verbs:
   - create
   - delete

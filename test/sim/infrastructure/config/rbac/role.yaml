@@ -27,9 +27,16 @@ rules:
   resources:
   - clusters
   - machinepools
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
   - machines
   verbs:
   - list
+  - patch
   - watch
 - apiGroups:
   - infrastructure.ichor.maesh.dev
@@ -49,3 +56,11 @@ rules:
   - simmachines/status
   verbs:
   - patch
+- apiGroups:
+  - infrastructure.ichor.maesh.dev
+  resources:
+  - simremediations
+  verbs:
+  - list
+  - update
+  - watch

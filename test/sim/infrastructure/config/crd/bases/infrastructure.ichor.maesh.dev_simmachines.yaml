@@ -70,6 +70,13 @@ spec:
           spec:
             description: spec is the desired machine.
             properties:
+              addressSource:
+                description: 'addressSource is how the provider learns the addresses.
+                  Unset: it always knows them.'
+                enum:
+                - GuestAgent
+                - Creation
+                type: string
               disk:
                 description: 'disk is the initial content of the disk. Default: Image.'
                 enum:
@@ -166,6 +173,12 @@ spec:
                 - UserData
                 - Maintenance
                 type: string
+              hypervisor:
+                description: hypervisor is copied to a label of the Machine. It can
+                  change at any time, as in a live migration.
+                maxLength: 63
+                minLength: 1
+                type: string
               image:
                 description: |-
                   image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
@@ -173,6 +186,13 @@ spec:
                 maxLength: 512
                 minLength: 1
                 type: string
+              maxUserDataBytes:
+                description: |-
+                  maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner, createServer,
+                  which passes the data to an API that accepts 32 KiB.
+                format: int32
+                minimum: 1
+                type: integer
               platform:
                 description: 'platform is the type of platform that Talos detects.
                   Default: Cloud.'
@@ -189,10 +209,18 @@ spec:
                 - "Off"
                 type: string
               providerID:
-                description: providerID is sim:///NAMESPACE/NAME/ID, set by the provider.
-                  It is unique even among machines with the same name.
+                description: providerID is sim:///NAMESPACE/NAME/ID by default, set
+                  by the provider. It is unique even among machines with the same
+                  name.
                 maxLength: 512
                 minLength: 1
+                type: string
+              providerIDSource:
+                description: 'providerIDSource is how the Node gets its provider ID.
+                  Unset: from a cloud controller, as soon as it registers.'
+                enum:
+                - Placeholder
+                - Deployment
                 type: string
               provisionedWhen:
                 description: 'provisionedWhen selects when a SimMachine reports its
@@ -208,7 +236,7 @@ spec:
             properties:
               addresses:
                 description: addresses are a Hostname and one InternalIP, at which
-                  the Talos API listens on port 50000. spec.faults can change them.
+                  the Talos API listens on port 50000. The spec can change them.
                 items:
                   description: MachineAddress contains information for the node's
                     address.

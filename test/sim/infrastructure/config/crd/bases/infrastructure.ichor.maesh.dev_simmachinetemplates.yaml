@@ -79,6 +79,13 @@ spec:
                   spec:
                     description: spec of the SimMachine.
                     properties:
+                      addressSource:
+                        description: 'addressSource is how the provider learns the
+                          addresses. Unset: it always knows them.'
+                        enum:
+                        - GuestAgent
+                        - Creation
+                        type: string
                       disk:
                         description: 'disk is the initial content of the disk. Default:
                           Image.'
@@ -180,6 +187,12 @@ spec:
                         - UserData
                         - Maintenance
                         type: string
+                      hypervisor:
+                        description: hypervisor is copied to a label of the Machine.
+                          It can change at any time, as in a live migration.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
                       image:
                         description: |-
                           image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
@@ -187,6 +200,13 @@ spec:
                         maxLength: 512
                         minLength: 1
                         type: string
+                      maxUserDataBytes:
+                        description: |-
+                          maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner, createServer,
+                          which passes the data to an API that accepts 32 KiB.
+                        format: int32
+                        minimum: 1
+                        type: integer
                       platform:
                         description: 'platform is the type of platform that Talos
                           detects. Default: Cloud.'
@@ -203,11 +223,18 @@ spec:
                         - "Off"
                         type: string
                       providerID:
-                        description: providerID is sim:///NAMESPACE/NAME/ID, set by
-                          the provider. It is unique even among machines with the
-                          same name.
+                        description: providerID is sim:///NAMESPACE/NAME/ID by default,
+                          set by the provider. It is unique even among machines with
+                          the same name.
                         maxLength: 512
                         minLength: 1
+                        type: string
+                      providerIDSource:
+                        description: 'providerIDSource is how the Node gets its provider
+                          ID. Unset: from a cloud controller, as soon as it registers.'
+                        enum:
+                        - Placeholder
+                        - Deployment
                         type: string
                       provisionedWhen:
                         description: 'provisionedWhen selects when a SimMachine reports
