@@ -25,12 +25,19 @@ const (
 	UserAgent = "test-user"
 
 	clusterAPIAgent = "cluster-api-controller-manager"
+
+	// vSphereAgent deletes the Node of a VM that it has destroyed. Source: cluster-api-provider-vsphere, vmReconciler.deleteNode.
+	vSphereAgent = "cluster-api-vsphere-manager"
 )
 
 // deletion is a request to delete a Node, or all Nodes if the name is empty.
 type deletion struct {
 	node, agent string
 	time        time.Time
+}
+
+func (d deletion) byIchor() bool {
+	return d.agent != UserAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
 }
 
 // MemoryAudit takes the place of an audit log for the API servers in memory. The zero value is ready, and serves any number of clusters.
@@ -117,7 +124,7 @@ func (w *Watch) checkNodes() error {
 	for _, d := range deletions {
 		w.deleted[d.node] = d.agent
 
-		if byIchor := d.agent != UserAgent && !strings.Contains(d.agent, clusterAPIAgent); byIchor && !w.hostWasBlank(d) {
+		if d.byIchor() && !w.hostWasBlank(d) {
 			w.fault(Nodes, "%s deletes the Node %s, whose host has not been reset", d.agent, d.node)
 		}
 	}

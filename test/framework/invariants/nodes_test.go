@@ -32,6 +32,7 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 		log, fault, by string
 	}{
 		"by Cluster API":        {log: line("delete", "nodes", core), by: core},
+		"by vSphere's provider": {log: line("delete", "nodes", "cluster-api-vsphere-manager"), by: "cluster-api-vsphere-manager"},
 		"by the user":           {log: line("delete", "nodes", invariants.UserAgent), by: invariants.UserAgent},
 		"by Ichor":              {log: line("delete", "nodes", inTest), by: inTest, fault: inTest + " deletes the Node cp1"},
 		"by an unnamed client":  {log: line("delete", "nodes", "hosts.test/v0.0.0"), by: "hosts.test/v0.0.0", fault: "deletes the Node cp1"},
