@@ -302,6 +302,11 @@ test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterct
 test-e2e-upstream: ## Run only Cluster API's specs; E2EFLAGS selects specs or your own management cluster
 	$(GO_TEST) -tags e2e -count=1 -timeout 0 -v ./test/e2e/upstream -ginkgo.v -ginkgo.timeout 12h $(E2EFLAGS)
 
+.PHONY: test-providers
+test-providers: test-tools ## Test with the real infrastructure PROVIDER whose files are in INPUTS; see test/providers/README.md
+	$(GO_TEST) -tags e2e -count=1 -timeout 60m -v -exec 'unshare --net --map-root-user' ./test/providers \
+		-provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(TESTFLAGS)
+
 .PHONY: fuzz
 fuzz: ## Run each fuzz target for FUZZTIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -r dirname | sort -u | while read -r dir; do \

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/rest"
@@ -44,6 +45,9 @@ type Options struct {
 
 	// Existing is the REST config of a running cluster to use; see harness.Options.
 	Existing *rest.Config
+
+	// CRDs are those of further providers; see harness.Options.
+	CRDs []*apiextensionsv1.CustomResourceDefinition
 
 	// CAPIFeatureGates are set on Cluster API's core manager.
 	CAPIFeatureGates map[string]bool
@@ -105,6 +109,9 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	}()
 
 	cluster := harness.Options{Existing: options.Existing, CAPICore: true, CAPIFeatureGates: options.CAPIFeatureGates, Audit: options.Audit}
+	for _, crd := range options.CRDs {
+		cluster.CRDs = append(cluster.CRDs, crd.DeepCopy()) // Installing a CRD changes it.
+	}
 
 	if err = s.readComponents(ctx, &cluster); err != nil {
 		return nil, err

@@ -15,8 +15,11 @@ var ErrNoHost = errors.New("all hosts are in use")
 // host is the identity of a machine's hardware.
 type host struct{ address, uuid string }
 
-// claimHost returns a released host, or a new one. The caller holds the lock.
-func (w *World) claimHost() (host, error) {
+// claimHost returns the host at a fixed address, a released host, or a new one. The caller holds the lock.
+func (w *World) claimHost(fixed string) (host, error) {
+	if fixed != "" {
+		return host{fixed, uuid.NewSHA1(uuid.Nil, []byte(fixed)).String()}, nil
+	}
 	if len(w.released) > 0 {
 		reused := w.released[0]
 		w.released = w.released[1:]

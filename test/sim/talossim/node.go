@@ -31,6 +31,9 @@ type NodeOptions struct {
 	// Name is the hostname that the platform gives the machine. The config can override it.
 	Name string
 
+	// Address is a local address that the caller has reserved. It also determines the system UUID. Default: a free loopback address.
+	Address string
+
 	// Image is the Talos that the machine starts with, as an installer image: its tag is the version (1.12 to 1.14), and
 	// a schematic's ID in it gives the system extensions. Default: DefaultImage.
 	Image string
@@ -347,6 +350,14 @@ func (n *Node) Version() string {
 		return b.image.version.String()
 	}
 	return ""
+}
+
+// Extensions returns the system extensions of the running image.
+func (n *Node) Extensions() []string {
+	if b := n.current(); b != nil {
+		return n.world.options.Schematics[b.image.schematic]
+	}
+	return nil
 }
 
 // Config returns the machine configuration that the disk holds.

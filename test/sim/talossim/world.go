@@ -166,7 +166,7 @@ func (w *World) NewNode(options NodeOptions) (*Node, error) {
 	if w.closed {
 		return nil, errors.New("new node: the world is closed")
 	}
-	claimed, err := w.claimHost()
+	claimed, err := w.claimHost(options.Address)
 	if err != nil {
 		return nil, fmt.Errorf("new node %s: %w", options.Name, err)
 	}
