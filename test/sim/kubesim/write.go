@@ -51,6 +51,7 @@ func (s *Server) write(r *request) (*stored, error) {
 		return nil, err
 	}
 
+	// Cluster API applies an old MachineSet from its cache after deleting it. Creating that again would repeat both steps forever.
 	if old == nil && r.applies() && object.GetUID() != "" {
 		return nil, apierrors.NewConflict(r.kind.resource, r.Name, errors.New("uid mismatch: no existing object was found"))
 	}
