@@ -47,7 +47,8 @@ type adoptOptions struct {
 	adopt.Options
 	verifyFlags
 
-	directory, secretsFile string
+	directory string
+	secrets   secretsOutput
 
 	talosconfig, talosContext string
 	nodes, files, addresses   []string
@@ -57,7 +58,7 @@ func newAdoptCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &adoptOptions{IOStreams: streams, Options: adopt.Options{NodeLabel: infrastructurev1.HostLabel}}
 
 	command := &cobra.Command{
-		Use:   "adopt --name NAME --output-dir DIR --secrets-file FILE",
+		Use:   "adopt --name NAME",
 		Short: "Write the manifests that take over a running Talos cluster",
 		Long: `Read the configs of a running cluster from its nodes, or from files with -f, and write manifests that render the same configs.
 It changes no node, and neither does applying the manifests. Credentials, and files that may hold one, go to the secrets file.
@@ -80,7 +81,6 @@ What a validation rule finds in a config is a note, and is recorded as allowed, 
 	flags.StringVar(&o.Name, "name", "", "name of the Cluster")
 	flags.StringVarP(&o.Namespace, "namespace", "n", metav1.NamespaceDefault, "namespace of the manifests")
 	flags.StringVar(&o.directory, "output-dir", "", "folder to create (default NAME)")
-	flags.StringVar(&o.secretsFile, "secrets-file", "", "file for the Secrets, outside the folder")
 	flags.StringVar(&o.talosconfig, "talosconfig", "", "talosconfig with the role os:admin (default: $TALOSCONFIG or ~/.talos/config)")
 	flags.StringVar(&o.talosContext, "talos-context", "", "context of the talosconfig")
 	flags.StringSliceVar(&o.nodes, "nodes", nil, "IP addresses of all nodes (default: the nodes of the talosconfig)")
@@ -88,6 +88,7 @@ What a validation rule finds in a config is a note, and is recorded as allowed, 
 	flags.StringArrayVar(&o.addresses, "address", nil, "address of the node that runs a file, as FILE=IP; repeat it for each node of a shared file")
 	flags.StringVar(&o.TalosVersion, "talos-version", "", "Talos version that the nodes of the files run (default: the tag of their installer image)")
 	o.verifyFlags.addFlags(command)
+	o.secrets.addFlags(command)
 
 	return command
 }
@@ -99,10 +100,8 @@ func (o *adoptOptions) validate() error {
 	_, versionErr := version.ParseTalos(o.TalosVersion)
 
 	switch {
-	case o.Name == "" || o.secretsFile == "":
-		return usagef("--name and --secrets-file are required")
-	case inFolder(o.secretsFile, o.directory):
-		return usagef("--secrets-file is inside folder %s, which is meant for Git: choose a file outside it", o.directory)
+	case o.Name == "":
+		return usagef("--name is required")
 	case len(o.files) > 0 && live:
 		return usagef("-f reads files instead of nodes: remove it, or remove --talosconfig, --talos-context and --nodes")
 	case len(o.files) == 0 && (len(o.addresses) > 0 || o.TalosVersion != ""):
@@ -110,7 +109,7 @@ func (o *adoptOptions) validate() error {
 	case o.TalosVersion != "" && versionErr != nil:
 		return usagef("--talos-version: %w", versionErr)
 	default:
-		return cmp.Or(checkNewCluster(o.Name, o.Namespace), checkEmptyFolder(o.directory), checkSecretsFile(o.secretsFile))
+		return cmp.Or(checkNewCluster(o.Name, o.Namespace), checkEmptyFolder(o.directory), o.secrets.complete(o.directory))
 	}
 }
 
@@ -141,7 +140,7 @@ func (o *adoptOptions) run(ctx context.Context) (err error) {
 		return &findingError{err}
 	}
 
-	if err := writeSecretsFile(o.secretsFile, folder.Secrets); err != nil {
+	if err := o.secrets.write(o.Namespace, o.Name, folder.Secrets); err != nil {
 		return err
 	}
 
@@ -169,8 +168,8 @@ func writeFolder(directory string, files []scaffold.File) error {
 }
 
 func (o *adoptOptions) printSummary(folder *adopt.Folder, nodes int) error {
-	text := fmt.Sprintf("Wrote %s to %s. They render the configs of %s.\n%s holds the cluster's secrets: keep it out of Git, or encrypt it.\n\n",
-		prose.Plural(len(folder.Files), "file"), o.directory, prose.Plural(nodes, "node"), o.secretsFile)
+	text := fmt.Sprintf("Wrote %s to %s. They render the configs of %s.\n%s\n\n",
+		prose.Plural(len(folder.Files), "file"), o.directory, prose.Plural(nodes, "node"), o.secrets.advice())
 
 	if len(folder.Incomplete) > 0 {
 		text += fmt.Sprintf("INCOMPLETE: no address is known for %s. Complete the files that are marked so, or pass --address FILE=IP.\n\n",
@@ -179,8 +178,8 @@ func (o *adoptOptions) printSummary(folder *adopt.Folder, nodes int) error {
 
 	_, err := fmt.Fprintf(o.Out, "%[1]sReview the files, then take the cluster over. This changes no node:\n\n"+
 		"  clusterctl-ichor up %[3]s --secrets-file %[2]s\n\nOr, with a management cluster of your own:\n\n"+
-		"  kubectl apply -f %[2]s -f %[3]s\n  clusterctl ichor plan -n %[4]s\n\nThen delete %[5]s, which must be applied only once.\n",
-		text, o.secretsFile, o.directory, o.Namespace, filepath.Join(o.directory, adopt.ControlPlaneMachinesFile))
+		"  %[6]s\n  clusterctl ichor plan -n %[4]s\n\nThen delete %[5]s, which must be applied only once.\n",
+		text, o.secrets.name, o.directory, o.Namespace, filepath.Join(o.directory, adopt.ControlPlaneMachinesFile), o.secrets.kubectlApply(o.directory))
 
 	return err
 }

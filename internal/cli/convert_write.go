@@ -118,10 +118,14 @@ func writeSecretsFile(name string, data []byte) error {
 	case err != nil:
 		return err
 	case !bytes.Equal(present, data):
-		return fmt.Errorf("%s already exists with different content: delete it if it is no longer needed, or choose another file", name)
+		return differentContentError(name)
 	}
 
 	return writePrivate(name, data)
+}
+
+func differentContentError(name string) error {
+	return fmt.Errorf("%s already exists with different content: delete it if it is no longer needed, or choose another file", name)
 }
 
 // writePrivate atomically writes a file that only its owner can read.

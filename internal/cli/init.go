@@ -41,6 +41,7 @@ type initOptions struct {
 
 	controlPlanes, workers  []string
 	vip, encrypt, directory string
+	secrets                 secretsOutput
 }
 
 func newInitCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -50,7 +51,8 @@ func newInitCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Use:   "init NAME --control-plane ADDRESS,...",
 		Short: "Write the manifests of a new cluster for machines in maintenance mode",
 		Long: `Show the disks and links of Talos machines in maintenance mode, and write the manifests of a cluster on them into a new folder.
-It changes no machine, and the folder holds no secret. Applying the folder installs Talos, which erases each install disk.
+The folder holds no secret: the key of up's state goes to the secrets file. The command changes no machine.
+Applying the folder installs Talos, which erases each install disk.
 
 A disk is chosen automatically only if there is no alternative. Otherwise the command asks on a terminal, or names the flag to set.
 The boot medium is never a choice. Each address must be static or reserved in DHCP.`,
@@ -87,6 +89,7 @@ The boot medium is never a choice. Each address must be static or reserved in DH
 	flags.StringToStringVar(&o.InstallDisks, "install-disk", nil, "disk to install Talos on, as ADDRESS=/dev/NAME")
 	flags.StringToStringVar(&o.LonghornDisks, "longhorn-disk", nil, "disk for Longhorn, as ADDRESS=/dev/NAME or ADDRESS="+scaffold.SystemDisk)
 	flags.StringToStringVar(&o.Links, "link", nil, "link for the virtual IP, as ADDRESS=NAME")
+	o.secrets.addFlags(command)
 
 	return command
 }
@@ -108,7 +111,7 @@ func (o *initOptions) validateNames() error {
 	case slices.ContainsFunc(o.Extensions, func(name string) bool { return !strings.Contains(name, "/") }):
 		return usagef("--extension needs full names, such as siderolabs/iscsi-tools")
 	default:
-		return checkEmptyFolder(o.directory)
+		return cmp.Or(checkEmptyFolder(o.directory), o.secrets.complete(o.directory))
 	}
 }
 
@@ -211,13 +214,17 @@ func (o *initOptions) run(ctx context.Context) error {
 		return err
 	}
 
+	if err := o.secrets.write(o.Namespace, o.Name, nil); err != nil {
+		return err
+	}
+
 	if err := writeFolder(o.directory, files); err != nil {
 		return err
 	}
 
-	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Review them, then install Talos on the hosts with:\n\n"+
-		"  clusterctl-ichor up %[2]s\n\nWith a management cluster of your own, run 'kubectl apply -f %[2]s' instead.\n\n%[3]s",
-		prose.Plural(len(files), "file"), o.directory, erasedDisksTable(erased))
+	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s.\n%[4]s\n\nReview the files, then install Talos on the hosts with:\n\n"+
+		"  clusterctl-ichor up %[2]s --secrets-file %[5]s\n\nWith a management cluster of your own, run 'kubectl apply -f %[2]s' instead.\n\n%[3]s",
+		prose.Plural(len(files), "file"), o.directory, erasedDisksTable(erased), o.secrets.advice(), o.secrets.name)
 
 	return err
 }

@@ -73,11 +73,28 @@ type Files struct {
 // Read splits all files into documents, in the order given. For a directory, it reads the .yaml, .yml and .json files in
 // name order. Every error is an UnreadableError.
 func (f Files) Read() ([]Document, error) {
+	var documents []Document
+
+	files, err := f.read()
+	for _, each := range files {
+		documents = append(documents, Split(each.name, each.data)...)
+	}
+
+	return documents, err
+}
+
+// file is the content of one input.
+type file struct {
+	name string
+	data []byte
+}
+
+func (f Files) read() ([]file, error) {
 	var (
-		documents []Document
-		skipped   []string
-		seen      = map[string]bool{}
-		errs      []error
+		files   []file
+		skipped []string
+		seen    = map[string]bool{}
+		errs    []error
 	)
 
 	for _, name := range f.Names {
@@ -90,31 +107,31 @@ func (f Files) Read() ([]Document, error) {
 			continue
 		}
 
-		for _, file := range found.files {
-			if f.skips(file) {
+		for _, path := range found.files {
+			if f.skips(path) {
 				continue
 			}
 
-			if seen[filepath.Clean(file)] {
-				errs = append(errs, unreadable("%s: is specified more than once", file))
+			if seen[filepath.Clean(path)] {
+				errs = append(errs, unreadable("%s: is specified more than once", path))
 
 				continue
 			}
 
-			seen[filepath.Clean(file)] = true
+			seen[filepath.Clean(path)] = true
 
-			data, err := Read(file, f.Stdin)
+			data, err := Read(path, f.Stdin)
 			if err != nil {
 				errs = append(errs, err)
 
 				continue
 			}
 
-			if replaced, ok := f.Replaced[file]; ok {
+			if replaced, ok := f.Replaced[path]; ok {
 				data = replaced
 			}
 
-			documents = append(documents, Split(file, data)...)
+			files = append(files, file{path, data})
 		}
 	}
 
@@ -122,7 +139,7 @@ func (f Files) Read() ([]Document, error) {
 		f.noteUnread(directory, seen)
 	}
 
-	return documents, errors.Join(errs...)
+	return files, errors.Join(errs...)
 }
 
 // maxFile limits the size of one file. No real manifest is larger, and parsing needs many times as much memory.

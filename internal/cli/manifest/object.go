@@ -45,6 +45,12 @@ type Object struct {
 	// GVK is the object's API version and kind.
 	GVK schema.GroupVersionKind
 
+	// Decrypted is true if sops has decrypted the object's file.
+	Decrypted bool
+
+	// DecryptError is why the object's file is still encrypted, and what to do.
+	DecryptError error
+
 	content map[string]any
 	node    *yaml.Node
 }
@@ -63,9 +69,6 @@ func (o *Object) At(path string) Location {
 func (o *Object) Unstructured() *unstructured.Unstructured {
 	return (&unstructured.Unstructured{Object: o.content}).DeepCopy()
 }
-
-// Encrypted reports whether the object is encrypted with SOPS.
-func (o *Object) Encrypted() bool { return isEncrypted(o.content) }
 
 // Syntax returns an UnreadableError with the location if the document is not valid YAML or JSON.
 func (d Document) Syntax() error {
@@ -96,6 +99,16 @@ func (d Document) parse() (*yaml.Node, error) {
 	}
 
 	return root, nil
+}
+
+// parse returns the objects of all valid documents.
+func (f file) parse(namespace string) (all []*Object, err error) {
+	for _, document := range Split(f.name, f.data) {
+		found, invalid := parse(document, namespace)
+		all, err = append(all, found...), errors.Join(err, invalid)
+	}
+
+	return all, err
 }
 
 // parse returns a document's object, or the items of a List. namespace is the default for objects without one.
@@ -227,10 +240,4 @@ func inheritKind(item map[string]any, list schema.GroupVersionKind) {
 	if item["kind"] == nil && list.Kind != "List" {
 		item["apiVersion"], item["kind"] = list.GroupVersion().String(), strings.TrimSuffix(list.Kind, "List")
 	}
-}
-
-func isEncrypted(content map[string]any) bool {
-	_, ok := content["sops"].(map[string]any)
-
-	return ok
 }

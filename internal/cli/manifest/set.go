@@ -119,23 +119,24 @@ func (s *Set) Failed() bool {
 }
 
 // Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in Set.Problems.
+// Files of Secrets that are encrypted with SOPS are decrypted in memory, if sops can.
 // The error joins an UnreadableError for each input that could not be read.
 func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
-	documents, err := files.Read()
+	inputs, err := files.read()
 	errs := []error{err}
 	set := &Set{objects: map[Ref]*Object{}}
 
-	for _, document := range documents {
-		if !slices.Contains(set.files, document.File) {
-			set.files = append(set.files, document.File)
-		}
-
-		objects, err := parse(document, namespace)
+	for _, input := range inputs {
+		objects, err := input.objects(namespace)
 		errs = append(errs, err)
+
+		if len(objects) > 0 {
+			set.files = append(set.files, input.name)
+		}
 
 		for _, object := range objects {
 			if object.GVK.Group == "kustomize.config.k8s.io" {
-				files.note(kustomizationNote(document.File))
+				files.note(kustomizationNote(input.name))
 			}
 
 			set.all = append(set.all, object)
@@ -159,9 +160,9 @@ func (s *Set) warning(object *Object, field, format string, args ...any) {
 
 // add validates an object and adds it to the set. An error means that its CRD is invalid.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
-	if isEncrypted(object.content) && object.GVK.Group == "" {
+	if object.DecryptError != nil && object.Encrypted() && object.GVK.Group == "" {
 		s.encrypted = append(s.encrypted, object)
-		s.warning(object, "", "is encrypted with SOPS and is treated as absent: decrypt it to check its content")
+		s.warning(object, "", "is encrypted with SOPS and is treated as absent, because %v", object.DecryptError)
 
 		return nil
 	}

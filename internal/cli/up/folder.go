@@ -73,7 +73,7 @@ func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
 
 	for _, each := range set.All() {
 		if each.Encrypted() {
-			return nil, fmt.Errorf("%s is encrypted: move it out of the folder, and pipe it to --secrets-file - after you decrypt it", each.File)
+			return nil, fmt.Errorf("%s is encrypted and cannot be applied, because %w", manifest.DisplayName(each.File), each.DecryptError)
 		}
 
 		content := each.Unstructured()
