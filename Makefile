@@ -90,6 +90,7 @@ generate-crds: $(PROVIDERS:%=generate-crds-%) ## CustomResourceDefinitions
 generate-crds-%: generate-deepcopy
 	rm -f config/$*/crd/bases/*.yaml
 	$(CONTROLLER_GEN) crd:generateEmbeddedObjectMeta=true paths=./api/$*/... output:crd:dir=config/$*/crd/bases
+	$(if $(filter bootstrap,$*),go run ./internal/tools/compactcrd)
 
 .PHONY: generate-rbac
 generate-rbac: $(MANAGERS:%=generate-rbac-%) ## RBAC roles, from kubebuilder markers

@@ -115,7 +115,7 @@ type configField struct {
 	get     func(*bootstrapv1.TalosConfigSpec) any
 }
 
-// configFields lists every field; a test checks that. Disk, contract and hostname cannot change in place.
+// configFields lists every field; a test checks that. Disk, contract, hostname and addresses cannot change in place.
 var configFields = []configField{
 	{"platform", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Platform }},
 	{"install.disk", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Disk }},
@@ -126,6 +126,7 @@ var configFields = []configField{
 	{"hostname.source", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Hostname.Source }},
 	{"configContract", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.ConfigContract }},
 	{"patchRefs", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.PatchRefs }},
+	{"addressClaims", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.AddressClaims }},
 }
 
 // withDefaults fills in the defaults.

@@ -73,3 +73,9 @@ const (
 // AllowAnnotation on a TalosConfigPatch is a comma-separated list of validation rule IDs. Errors that the patch causes under these rules
 // become warnings. Talos' own validation and the protection of secrets cannot be overridden.
 const AllowAnnotation = "bootstrap.ichor.maesh.dev/allow"
+
+// ValueAnnotationPrefix is the prefix of annotations whose values patches can use. The rest of the name is the KEY in $(machine.values.KEY).
+const ValueAnnotationPrefix = "values.ichor.maesh.dev/"
+
+// AddressesAnnotation on a TalosConfig holds the addresses that were allocated for spec.addressClaims, as a JSON object of values.
+const AddressesAnnotation = "bootstrap.ichor.maesh.dev/addresses"

@@ -57,6 +57,9 @@ const (
 
 	// TalosConfigWaitingForHostReason is the reason while the Machine has not claimed a TalosHost.
 	TalosConfigWaitingForHostReason = "WaitingForHost"
+
+	// TalosConfigWaitingForAddressReason is the reason while an IPAM provider has not allocated an address for spec.addressClaims.
+	TalosConfigWaitingForAddressReason = "WaitingForAddress"
 )
 
 // TalosConfig's SecretsBundleAvailable condition and its reasons. TalosClusterConfig has the same condition.
@@ -105,7 +108,8 @@ const (
 	// TalosConfigAmbiguousClusterConfigReason is the reason when more than one TalosClusterConfig targets the Cluster.
 	TalosConfigAmbiguousClusterConfigReason = "AmbiguousTalosClusterConfig"
 
-	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a key.
+	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a key, or
+	// when a patch uses a value that the machine does not have.
 	TalosConfigReferenceInvalidReason = "InvalidReference"
 
 	// TalosConfigRenderFailedReason is the reason when a layer cannot be applied.

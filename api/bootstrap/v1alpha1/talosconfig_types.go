@@ -69,6 +69,51 @@ type TalosConfigSpec struct {
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	PatchRefs []PatchReference `json:"patchRefs,omitempty"`
+
+	// addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
+	// Changing them needs a new Machine, and a MachinePool cannot have any.
+	// +optional
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	AddressClaims []AddressClaim `json:"addressClaims,omitempty"`
+}
+
+// AddressClaim requests one IP address for a Machine.
+type AddressClaim struct {
+	// name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
+	// named MACHINE-NAME.
+	// +required
+	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9]*$`
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=16
+	Name string `json:"name,omitempty"`
+
+	// poolRef is the pool that allocates the address.
+	// +required
+	PoolRef AddressPoolReference `json:"poolRef,omitempty,omitzero"`
+}
+
+// AddressPoolReference names a pool of a Cluster API IPAM provider.
+type AddressPoolReference struct {
+	// apiGroup of the pool, for example "ipam.cluster.x-k8s.io".
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	APIGroup string `json:"apiGroup,omitempty"`
+
+	// kind of the pool, for example "InClusterIPPool".
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Kind string `json:"kind,omitempty"`
+
+	// name of the pool. A namespaced pool must be in the Machine's namespace.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name,omitempty"`
 }
 
 // PatchReference names a TalosConfigPatch in the namespace of the object that refers to it.
@@ -212,6 +257,7 @@ type RenderedInput struct {
 // +kubebuilder:storageversion
 // +kubebuilder:subresource:status
 // +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1alpha1","clusterctl.cluster.x-k8s.io/move="}
+// +kubebuilder:validation:XValidation:rule="has(self.spec) && has(self.spec.addressClaims) ? has(oldSelf.spec) && has(oldSelf.spec.addressClaims) && self.spec.addressClaims == oldSelf.spec.addressClaims : !has(oldSelf.spec) || !has(oldSelf.spec.addressClaims)",message="spec.addressClaims is immutable: replace the Machine"
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".metadata.labels['cluster\\.x-k8s\\.io/cluster-name']",description="Cluster"
 // +kubebuilder:printcolumn:name="Ready",type="string",JSONPath=".status.conditions[?(@.type=='Ready')].status",description="Whether the bootstrap data is available"
 // +kubebuilder:printcolumn:name="Contract",type="string",JSONPath=".status.configContract",description="Config format of the rendered config"

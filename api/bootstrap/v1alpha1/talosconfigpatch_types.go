@@ -59,7 +59,11 @@ type TalosConfigPatchSpec struct {
 	// +optional
 	Priority *int32 `json:"priority,omitempty"`
 
-	// documents are Talos documents, merged in order into the machine config.
+	// values, if Enabled, replaces placeholders such as $(host.address) in the documents' strings for each machine. Defaults to Disabled.
+	// +optional
+	Values EnabledState `json:"values,omitempty"`
+
+	// documents are Talos documents, merged in order into the machine config. Ichor's reference describes their fields.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1

@@ -83,6 +83,11 @@ type NodeOperationsSpec struct {
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`
 
+	// pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs, volumes and
+	// objects that another tool has taken over always stay. Defaults to false.
+	// +optional
+	PruneManifests *bool `json:"pruneManifests,omitempty"`
+
 	// storageSafety is Auto (default), which blocks disruptions that would endanger a volume, or Off, which skips storage
 	// checks.
 	// +optional

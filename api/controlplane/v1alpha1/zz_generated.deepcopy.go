@@ -294,6 +294,11 @@ func (in *NodeOperationsSpec) DeepCopyInto(out *NodeOperationsSpec) {
 		*out = new(bool)
 		**out = **in
 	}
+	if in.PruneManifests != nil {
+		in, out := &in.PruneManifests, &out.PruneManifests
+		*out = new(bool)
+		**out = **in
+	}
 	if in.Pools != nil {
 		in, out := &in.Pools, &out.Pools
 		*out = make([]NodeOperationsPool, len(*in))

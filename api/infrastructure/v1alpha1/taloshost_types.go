@@ -13,6 +13,9 @@ const (
 	// host.
 	HostLabel = "infrastructure.ichor.maesh.dev/host"
 
+	// HostValuesAnnotation on a Machine holds the address and the values of its TalosHost as a JSON object, for rendering its config.
+	HostValuesAnnotation = "infrastructure.ichor.maesh.dev/host-values"
+
 	// RecordAnnotation holds a TalosHost's claim and progress as JSON. Status cannot hold them, because clusterctl move drops it.
 	RecordAnnotation = "infrastructure.ichor.maesh.dev/record"
 
@@ -58,6 +61,14 @@ type TalosHostSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	FailureDomain string `json:"failureDomain,omitempty"`
+
+	// values are settings of this host, such as a MAC address or a disk, that patches use as $(host.values.KEY). They are not secret.
+	// +optional
+	// +kubebuilder:validation:MinProperties=1
+	// +kubebuilder:validation:MaxProperties=64
+	// +kubebuilder:validation:XValidation:rule="self.all(key, key.matches('^[a-zA-Z][a-zA-Z0-9]{0,62}$'))",message="each key must be a letter followed by at most 62 letters and digits, such as installDisk"
+	// +kubebuilder:validation:XValidation:rule="self.all(key, size(self[key]) >= 1 && size(self[key]) <= 1024)",message="each value must have 1 to 1024 characters"
+	Values map[string]string `json:"values,omitempty"`
 
 	// release specifies what happens to the host when its Machine is deleted.
 	// +optional

@@ -36,6 +36,7 @@ type BlockEncryptionKey struct {
 }
 
 type BlockEncryptionKeyKMS struct {
+	// Address of the key server, such as https://kms.example.com:4050.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Endpoint *string `json:"endpoint,omitempty"`
@@ -59,11 +60,13 @@ type BlockEncryptionKeyTPM struct {
 	// +optional
 	Options *BlockEncryptionKeyTPMOptions `json:"options,omitempty"`
 
+	// Requires Secure Boot to enroll.
 	// +optional
 	CheckSecurebootStatusOnEnroll *bool `json:"checkSecurebootStatusOnEnroll,omitempty"`
 }
 
 type BlockEncryptionKeyTPMOptions struct {
+	// TPM PCRs to bind to. Default: 7 (Secure Boot state).
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Pcrs []int64 `json:"pcrs,omitzero"`
@@ -79,18 +82,22 @@ type BlockEncryptionSpec struct {
 	// +kubebuilder:validation:MaxItems=128
 	Keys []BlockEncryptionKey `json:"keys,omitzero"`
 
+	// aes-xts-plain64 (default), or xchacha12 or xchacha20,aes-adiantum-plain64.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Cipher *string `json:"cipher,omitempty"`
 
+	// Bits: 512 or 256 with aes-xts-plain64, 256 with the others.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	KeySize *int64 `json:"keySize,omitempty"`
 
+	// Sector bytes: 512, 1024, 2048 or 4096.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	BlockSize *int64 `json:"blockSize,omitempty"`
 
+	// cryptsetup flags, such as no_read_workqueue.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024

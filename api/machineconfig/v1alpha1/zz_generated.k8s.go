@@ -25,6 +25,7 @@ type K8sResourcesConfig struct {
 // Sets up the Kubernetes API server (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeapiserverconfig
 type KubeAPIServerConfig struct {
+	// Derived from the Machine's version; omit it.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`
@@ -46,9 +47,11 @@ type KubeAPIServerConfig struct {
 	// +optional
 	Resources *K8sResourcesConfig `json:"resources,omitempty"`
 
+	// Port of the API server on the machine; 6443 by default.
 	// +optional
 	APIPort *int64 `json:"apiPort,omitempty"`
 
+	// More host names and addresses in the API server's certificate.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -234,16 +237,17 @@ type KubeInlineManifestConfig struct {
 // Sets the cluster's DNS domain and its pod and service networks (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubenetworkconfig
 type KubeNetworkConfig struct {
+	// cluster.local by default.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	DNSDomain *string `json:"dnsDomain,omitempty"`
 
-	// Replaces earlier layers.
+	// Networks of pods. Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	PodSubnets []MetaPrefix `json:"podSubnets,omitzero"`
 
-	// Replaces earlier layers.
+	// Networks of services. Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	ServiceSubnets []MetaPrefix `json:"serviceSubnets,omitzero"`
@@ -380,6 +384,7 @@ type KubeStaticPodConfig struct {
 // Gives pods in the cluster access to the Talos API (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubetalosapiaccessconfig
 type KubeTalosAPIAccessConfig struct {
+	// Talos roles that pods may request, such as os:reader.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024

@@ -97,11 +97,13 @@ type BondConfig struct {
 	// +kubebuilder:validation:Maximum=4294967295
 	Miimon *int64 `json:"miimon,omitempty"`
 
+	// Milliseconds to wait before using a recovered link.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
 	Updelay *int64 `json:"updelay,omitempty"`
 
+	// Milliseconds to wait before disabling a failed link.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
@@ -114,11 +116,13 @@ type BondConfig struct {
 	// +optional
 	XmitHashPolicy *NethelpersBondXmitHashPolicy `json:"xmitHashPolicy,omitempty"`
 
+	// ARP check interval in milliseconds. Conflicts with miimon.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
 	ARPInterval *int64 `json:"arpInterval,omitempty"`
 
+	// Addresses that answer those ARP requests.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	ARPIPTargets []NetipAddr `json:"arpIpTargets,omitzero"`
@@ -137,9 +141,11 @@ type BondConfig struct {
 	// +optional
 	LacpRate *NethelpersLACPRate `json:"lacpRate,omitempty"`
 
+	// Which hardware address an active-backup bond uses. Since Talos 1.12.2.
 	// +optional
 	FailOverMac *NethelpersFailOverMAC `json:"failOverMac,omitempty"`
 
+	// How 802.3ad chooses among several aggregators.
 	// +optional
 	AdSelect *NethelpersADSelect `json:"adSelect,omitempty"`
 
@@ -156,6 +162,7 @@ type BondConfig struct {
 	// +optional
 	AdLACPActive *NethelpersADLACPActive `json:"adLACPActive,omitempty"`
 
+	// When the primary link is reselected.
 	// +optional
 	PrimaryReselect *NethelpersPrimaryReselect `json:"primaryReselect,omitempty"`
 
@@ -164,6 +171,7 @@ type BondConfig struct {
 	// +kubebuilder:validation:Maximum=4294967295
 	ResendIGMP *int64 `json:"resendIGMP,omitempty"`
 
+	// Links that must be up for the bond to be up.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
@@ -179,6 +187,7 @@ type BondConfig struct {
 	// +kubebuilder:validation:Maximum=4294967295
 	PacketsPerSlave *int64 `json:"packetsPerSlave,omitempty"`
 
+	// Gratuitous ARPs that are sent after a failover.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=255
@@ -204,6 +213,7 @@ type BondConfig struct {
 	// +kubebuilder:validation:Maximum=255
 	MissedMax *int32 `json:"missedMax,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -235,6 +245,7 @@ type BridgeConfig struct {
 	// +optional
 	HardwareAddr *NethelpersHardwareAddr `json:"hardwareAddr,omitempty"`
 
+	// Names of the links in the bridge.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -246,6 +257,7 @@ type BridgeConfig struct {
 	// +optional
 	VLAN *NetworkBridgeVLANConfig `json:"vlan,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -327,6 +339,7 @@ type DummyLinkConfig struct {
 	// +optional
 	HardwareAddr *NethelpersHardwareAddr `json:"hardwareAddr,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -495,6 +508,7 @@ type LinkConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -520,6 +534,7 @@ type NetworkAddressConfig struct {
 	// +optional
 	Address *NetipPrefix `json:"address,omitempty"`
 
+	// Metric of its route.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
@@ -667,9 +682,11 @@ type NetworkHostDNSConfig struct {
 	// +optional
 	Enabled *bool `json:"enabled,omitempty"`
 
+	// CoreDNS queries the machine's cache, not the servers.
 	// +optional
 	ForwardKubeDNSToHost *bool `json:"forwardKubeDNSToHost,omitempty"`
 
+	// Resolves the names of the cluster's machines.
 	// +optional
 	ResolveMemberNames *bool `json:"resolveMemberNames,omitempty"`
 }
@@ -702,12 +719,13 @@ type NetworkLinkSelector struct {
 }
 
 type NetworkNTPConfig struct {
+	// Host names or addresses.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
 	Servers []string `json:"servers,omitzero"`
 
-	// Since Talos 1.14.
+	// Authenticates the servers with NTS. Since Talos 1.14.
 	// +optional
 	UseNTS *bool `json:"useNTS,omitempty"`
 }
@@ -720,13 +738,14 @@ type NetworkNameserverConfig struct {
 	// +optional
 	Protocol *NethelpersDNSProtocol `json:"protocol,omitempty"`
 
-	// Since Talos 1.14.
+	// Name in the server's certificate, for DoT and DoH. Since Talos 1.14.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	TLSServerName *string `json:"tlsServerName,omitempty"`
 }
 
 type NetworkPTPConfig struct {
+	// Clock devices, such as /dev/ptp0. Conflicts with ntp.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -742,6 +761,7 @@ type NetworkRouteConfig struct {
 	// +optional
 	Gateway *MetaAddr `json:"gateway,omitempty"`
 
+	// Source address.
 	// +optional
 	Source *MetaAddr `json:"source,omitempty"`
 
@@ -795,6 +815,7 @@ type NetworkSearchDomainsConfig struct {
 	// +kubebuilder:validation:items:MaxLength=1024
 	Domains []string `json:"domains,omitzero"`
 
+	// Omits the domain of the machine's hostname.
 	// +optional
 	DisableDefault *bool `json:"disableDefault,omitempty"`
 }
@@ -804,6 +825,7 @@ type NetworkVethPeerConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Name *string `json:"name,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -825,6 +847,7 @@ type NetworkVethPeerConfig struct {
 }
 
 type NetworkWireguardPeer struct {
+	// The peer's key in base64.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	PublicKey *string `json:"publicKey,omitempty"`
@@ -838,9 +861,11 @@ type NetworkWireguardPeer struct {
 	// +optional
 	PresharedKeySecretRef *SecretKeyReference `json:"presharedKeySecretRef,omitempty" resolves:"presharedKey"`
 
+	// IP:port of the peer. Omit if the peer connects.
 	// +optional
 	Endpoint *MetaAddrPort `json:"endpoint,omitempty"`
 
+	// Keeps a NAT open, such as 25s.
 	// +optional
 	PersistentKeepaliveInterval *TimeDuration `json:"persistentKeepaliveInterval,omitempty"`
 
@@ -853,6 +878,7 @@ type NetworkWireguardPeer struct {
 // Sets DNS servers, search domains and the host's DNS cache.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/resolverconfig
 type ResolverConfig struct {
+	// DNS servers in query order.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Nameservers []NetworkNameserverConfig `json:"nameservers,omitzero"`
@@ -860,7 +886,7 @@ type ResolverConfig struct {
 	// +optional
 	SearchDomains *NetworkSearchDomainsConfig `json:"searchDomains,omitempty"`
 
-	// Since Talos 1.14.
+	// The DNS cache on the machine. Since Talos 1.14.
 	// +optional
 	HostDNS *NetworkHostDNSConfig `json:"hostDNS,omitempty"`
 }
@@ -943,9 +969,11 @@ type TCPProbeConfig struct {
 // Sets the time servers.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/timesyncconfig
 type TimeSyncConfig struct {
+	// false disables time sync.
 	// +optional
 	Enabled *bool `json:"enabled,omitempty"`
 
+	// How long the boot waits for time sync; 0 waits forever.
 	// +optional
 	BootTimeout *TimeDuration `json:"bootTimeout,omitempty"`
 
@@ -980,6 +1008,7 @@ type VLANConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Parent *string `json:"parent,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -1019,6 +1048,7 @@ type VRFConfig struct {
 	// +optional
 	Table *NethelpersRoutingTable `json:"table,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -1050,6 +1080,7 @@ type VethConfig struct {
 	// +optional
 	Peer *NetworkVethPeerConfig `json:"peer,omitempty"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 
@@ -1073,6 +1104,7 @@ type VethConfig struct {
 // Adds a WireGuard link.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/wireguardconfig
 type WireguardConfig struct {
+	// Name of the new link, such as wg0.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
@@ -1087,9 +1119,11 @@ type WireguardConfig struct {
 	// +optional
 	PrivateKeySecretRef *SecretKeyReference `json:"privateKeySecretRef,omitempty" resolves:"privateKey"`
 
+	// UDP port; omit to use any free port for outbound connections.
 	// +optional
 	ListenPort *int64 `json:"listenPort,omitempty"`
 
+	// Mark of the packets that WireGuard sends.
 	// +optional
 	FirewallMark *int64 `json:"firewallMark,omitempty"`
 
@@ -1097,6 +1131,7 @@ type WireguardConfig struct {
 	// +kubebuilder:validation:MaxItems=128
 	Peers []NetworkWireguardPeer `json:"peers,omitzero"`
 
+	// Whether the link is brought up.
 	// +optional
 	Up *bool `json:"up,omitempty"`
 

@@ -133,6 +133,7 @@ type SysctlConfig struct {
 // Sets values in /sys (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/sysfsconfig
 type SysfsConfig struct {
+	// By path below /sys, with dots for slashes.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	Params map[string]string `json:"params,omitzero"`

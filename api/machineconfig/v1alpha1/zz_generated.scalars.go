@@ -101,7 +101,7 @@ func (v Float64) MarshalJSON() ([]byte, error) { return marshalNumber(intstr.Int
 func (v Float64) talosValue() any { return talosNumber(intstr.IntOrString(v)) }
 
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$`
+// +kubebuilder:validation:Pattern=`^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$`
 type KubeDuration string
 
 // +kubebuilder:validation:Enum="In";"NotIn";"Exists";"DoesNotExist"
@@ -124,7 +124,7 @@ type KubeletResourceChangeDetectionStrategy string
 
 // A duration such as 5s, or nanoseconds.
 // +kubebuilder:validation:XIntOrString
-// +kubebuilder:validation:Pattern=`^(0|[1-9][0-9]*|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$`
+// +kubebuilder:validation:Pattern=`^(0|[1-9][0-9]*|(\d+(\.\d+)?([num]?s|m|h))+)$`
 type LogsTimeOrMetaDuration intstr.IntOrString
 
 // UnmarshalJSON takes a number, and a number as text.
@@ -142,12 +142,12 @@ func (v LogsTimeOrMetaDuration) talosValue() any { return talosNumber(intstr.Int
 
 // An IP address.
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$`
+// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(`
 type MetaAddr string
 
 // An IP address and a port.
 // +kubebuilder:validation:MaxLength=80
-// +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`
+// +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$|\$\(`
 type MetaAddrPort string
 
 // Always a list; more items repeat the flag (Talos 1.13.6).
@@ -165,7 +165,7 @@ func (v MetaArgValue) talosValue() any { return talosArguments(v) }
 
 // A network such as 10.0.0.0/8.
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+/[0-9]{1,3}$`
+// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(`
 type MetaPrefix string
 
 // A URL without user and password.
@@ -209,7 +209,7 @@ type NethelpersFailOverMAC string
 
 // A hardware address such as 00:1a:2b:3c:4d:5e.
 // +kubebuilder:validation:MaxLength=400
-// +kubebuilder:validation:Pattern=`^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$`
+// +kubebuilder:validation:Pattern=`^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(`
 type NethelpersHardwareAddr string
 
 // +kubebuilder:validation:Enum="slow";"fast"
@@ -247,17 +247,17 @@ type NethelpersWOLMode string
 
 // An IP address.
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$`
+// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(`
 type NetipAddr string
 
 // An IP address and a port.
 // +kubebuilder:validation:MaxLength=80
-// +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`
+// +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$|\$\(`
 type NetipAddrPort string
 
 // A network such as 10.0.0.0/8.
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+/[0-9]{1,3}$`
+// +kubebuilder:validation:Pattern=`^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(`
 type NetipPrefix string
 
 // A port or a range of ports.
@@ -370,7 +370,7 @@ type StorageMDMetadata string
 
 // A duration such as 1h30m.
 // +kubebuilder:validation:MaxLength=64
-// +kubebuilder:validation:Pattern=`^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$`
+// +kubebuilder:validation:Pattern=`^(\d+(\.\d+)?([num]?s|m|h))+$`
 type TimeDuration string
 
 // +kubebuilder:validation:XIntOrString

@@ -288,6 +288,7 @@ type V1alpha1ClusterConfig struct {
 	// +kubebuilder:validation:XValidation:rule="false",message="follows from the Cluster object",reason="FieldValueForbidden"
 	ClusterName *RefusedValue `json:"clusterName,omitempty" refused:"cluster.clusterName: follows from the Cluster object"`
 
+	// CNI, pod and service networks. The networks follow from the Cluster.
 	// +optional
 	Network *V1alpha1ClusterNetworkConfig `json:"network,omitempty"`
 
@@ -326,15 +327,19 @@ type V1alpha1ClusterConfig struct {
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	ServiceAccount *RefusedObject `json:"serviceAccount,omitempty" refused:"cluster.serviceAccount: cluster secret; it comes from the secrets bundle"`
 
+	// The API server. From contract v1.14 on KubeAPIServerConfig.
 	// +optional
 	APIServer *V1alpha1APIServerConfig `json:"apiServer,omitempty"`
 
+	// The controller manager. From contract v1.14 on KubeControllerManagerConfig.
 	// +optional
 	ControllerManager *V1alpha1ControllerManagerConfig `json:"controllerManager,omitempty"`
 
+	// kube-proxy. From contract v1.14 on KubeProxyConfig.
 	// +optional
 	Proxy *V1alpha1ProxyConfig `json:"proxy,omitempty"`
 
+	// The scheduler. From contract v1.14 on KubeSchedulerConfig.
 	// +optional
 	Scheduler *V1alpha1SchedulerConfig `json:"scheduler,omitempty"`
 
@@ -344,12 +349,14 @@ type V1alpha1ClusterConfig struct {
 	// +optional
 	Etcd *V1alpha1EtcdConfig `json:"etcd,omitempty"`
 
+	// CoreDNS. From contract v1.14 on KubeCoreDNSConfig.
 	// +optional
 	CoreDNS *V1alpha1CoreDNS `json:"coreDNS,omitempty"`
 
 	// +optional
 	ExternalCloudProvider *V1alpha1ExternalCloudProviderConfig `json:"externalCloudProvider,omitempty"`
 
+	// URLs of manifests that Talos applies. From contract v1.14 on KubeExternalManifestConfig.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -364,6 +371,7 @@ type V1alpha1ClusterConfig struct {
 	// +kubebuilder:validation:MaxProperties=64
 	ExtraManifestHeadersFrom map[string]ValueSource `json:"extraManifestHeadersFrom,omitzero" resolves:"extraManifestHeaders"`
 
+	// Manifests that Talos applies. From contract v1.14 on KubeInlineManifestConfig.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	InlineManifests []V1alpha1ClusterInlineManifest `json:"inlineManifests,omitzero"`
@@ -374,6 +382,7 @@ type V1alpha1ClusterConfig struct {
 	// +optional
 	AllowSchedulingOnMasters *bool `json:"allowSchedulingOnMasters,omitempty"`
 
+	// Runs pods on control-plane machines. From contract v1.14 on KubeNodeConfig.
 	// +optional
 	AllowSchedulingOnControlPlanes *bool `json:"allowSchedulingOnControlPlanes,omitempty"`
 }
@@ -1046,6 +1055,7 @@ type V1alpha1MachineConfig struct {
 	// +kubebuilder:validation:XValidation:rule="false",message="trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef",reason="FieldValueForbidden"
 	AcceptedCAs []RefusedObject `json:"acceptedCAs,omitzero" refused:"machine.acceptedCAs: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef"`
 
+	// More names and addresses in the certificate of the Talos API.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -1054,6 +1064,7 @@ type V1alpha1MachineConfig struct {
 	// +optional
 	ControlPlane *V1alpha1MachineControlPlaneConfig `json:"controlPlane,omitempty"`
 
+	// The kubelet. From contract v1.14 on KubeletConfig and KubeNodeConfig.
 	// +optional
 	Kubelet *V1alpha1KubeletConfig `json:"kubelet,omitempty"`
 
@@ -1067,20 +1078,25 @@ type V1alpha1MachineConfig struct {
 	// +kubebuilder:validation:MaxItems=128
 	PodsFrom []ValueSource `json:"podsFrom,omitzero" resolves:"pods" form:"pod"`
 
+	// Network. From contract v1.14 on LinkConfig, BondConfig and the like.
 	// +optional
 	Network *V1alpha1NetworkConfig `json:"network,omitempty"`
 
+	// Disks to partition and mount. Prefer UserVolumeConfig.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Disks []V1alpha1MachineDisk `json:"disks,omitzero"`
 
+	// Where Talos is installed. From contract v1.14 on UnattendedInstallConfig.
 	// +optional
 	Install *V1alpha1InstallConfig `json:"install,omitempty"`
 
+	// Files to write; only below /var. From contract v1.14 on EtcFileConfig.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Files []V1alpha1MachineFile `json:"files,omitzero"`
 
+	// Environment of Talos' services. Prefer EnvironmentConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	Env map[string]string `json:"env,omitzero"`
@@ -1090,23 +1106,28 @@ type V1alpha1MachineConfig struct {
 	// +kubebuilder:validation:MaxProperties=64
 	EnvFrom map[string]ValueSource `json:"envFrom,omitzero" resolves:"env"`
 
+	// Time servers. Prefer TimeSyncConfig.
 	// +optional
 	Time *V1alpha1TimeConfig `json:"time,omitempty"`
 
+	// Kernel parameters. From contract v1.14 on SysctlConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	Sysctls map[string]string `json:"sysctls,omitzero"`
 
+	// Values in /sys. From contract v1.14 on SysfsConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	Sysfs map[string]string `json:"sysfs,omitzero"`
 
+	// Registries. Prefer the Registry* kinds.
 	// +optional
 	Registries *V1alpha1RegistriesConfig `json:"registries,omitempty"`
 
 	// +optional
 	SystemDiskEncryption *V1alpha1SystemDiskEncryptionConfig `json:"systemDiskEncryption,omitempty"`
 
+	// Talos features, such as KubePrism and host DNS.
 	// +optional
 	Features *V1alpha1FeaturesConfig `json:"features,omitempty"`
 
@@ -1116,6 +1137,7 @@ type V1alpha1MachineConfig struct {
 	// +optional
 	Logging *V1alpha1LoggingConfig `json:"logging,omitempty"`
 
+	// Kernel modules. From contract v1.14 on KernelModuleConfig.
 	// +optional
 	Kernel *V1alpha1KernelConfig `json:"kernel,omitempty"`
 
@@ -1127,14 +1149,17 @@ type V1alpha1MachineConfig struct {
 	// +optional
 	BaseRuntimeSpecOverrides *OCISpec `json:"baseRuntimeSpecOverrides,omitempty"`
 
+	// Labels of the Node. From contract v1.14 on KubeNodeConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	NodeLabels map[string]string `json:"nodeLabels,omitzero"`
 
+	// Annotations of the Node. From contract v1.14 on KubeNodeConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	NodeAnnotations map[string]string `json:"nodeAnnotations,omitzero"`
 
+	// Taints of the Node, value:effect by key. From contract v1.14 on KubeNodeConfig.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	NodeTaints map[string]string `json:"nodeTaints,omitzero"`

@@ -111,6 +111,10 @@ func (r *Rules) add(root fs.FS, path string) error {
 			return err
 		}
 
+		if err := restoreDescriptions(crd.Spec.Names.Kind, props); err != nil {
+			return err
+		}
+
 		gvk := schema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind}
 		r.kinds[gvk] = &kind{
 			namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped, props: props,

@@ -25,6 +25,7 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/codegen/compact"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -60,6 +61,7 @@ func makeCRD(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}
 	check.NoError(t, yaml.UnmarshalStrict(out, crd))
+	compact.Schema(crd.Spec.Versions[0].Schema.OpenAPIV3Schema)
 
 	return crd
 }
@@ -201,28 +203,31 @@ func TestCRDSchemaValidatesDocumentKindsFieldsAndReferences(t *testing.T) {
 		document string
 		want     string // part of the one error, empty for none
 	}{
-		"the field that kind names":   {`{"kind":"KubePrismConfig","kubePrismConfig":{"port":0}}`, ""},
-		"an empty document":           {`{"kind":"HostnameConfig","hostnameConfig":{}}`, ""},
-		"another field":               {`{"kind":"KubePrismConfig","hostnameConfig":{}}`, "sets the field that its kind names"},
-		"no field":                    {`{"kind":"HostnameConfig"}`, "sets the field that its kind names"},
-		"two fields":                  {`{"kind":"HostnameConfig","hostnameConfig":{},"kubePrismConfig":{}}`, "documents[0]: Too many: 3: must have at most 2"},
-		"string from one source":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, ""},
-		"string from two sources":     {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contents":"","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set one of contents and contentsFrom"},
-		"invalid source":              {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
-		"two sources of a value":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"secretKeyRef":{"name":"a","key":"b"},"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
-		"a reference without a key":   {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a"}}}`, "apiTokenSecretRef.key: Required value"},
-		"a key with a slash":          {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a","key":"b/c"}}}`, "apiTokenSecretRef.key"},
-		"no kind":                     {`{"hostnameConfig":{}}`, "Required value"},
-		"unknown kind":                {`{"kind":"v1alpha1","config":{}}`, "Unsupported value"},
-		"missing required name":       {`{"kind":"UserVolumeConfig","userVolumeConfig":{}}`, "name: Required value"},
-		"a port as a number":          {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":[80]}}}`, ""},
-		"a port as a string":          {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":["80"]}}}`, "ports[0]"},
-		"a boolean for off":           {`{"kind":"HostnameConfig","hostnameConfig":{"auto":false}}`, "auto"},
-		"a quantity as a number":      {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":2}}}}}}`, ""},
-		"invalid quantity":            {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":"lots"}}}}}}`, "limits.cpu"},
-		"an argument as a string":     {`{"kind":"Config","config":{"machine":{"kubelet":{"extraArgs":{"v":"4"}}}}}`, "extraArgs.v"},
-		"a size without digits":       {`{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"a","provisioning":{"minSize":"GiB"}}}`, "minSize"},
-		"a port that is out of range": {`{"kind":"Config","config":{"machine":{"network":{"interfaces":[{"vlans":[{"vlanId":65536}]}]}}}}`, "vlanId"},
+		"the field that kind names":    {`{"kind":"KubePrismConfig","kubePrismConfig":{"port":0}}`, ""},
+		"an empty document":            {`{"kind":"HostnameConfig","hostnameConfig":{}}`, ""},
+		"another field":                {`{"kind":"KubePrismConfig","hostnameConfig":{}}`, "sets the field that its kind names"},
+		"no field":                     {`{"kind":"HostnameConfig"}`, "sets the field that its kind names"},
+		"two fields":                   {`{"kind":"HostnameConfig","hostnameConfig":{},"kubePrismConfig":{}}`, "documents[0]: Too many: 3: must have at most 2"},
+		"string from one source":       {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, ""},
+		"string from two sources":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contents":"","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set one of contents and contentsFrom"},
+		"invalid source":               {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
+		"two sources of a value":       {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"secretKeyRef":{"name":"a","key":"b"},"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
+		"a reference without a key":    {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a"}}}`, "apiTokenSecretRef.key: Required value"},
+		"a key with a slash":           {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a","key":"b/c"}}}`, "apiTokenSecretRef.key"},
+		"no kind":                      {`{"hostnameConfig":{}}`, "Required value"},
+		"unknown kind":                 {`{"kind":"v1alpha1","config":{}}`, "Unsupported value"},
+		"missing required name":        {`{"kind":"UserVolumeConfig","userVolumeConfig":{}}`, "name: Required value"},
+		"a port as a number":           {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":[80]}}}`, ""},
+		"a port as a string":           {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":["80"]}}}`, "ports[0]"},
+		"a boolean for off":            {`{"kind":"HostnameConfig","hostnameConfig":{"auto":false}}`, "auto"},
+		"a quantity as a number":       {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":2}}}}}}`, ""},
+		"invalid quantity":             {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":"lots"}}}}}}`, "limits.cpu"},
+		"an argument as a string":      {`{"kind":"Config","config":{"machine":{"kubelet":{"extraArgs":{"v":"4"}}}}}`, "extraArgs.v"},
+		"a size without digits":        {`{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"a","provisioning":{"minSize":"GiB"}}}`, "minSize"},
+		"an integer beyond 64 bits":    {`{"kind":"Config","config":{"machine":{"network":{"interfaces":[{"mtu":9223372036854775808}]}}}}`, "mtu"},
+		"a port as a boolean":          {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":[true]}}}`, "ports[0]"},
+		"a placeholder for an address": {`{"kind":"LinkConfig","linkConfig":{"name":"a","addresses":[{"address":"$(host.address)/24"}]}}`, ""},
+		"a port that is out of range":  {`{"kind":"Config","config":{"machine":{"network":{"interfaces":[{"vlans":[{"vlanId":65536}]}]}}}}`, "vlanId"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.ErrorContains(t, server.validate(t, tc.document).ToAggregate(), tc.want)

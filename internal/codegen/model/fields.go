@@ -76,7 +76,7 @@ func (b *builder) inlined(v *types.Var, key, at string) []*Field {
 
 func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	f := &Field{source: key, goType: v.Type(), Name: goName(wire), JSON: wire}
-	f.Note, f.Remark = b.rows.note(key)
+	f.Note = b.rows.note(key)
 
 	if message, refused := b.refusalOf(key, wire); refused {
 		if name, _, _ := strings.Cut(message, ": "); name != wire && !strings.HasSuffix(name, "."+wire) {

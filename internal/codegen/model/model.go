@@ -69,8 +69,6 @@ type Field struct {
 	Choice *Choice
 	// Note is the field's description in the schema.
 	Note string
-	// Remark is a description shown only in the reference.
-	Remark string
 	// Refusal is the error message if the field is always rejected.
 	Refusal string
 	// Resolves is, for a reference, the wire name of the field whose value it supplies.

@@ -159,18 +159,15 @@ func (x *rowIndex) identity(t types.Type, field string) bool {
 	return x.has(inIdentity, field) || isNamed && x.has(inIdentity, x.shortType(named))
 }
 
-// note returns a field's schema description, including its first Talos version, and its reference-only remark.
-func (x *rowIndex) note(field string) (text, remark string) {
+// note returns a field's description, including its first Talos version.
+func (x *rowIndex) note(field string) string {
 	row, _ := lookup[Note](x, inNotes, field)
-	if row.ReferenceOnly {
-		row.Text, remark = "", row.Text
-	}
 
 	if minor, newer := x.tables.Since[field]; newer {
 		row.Text = strings.TrimSpace(row.Text + sinceSentence(minor))
 	}
 
-	return row.Text, remark
+	return row.Text
 }
 
 func sinceSentence(minor int) string { return fmt.Sprintf(" Since Talos 1.%d.", minor) }

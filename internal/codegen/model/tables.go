@@ -154,10 +154,9 @@ type Form struct {
 	Scalar ScalarRow
 }
 
-// Note is a field's description. ReferenceOnly keeps it out of the schema.
+// Note is a field's description.
 type Note struct {
-	Go, Text      string
-	ReferenceOnly bool
+	Go, Text string
 }
 
 // Limit sets a field's bound.

@@ -94,7 +94,7 @@ func (r *rowBuilder) text(f *model.Field, pointer string) string {
 	}
 
 	// The first version has a separate column.
-	sentences := []string{f.Remark, sinceSentence.ReplaceAllString(f.Note, "")}
+	sentences := []string{sinceSentence.ReplaceAllString(f.Note, "")}
 	sentences = slices.DeleteFunc(sentences, func(sentence string) bool { return sentence == "" })
 
 	values := r.in.Since.FirstValues[r.kind][pointer]

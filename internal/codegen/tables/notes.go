@@ -9,18 +9,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// notes describes the fields that are not self-explanatory. A nested type's descriptions enlarge the CRD at every use, so
-// those in inReferenceOnly are omitted from the schema and from kubectl explain.
+// notes describes the fields that are not self-explanatory.
 func notes() []model.Note {
 	var rows []model.Note
-
-	only := inReferenceOnly()
 
 	for _, texts := range []map[string]string{
 		volumeNotes(), encryptionNotes(), linkNotes(), bondNotes(), tunnelNotes(), hostNotes(), firewallNotes(), kubernetesNotes(), systemNotes(), legacyNotes(),
 	} {
 		for field, text := range texts {
-			rows = append(rows, model.Note{Go: "config/types/" + field, Text: text, ReferenceOnly: slices.Contains(only, field)})
+			rows = append(rows, model.Note{Go: "config/types/" + field, Text: text})
 		}
 	}
 
@@ -28,83 +25,6 @@ func notes() []model.Note {
 	slices.SortFunc(rows, func(a, b model.Note) int { return strings.Compare(a.Go, b.Go) })
 
 	return rows
-}
-
-// inReferenceOnly lists the fields whose descriptions are omitted to keep the CRD within the annotation size limit of
-// client-side apply. Add the least used fields here when new Talos kinds need the space.
-func inReferenceOnly() []string {
-	return []string{
-		"network.ResolverConfigV1Alpha1.ResolverHostDNS",
-		"network.ResolverConfigV1Alpha1.ResolverNameservers",
-		"network.WireguardPeer.WireguardPublicKey",
-		"k8s.KubeAPIServerConfigV1Alpha1.PodAPIPort",
-		"k8s.KubeAPIServerConfigV1Alpha1.PodCertExtraSANs",
-		"k8s.KubeAPIServerConfigV1Alpha1.PodImage",
-		"k8s.KubeNetworkConfigV1Alpha1.NetworkDNSDomain",
-		"k8s.KubeNetworkConfigV1Alpha1.NetworkPodSubnets",
-		"k8s.KubeNetworkConfigV1Alpha1.NetworkServiceSubnets",
-		"k8s.KubeTalosAPIAccessConfigV1Alpha1.AccessAllowedRoles",
-		"block.EncryptionKeyKMS.KMSEndpoint",
-		"block.EncryptionKeyTPM.TPMCheckSecurebootStatusOnEnroll",
-		"block.EncryptionKeyTPMOptions.PCRs",
-		"block.EncryptionSpec.EncryptionBlockSize",
-		"block.EncryptionSpec.EncryptionCipher",
-		"block.EncryptionSpec.EncryptionKeySize",
-		"block.EncryptionSpec.EncryptionPerfOptions",
-		"network.AddressConfig.AddressPriority",
-		"network.RouteConfig.RouteSource",
-		"network.BridgeConfigV1Alpha1.BridgeLinks",
-		"network.CommonLinkConfig.LinkUp",
-		"network.HostDNSConfig.HostDNSForwardKubeDNSToHost",
-		"network.HostDNSConfig.HostDNSResolveMemberNames",
-		"network.NTPConfig.Servers",
-		"network.NTPConfig.UseNTS",
-		"network.NameserverConfig.TLSServerName",
-		"network.PTPConfig.Devices",
-		"network.SearchDomainsConfig.SearchDisableDefault",
-		"network.TimeSyncConfigV1Alpha1.TimeBootTimeout",
-		"network.TimeSyncConfigV1Alpha1.TimeEnabled",
-		"network.WireguardConfigV1Alpha1.MetaName",
-		"network.WireguardConfigV1Alpha1.WireguardFirewallMark",
-		"network.WireguardConfigV1Alpha1.WireguardListenPort",
-		"network.WireguardPeer.WireguardEndpoint",
-		"network.WireguardPeer.WireguardPersistentKeepaliveInterval",
-		"runtime.SysfsConfigV1Alpha1.Params",
-		"network.BondConfigV1Alpha1.BondADSelect",
-		"network.BondConfigV1Alpha1.BondARPIPTargets",
-		"network.BondConfigV1Alpha1.BondARPInterval",
-		"network.BondConfigV1Alpha1.BondDownDelay",
-		"network.BondConfigV1Alpha1.BondMinLinks",
-		"network.BondConfigV1Alpha1.BondNumPeerNotif",
-		"network.BondConfigV1Alpha1.BondPrimaryReselect",
-		"network.BondConfigV1Alpha1.BondUpDelay",
-		"network.BondConfigV1Alpha1.BondFailOverMAC",
-		"v1alpha1.ClusterConfig.APIServerConfig",
-		"v1alpha1.ClusterConfig.AllowSchedulingOnControlPlanes",
-		"v1alpha1.ClusterConfig.ClusterInlineManifests",
-		"v1alpha1.ClusterConfig.ClusterNetwork",
-		"v1alpha1.ClusterConfig.ControllerManagerConfig",
-		"v1alpha1.ClusterConfig.CoreDNSConfig",
-		"v1alpha1.ClusterConfig.ExtraManifests",
-		"v1alpha1.ClusterConfig.ProxyConfig",
-		"v1alpha1.ClusterConfig.SchedulerConfig",
-		"v1alpha1.MachineConfig.MachineCertSANs",
-		"v1alpha1.MachineConfig.MachineDisks",
-		"v1alpha1.MachineConfig.MachineEnv",
-		"v1alpha1.MachineConfig.MachineFeatures",
-		"v1alpha1.MachineConfig.MachineFiles",
-		"v1alpha1.MachineConfig.MachineInstall",
-		"v1alpha1.MachineConfig.MachineKernel",
-		"v1alpha1.MachineConfig.MachineKubelet",
-		"v1alpha1.MachineConfig.MachineNetwork",
-		"v1alpha1.MachineConfig.MachineNodeAnnotations",
-		"v1alpha1.MachineConfig.MachineNodeLabels",
-		"v1alpha1.MachineConfig.MachineNodeTaints",
-		"v1alpha1.MachineConfig.MachineRegistries",
-		"v1alpha1.MachineConfig.MachineSysctls",
-		"v1alpha1.MachineConfig.MachineSysfs",
-		"v1alpha1.MachineConfig.MachineTime",
-	}
 }
 
 func volumeNotes() map[string]string {

@@ -23,7 +23,7 @@ func scalars() []model.ScalarRow {
 func generalScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
-			Go: "time.Duration", Pattern: `^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$`, MaxLength: 64,
+			Go: "time.Duration", Pattern: `^(\d+(\.\d+)?([num]?s|m|h))+$`, MaxLength: 64,
 			Doc: "A duration such as 1h30m.", Examples: []string{"1h30m0s", "250ms"}, Reason: textual + ", never as a number",
 		},
 		{
@@ -95,7 +95,7 @@ func addressScalars() []model.ScalarRow {
 			Doc: addrPortDoc, Examples: addrPortExamples(), Reason: textual,
 		},
 		{
-			Go: "nethelpers.HardwareAddr", MaxLength: 400, Pattern: `^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$`,
+			Go: "nethelpers.HardwareAddr", MaxLength: 400, Pattern: `^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$` + orPlaceholder,
 			Doc: "A hardware address such as 00:1a:2b:3c:4d:5e.", Examples: []string{"00:1a:2b:3c:4d:5e"}, Reason: textual,
 		},
 		{
@@ -165,12 +165,15 @@ const (
 	userInfoMessage = "the URL must not contain credentials; write any other @ as %40"
 )
 
+// orPlaceholder lets a field take a value for each machine. Talos' parser checks the result.
+const orPlaceholder = `|\$\(`
+
 const (
-	addrPattern     = `^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$`
+	addrPattern     = `^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$` + orPlaceholder
 	addrDoc         = "An IP address."
-	addrPortPattern = `^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`
+	addrPortPattern = `^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$` + orPlaceholder
 	addrPortDoc     = "An IP address and a port."
-	prefixPattern   = `^[0-9a-fA-F:.]+/[0-9]{1,3}$`
+	prefixPattern   = `^[0-9a-fA-F:.]+/[0-9]{1,3}$` + orPlaceholder
 	prefixDoc       = "A network such as 10.0.0.0/8."
 )
 

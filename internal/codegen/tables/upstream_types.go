@@ -10,7 +10,7 @@ const quantityPattern = `^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|
 // upstreamScalars substitutes special upstream types. They have no descriptions, because their root field documents them.
 func upstreamScalars() []model.ScalarRow {
 	const (
-		duration = `([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+`
+		duration = `(\d+(\.\d+)?([num]?s|m|h))+`
 		fraction = "JSON's numbers have fractions, a schema's integers have not"
 		wide     = "goes beyond a schema's integers"
 	)

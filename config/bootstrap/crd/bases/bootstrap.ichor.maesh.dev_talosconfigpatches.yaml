@@ -55,19 +55,8 @@ spec:
           machine configs that it targets.
         properties:
           apiVersion:
-            description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
-            description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -86,28 +75,13 @@ spec:
                   namespace.
                 properties:
                   matchExpressions:
-                    description: matchExpressions is a list of label selector requirements.
-                      The requirements are ANDed.
                     items:
-                      description: |-
-                        A label selector requirement is a selector that contains values, a key, and an operator that
-                        relates the key and values.
                       properties:
                         key:
-                          description: key is the label key that the selector applies
-                            to.
                           type: string
                         operator:
-                          description: |-
-                            operator represents a key's relationship to a set of values.
-                            Valid operators are In, NotIn, Exists and DoesNotExist.
                           type: string
                         values:
-                          description: |-
-                            values is an array of string values. If the operator is In or NotIn,
-                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
-                            the values array must be empty. This array is replaced during a strategic
-                            merge patch.
                           items:
                             type: string
                           type: array
@@ -121,10 +95,6 @@ spec:
                   matchLabels:
                     additionalProperties:
                       type: string
-                    description: |-
-                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
-                      map is equivalent to an element of matchExpressions, whose key field is "key", the
-                      operator is "In", and the values array contains only "value". The requirements are ANDed.
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
@@ -162,26 +132,22 @@ spec:
                 x-kubernetes-list-type: atomic
               documents:
                 description: documents are Talos documents, merged in order into the
-                  machine config.
+                  machine config. Ichor's reference describes their fields.
                 items:
                   description: Document is one Talos document. It sets kind, and the
                     field that kind names.
                   maxProperties: 2
                   properties:
                     bgpInstanceConfig:
-                      description: |-
-                        Runs a BGP speaker (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/bgpinstanceconfig
+                      description: Runs a BGP speaker (Talos 1.14).
                       properties:
                         advertise:
-                          description: Replaces earlier layers.
                           items:
                             maxLength: 1024
                             type: string
                           maxItems: 128
                           type: array
                         importRoutes:
-                          description: Replaces earlier layers.
                           items:
                             properties:
                               bgpInstance:
@@ -189,9 +155,8 @@ spec:
                                 type: string
                               prefixes:
                                 items:
-                                  description: A network such as 10.0.0.0/8.
                                   maxLength: 64
-                                  pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                  pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                   type: string
                                 maxItems: 128
                                 type: array
@@ -201,12 +166,10 @@ spec:
                         installRoutes:
                           type: boolean
                         localASN:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         maxPaths:
-                          format: int32
                           maximum: 255
                           minimum: 0
                           type: integer
@@ -217,49 +180,41 @@ spec:
                           minLength: 1
                           type: string
                         neighbors:
-                          description: Replaces earlier layers.
                           items:
                             properties:
                               address:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               bfd:
                                 properties:
                                   detectMultiplier:
-                                    format: int32
                                     maximum: 255
                                     minimum: 0
                                     type: integer
                                   receiveInterval:
-                                    description: A duration such as 1h30m.
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                    pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                     type: string
                                   transmitInterval:
-                                    description: A duration such as 1h30m.
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                    pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                     type: string
                                 type: object
                               holdTime:
-                                description: A duration such as 1h30m.
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                 type: string
                               link:
                                 maxLength: 1024
                                 type: string
                               localASN:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               passive:
                                 type: boolean
                               peerASN:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -267,14 +222,12 @@ spec:
                           maxItems: 128
                           type: array
                         routeSource:
-                          description: An IP address.
                           maxLength: 64
-                          pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                          pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                           type: string
                         routerID:
-                          description: An IP address.
                           maxLength: 64
-                          pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                          pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                           type: string
                         vrf:
                           maxLength: 1024
@@ -283,12 +236,9 @@ spec:
                       - name
                       type: object
                     blackholeRouteConfig:
-                      description: |-
-                        Adds a route that drops packets (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/blackholerouteconfig
+                      description: Adds a route that drops packets (Talos 1.13).
                       properties:
                         metric:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -300,12 +250,9 @@ spec:
                       - name
                       type: object
                     bondConfig:
-                      description: |-
-                        Bonds links into one.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/bondconfig
+                      description: Bonds links into one.
                       properties:
                         adActorSysPrio:
-                          format: int32
                           maximum: 65535
                           minimum: 0
                           type: integer
@@ -321,7 +268,6 @@ spec:
                           - count
                           type: string
                         adUserPortKey:
-                          format: int32
                           maximum: 65535
                           minimum: 0
                           type: integer
@@ -329,12 +275,10 @@ spec:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -342,7 +286,6 @@ spec:
                           maxItems: 128
                           type: array
                         allSlavesActive:
-                          format: int32
                           maximum: 255
                           minimum: 0
                           type: integer
@@ -352,15 +295,13 @@ spec:
                           - all
                           type: string
                         arpInterval:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         arpIpTargets:
                           items:
-                            description: An IP address.
                             maxLength: 64
-                            pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                            pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                             type: string
                           maxItems: 128
                           type: array
@@ -375,8 +316,6 @@ spec:
                           - filter-backup
                           type: string
                         bondMode:
-                          description: 802.3ad is LACP and needs the switch; active-backup
-                            does not. Always set.
                           enum:
                           - balance-rr
                           - active-backup
@@ -387,7 +326,6 @@ spec:
                           - balance-alb
                           type: string
                         downdelay:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -398,79 +336,62 @@ spec:
                           - follow
                           type: string
                         hardwareAddr:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         lacpRate:
-                          description: 'LACPDU rate of the partner: slow (30 s) or
-                            fast (1 s). 802.3ad only.'
                           enum:
                           - slow
                           - fast
                           type: string
                         links:
-                          description: Names of the links that are bonded; at least
-                            one.
                           items:
                             maxLength: 1024
                             type: string
                           maxItems: 128
                           type: array
                         lpInterval:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         miimon:
-                          description: Link check interval in milliseconds, usually
-                            100; 0 disables it.
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         minLinks:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         missedMax:
-                          format: int32
                           maximum: 255
                           minimum: 0
                           type: integer
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         multicast:
                           type: boolean
                         name:
-                          description: Name of the new link, such as bond0.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         nsIp6Targets:
                           items:
-                            description: An IP address.
                             maxLength: 64
-                            pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                            pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                             type: string
                           maxItems: 128
                           type: array
                         numPeerNotif:
-                          format: int32
                           maximum: 255
                           minimum: 0
                           type: integer
                         packetsPerSlave:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         peerNotifDelay:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -481,7 +402,6 @@ spec:
                           - failure
                           type: string
                         resendIGMP:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -489,58 +409,44 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
                           maxItems: 128
                           type: array
                         tlbLogicalLb:
-                          format: int32
                           maximum: 255
                           minimum: 0
                           type: integer
                         up:
                           type: boolean
                         updelay:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         useCarrier:
                           type: boolean
                         xmitHashPolicy:
-                          description: Transmit hash policy for balance-xor, 802.3ad
-                            and balance-tlb.
                           enum:
                           - layer2
                           - layer3+4
@@ -552,20 +458,16 @@ spec:
                       - name
                       type: object
                     bridgeConfig:
-                      description: |-
-                        Bridges links.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/bridgeconfig
+                      description: Bridges links.
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -573,9 +475,8 @@ spec:
                           maxItems: 128
                           type: array
                         hardwareAddr:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         links:
                           items:
@@ -584,7 +485,6 @@ spec:
                           maxItems: 128
                           type: array
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -598,36 +498,26 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -649,9 +539,8 @@ spec:
                       - name
                       type: object
                     config:
-                      description: |-
-                        The machine and cluster settings that have no kind of their own in the node's Talos version.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/v1alpha1/config
+                      description: The machine and cluster settings that have no kind
+                        of their own in the node's Talos version.
                       properties:
                         cluster:
                           properties:
@@ -668,9 +557,8 @@ spec:
                             adminKubeconfig:
                               properties:
                                 certLifetime:
-                                  description: A duration such as 1h30m.
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                  pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                   type: string
                               type: object
                             aescbcEncryptionSecret:
@@ -702,8 +590,6 @@ spec:
                                   items:
                                     properties:
                                       configuration:
-                                        description: Kubernetes' PodSecurityConfiguration,
-                                          for the plugin PodSecurity.
                                         properties:
                                           apiVersion:
                                             enum:
@@ -747,8 +633,6 @@ spec:
                                             type: string
                                         type: object
                                       configurationFrom:
-                                        description: Any YAML or JSON object, instead
-                                          of configuration.
                                         properties:
                                           configMapKeyRef:
                                             properties:
@@ -798,8 +682,6 @@ spec:
                                   maxItems: 128
                                   type: array
                                 auditPolicy:
-                                  description: Kubernetes' audit Policy. Replaces
-                                    earlier layers.
                                   properties:
                                     apiVersion:
                                       enum:
@@ -902,12 +784,10 @@ spec:
                                         maxLength: 1024
                                         type: string
                                       webhook:
-                                        description: Kubernetes' settings of a webhook
-                                          authorizer.
                                         properties:
                                           authorizedTTL:
                                             maxLength: 64
-                                            pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                            pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                             type: string
                                           cacheAuthorizedRequests:
                                             type: boolean
@@ -936,11 +816,11 @@ spec:
                                             type: string
                                           timeout:
                                             maxLength: 64
-                                            pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                            pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                             type: string
                                           unauthorizedTTL:
                                             maxLength: 64
-                                            pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                            pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                             type: string
                                         type: object
                                     type: object
@@ -995,13 +875,10 @@ spec:
                                     - message: set exactly one of secretKeyRef and
                                         configMapKeyRef
                                       rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                                  description: Adds to env, by name.
                                   maxProperties: 64
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1030,18 +907,12 @@ spec:
                                   properties:
                                     limits:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
                                       type: object
                                     requests:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
@@ -1077,7 +948,6 @@ spec:
                                     reason: FieldValueForbidden
                                     rule: "false"
                                 localAPIServerPort:
-                                  format: int64
                                   type: integer
                               type: object
                             controllerManager:
@@ -1123,13 +993,10 @@ spec:
                                     - message: set exactly one of secretKeyRef and
                                         configMapKeyRef
                                       rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                                  description: Adds to env, by name.
                                   maxProperties: 64
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1158,18 +1025,12 @@ spec:
                                   properties:
                                     limits:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
                                       type: object
                                     requests:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
@@ -1225,8 +1086,6 @@ spec:
                                     rule: "false"
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1298,7 +1157,6 @@ spec:
                                 x-kubernetes-validations:
                                 - message: set exactly one of secretKeyRef and configMapKeyRef
                                   rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                              description: Adds to extraManifestHeaders, by name.
                               maxProperties: 64
                               type: object
                             extraManifests:
@@ -1323,7 +1181,6 @@ spec:
                                     maxLength: 1048576
                                     type: string
                                   contentsFrom:
-                                    description: Instead of contents.
                                     properties:
                                       configMapKeyRef:
                                         properties:
@@ -1380,7 +1237,6 @@ spec:
                                           maxItems: 128
                                           type: array
                                         kubeNetworkPoliciesEnabled:
-                                          description: Since Talos 1.13.
                                           type: boolean
                                       type: object
                                     name:
@@ -1397,14 +1253,12 @@ spec:
                                   maxLength: 1024
                                   type: string
                                 podSubnets:
-                                  description: Replaces earlier layers.
                                   items:
                                     maxLength: 1024
                                     type: string
                                   maxItems: 128
                                   type: array
                                 serviceSubnets:
-                                  description: Replaces earlier layers.
                                   items:
                                     maxLength: 1024
                                     type: string
@@ -1417,8 +1271,6 @@ spec:
                                   type: boolean
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1436,8 +1288,6 @@ spec:
                             scheduler:
                               properties:
                                 config:
-                                  description: Kubernetes' KubeSchedulerConfiguration
-                                    (kubescheduler.config.k8s.io/v1).
                                   properties:
                                     apiVersion:
                                       enum:
@@ -1455,11 +1305,6 @@ spec:
                                         kubeconfig:
                                           type: string
                                         qps:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
-                                          description: A number; quote a fraction,
-                                            as in "0.5".
                                           pattern: ^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$
                                           x-kubernetes-int-or-string: true
                                       type: object
@@ -1480,7 +1325,7 @@ spec:
                                             type: string
                                           httpTimeout:
                                             maxLength: 64
-                                            pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                            pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                             type: string
                                           ignorable:
                                             type: boolean
@@ -1523,7 +1368,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               keyDataSecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -1552,7 +1396,6 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: '!self.contains(''@'')'
                                           weight:
-                                            format: int64
                                             type: integer
                                         type: object
                                       maxItems: 16
@@ -1567,11 +1410,11 @@ spec:
                                           type: boolean
                                         leaseDuration:
                                           maxLength: 64
-                                          pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                          pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                           type: string
                                         renewDeadline:
                                           maxLength: 64
-                                          pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                          pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                           type: string
                                         resourceLock:
                                           type: string
@@ -1581,7 +1424,7 @@ spec:
                                           type: string
                                         retryPeriod:
                                           maxLength: 64
-                                          pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                          pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                           type: string
                                       type: object
                                     parallelism:
@@ -1591,10 +1434,8 @@ spec:
                                       format: int32
                                       type: integer
                                     podInitialBackoffSeconds:
-                                      format: int64
                                       type: integer
                                     podMaxBackoffSeconds:
-                                      format: int64
                                       type: integer
                                     profiles:
                                       items:
@@ -1714,11 +1555,10 @@ spec:
                                                       - kubescheduler.config.k8s.io/v1
                                                       type: string
                                                     bindTimeoutSeconds:
-                                                      format: int64
                                                       type: integer
                                                     bindingTimeout:
                                                       maxLength: 64
-                                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                                       type: string
                                                     defaultConstraints:
                                                       items:
@@ -1784,7 +1624,7 @@ spec:
                                                       type: string
                                                     filterTimeout:
                                                       maxLength: 64
-                                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                                       type: string
                                                     hardPodAffinityWeight:
                                                       format: int32
@@ -1822,7 +1662,6 @@ spec:
                                                           name:
                                                             type: string
                                                           weight:
-                                                            format: int64
                                                             type: integer
                                                         type: object
                                                       type: array
@@ -1848,7 +1687,6 @@ spec:
                                                               name:
                                                                 type: string
                                                               weight:
-                                                                format: int64
                                                                 type: integer
                                                             type: object
                                                           type: array
@@ -2287,13 +2125,10 @@ spec:
                                     - message: set exactly one of secretKeyRef and
                                         configMapKeyRef
                                       rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                                  description: Adds to env, by name.
                                   maxProperties: 64
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -2322,18 +2157,12 @@ spec:
                                   properties:
                                     limits:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
                                       type: object
                                     requests:
                                       additionalProperties:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                         x-kubernetes-int-or-string: true
                                       maxProperties: 256
@@ -2393,7 +2222,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             baseRuntimeSpecOverrides:
-                              description: Linux' part of the OCI runtime specification.
                               properties:
                                 annotations:
                                   additionalProperties:
@@ -2425,7 +2253,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2443,7 +2270,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2461,7 +2287,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2479,7 +2304,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2497,7 +2321,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2515,7 +2338,6 @@ spec:
                                           path:
                                             type: string
                                           timeout:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
@@ -2530,29 +2352,22 @@ spec:
                                       items:
                                         properties:
                                           fileMode:
-                                            description: File permissions; the octal
-                                              0644 is 420.
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           gid:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           major:
-                                            format: int64
                                             type: integer
                                           minor:
-                                            format: int64
                                             type: integer
                                           path:
                                             type: string
                                           type:
                                             type: string
                                           uid:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -2562,17 +2377,14 @@ spec:
                                       items:
                                         properties:
                                           containerID:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           hostID:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           size:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -2668,7 +2480,6 @@ spec:
                                         blockIO:
                                           properties:
                                             leafWeight:
-                                              format: int32
                                               maximum: 65535
                                               minimum: 0
                                               type: integer
@@ -2676,15 +2487,10 @@ spec:
                                               items:
                                                 properties:
                                                   major:
-                                                    format: int64
                                                     type: integer
                                                   minor:
-                                                    format: int64
                                                     type: integer
                                                   rate:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                 type: object
@@ -2693,15 +2499,10 @@ spec:
                                               items:
                                                 properties:
                                                   major:
-                                                    format: int64
                                                     type: integer
                                                   minor:
-                                                    format: int64
                                                     type: integer
                                                   rate:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                 type: object
@@ -2710,15 +2511,10 @@ spec:
                                               items:
                                                 properties:
                                                   major:
-                                                    format: int64
                                                     type: integer
                                                   minor:
-                                                    format: int64
                                                     type: integer
                                                   rate:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                 type: object
@@ -2727,21 +2523,15 @@ spec:
                                               items:
                                                 properties:
                                                   major:
-                                                    format: int64
                                                     type: integer
                                                   minor:
-                                                    format: int64
                                                     type: integer
                                                   rate:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                 type: object
                                               type: array
                                             weight:
-                                              format: int32
                                               maximum: 65535
                                               minimum: 0
                                               type: integer
@@ -2749,18 +2539,14 @@ spec:
                                               items:
                                                 properties:
                                                   leafWeight:
-                                                    format: int32
                                                     maximum: 65535
                                                     minimum: 0
                                                     type: integer
                                                   major:
-                                                    format: int64
                                                     type: integer
                                                   minor:
-                                                    format: int64
                                                     type: integer
                                                   weight:
-                                                    format: int32
                                                     maximum: 65535
                                                     minimum: 0
                                                     type: integer
@@ -2770,40 +2556,25 @@ spec:
                                         cpu:
                                           properties:
                                             burst:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                             cpus:
                                               type: string
                                             idle:
-                                              format: int64
                                               type: integer
                                             mems:
                                               type: string
                                             period:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                             quota:
-                                              format: int64
                                               type: integer
                                             realtimePeriod:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                             realtimeRuntime:
-                                              format: int64
                                               type: integer
                                             shares:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                           type: object
@@ -2815,10 +2586,8 @@ spec:
                                               allow:
                                                 type: boolean
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               type:
                                                 type: string
@@ -2828,9 +2597,6 @@ spec:
                                           items:
                                             properties:
                                               limit:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                               pageSize:
@@ -2844,24 +2610,16 @@ spec:
                                             disableOOMKiller:
                                               type: boolean
                                             kernel:
-                                              format: int64
                                               type: integer
                                             kernelTCP:
-                                              format: int64
                                               type: integer
                                             limit:
-                                              format: int64
                                               type: integer
                                             reservation:
-                                              format: int64
                                               type: integer
                                             swap:
-                                              format: int64
                                               type: integer
                                             swappiness:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                             useHierarchy:
@@ -2870,7 +2628,6 @@ spec:
                                         network:
                                           properties:
                                             classID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -2880,7 +2637,6 @@ spec:
                                                   name:
                                                     type: string
                                                   priority:
-                                                    format: int64
                                                     maximum: 4294967295
                                                     minimum: 0
                                                     type: integer
@@ -2890,19 +2646,16 @@ spec:
                                         pids:
                                           properties:
                                             limit:
-                                              format: int64
                                               type: integer
                                           type: object
                                         rdma:
                                           additionalProperties:
                                             properties:
                                               hcaHandles:
-                                                format: int64
                                                 maximum: 4294967295
                                                 minimum: 0
                                                 type: integer
                                               hcaObjects:
-                                                format: int64
                                                 maximum: 4294967295
                                                 minimum: 0
                                                 type: integer
@@ -2958,9 +2711,6 @@ spec:
                                           - SCMP_ACT_NOTIFY
                                           type: string
                                         defaultErrnoRet:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         flags:
@@ -2991,9 +2741,6 @@ spec:
                                                 items:
                                                   properties:
                                                     index:
-                                                      anyOf:
-                                                      - type: integer
-                                                      - type: string
                                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                                       x-kubernetes-int-or-string: true
                                                     op:
@@ -3007,23 +2754,14 @@ spec:
                                                       - SCMP_CMP_MASKED_EQ
                                                       type: string
                                                     value:
-                                                      anyOf:
-                                                      - type: integer
-                                                      - type: string
                                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                                       x-kubernetes-int-or-string: true
                                                     valueTwo:
-                                                      anyOf:
-                                                      - type: integer
-                                                      - type: string
                                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                                       x-kubernetes-int-or-string: true
                                                   type: object
                                                 type: array
                                               errnoRet:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                               names:
@@ -3043,12 +2781,10 @@ spec:
                                       additionalProperties:
                                         properties:
                                           nanosecs:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           secs:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: object
@@ -3056,17 +2792,14 @@ spec:
                                       items:
                                         properties:
                                           containerID:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           hostID:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           size:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -3082,17 +2815,14 @@ spec:
                                         items:
                                           properties:
                                             containerID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             hostID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             size:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -3110,17 +2840,14 @@ spec:
                                         items:
                                           properties:
                                             containerID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             hostID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             size:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -3171,15 +2898,9 @@ spec:
                                     consoleSize:
                                       properties:
                                         height:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         width:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                       type: object
@@ -3205,27 +2926,19 @@ spec:
                                           - IOPRIO_CLASS_IDLE
                                           type: string
                                         priority:
-                                          format: int64
                                           type: integer
                                       type: object
                                     noNewPrivileges:
                                       type: boolean
                                     oomScoreAdj:
-                                      format: int64
                                       type: integer
                                     rlimits:
                                       items:
                                         properties:
                                           hard:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
                                             pattern: ^(0|[1-9][0-9]{0,19})$
                                             x-kubernetes-int-or-string: true
                                           soft:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
                                             pattern: ^(0|[1-9][0-9]{0,19})$
                                             x-kubernetes-int-or-string: true
                                           type:
@@ -3235,9 +2948,6 @@ spec:
                                     scheduler:
                                       properties:
                                         deadline:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         flags:
@@ -3256,9 +2966,6 @@ spec:
                                           format: int32
                                           type: integer
                                         period:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         policy:
@@ -3275,9 +2982,6 @@ spec:
                                           format: int32
                                           type: integer
                                         runtime:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                       type: object
@@ -3289,23 +2993,19 @@ spec:
                                       properties:
                                         additionalGids:
                                           items:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           type: array
                                         gid:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         uid:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         umask:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
@@ -3400,7 +3100,6 @@ spec:
                                           maxLength: 1024
                                           type: string
                                         size:
-                                          description: A size such as 100GB.
                                           maxLength: 32
                                           pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                                           type: string
@@ -3450,7 +3149,6 @@ spec:
                                 x-kubernetes-validations:
                                 - message: set exactly one of secretKeyRef and configMapKeyRef
                                   rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                              description: Adds to env, by name.
                               maxProperties: 64
                               type: object
                             features:
@@ -3478,7 +3176,6 @@ spec:
                                     enabled:
                                       type: boolean
                                     port:
-                                      format: int64
                                       type: integer
                                   type: object
                                 kubernetesTalosAPIAccess:
@@ -3513,7 +3210,6 @@ spec:
                                     maxLength: 262144
                                     type: string
                                   contentFrom:
-                                    description: Instead of content.
                                     properties:
                                       configMapKeyRef:
                                         properties:
@@ -3555,9 +3251,6 @@ spec:
                                     maxLength: 1024
                                     type: string
                                   permissions:
-                                    description: File permissions; the octal 0644
-                                      is 420.
-                                    format: int64
                                     maximum: 4095
                                     minimum: 0
                                     type: integer
@@ -3592,8 +3285,6 @@ spec:
                                       maxLength: 1024
                                       type: string
                                     size:
-                                      description: A size, or a comparison such as
-                                        >= 100GB.
                                       maxLength: 32
                                       pattern: ^(>=|<=|>|<|==)? *[0-9]+(\.[0-9]+)?
                                         *([kKMGTPE]i?)?B?$
@@ -3664,7 +3355,6 @@ spec:
                                   maxItems: 128
                                   type: array
                                 credentialProviderConfig:
-                                  description: Kubernetes' CredentialProviderConfig.
                                   properties:
                                     apiVersion:
                                       enum:
@@ -3685,7 +3375,7 @@ spec:
                                             type: array
                                           defaultCacheDuration:
                                             maxLength: 64
-                                            pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                            pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                             type: string
                                           env:
                                             items:
@@ -3695,7 +3385,6 @@ spec:
                                                 value:
                                                   type: string
                                                 valueFrom:
-                                                  description: Instead of value.
                                                   properties:
                                                     configMapKeyRef:
                                                       properties:
@@ -3773,8 +3462,6 @@ spec:
                                   type: boolean
                                 extraArgs:
                                   additionalProperties:
-                                    description: Always a list; more items repeat
-                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -3783,7 +3470,6 @@ spec:
                                   maxProperties: 256
                                   type: object
                                 extraConfig:
-                                  description: Kubernetes' KubeletConfiguration (kubelet.config.k8s.io/v1beta1).
                                   properties:
                                     address:
                                       type: string
@@ -3848,7 +3534,7 @@ spec:
                                       type: integer
                                     containerLogMonitorInterval:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     containerRuntimeEndpoint:
                                       type: string
@@ -3858,7 +3544,7 @@ spec:
                                       type: boolean
                                     cpuCFSQuotaPeriod:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     cpuManagerPolicy:
                                       type: string
@@ -3868,13 +3554,13 @@ spec:
                                       type: object
                                     cpuManagerReconcilePeriod:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     crashLoopBackOff:
                                       properties:
                                         maxContainerRestartPeriod:
                                           maxLength: 64
-                                          pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                          pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                           type: string
                                       type: object
                                     enableContentionProfiling:
@@ -3916,7 +3602,7 @@ spec:
                                       type: object
                                     evictionPressureTransitionPeriod:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     evictionSoft:
                                       additionalProperties:
@@ -3936,7 +3622,7 @@ spec:
                                       type: object
                                     fileCheckFrequency:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     hairpinMode:
                                       type: string
@@ -3947,7 +3633,7 @@ spec:
                                       type: integer
                                     httpCheckFrequency:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     imageGCHighThresholdPercent:
                                       format: int32
@@ -3957,11 +3643,11 @@ spec:
                                       type: integer
                                     imageMaximumGCAge:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     imageMinimumGCAge:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     imagePullCredentialsVerificationPolicy:
                                       enum:
@@ -4012,11 +3698,7 @@ spec:
                                     logging:
                                       properties:
                                         flushFrequency:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
-                                          description: A duration such as 5s, or nanoseconds.
-                                          pattern: ^(0|[1-9][0-9]*|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                          pattern: ^(0|[1-9][0-9]*|(\d+(\.\d+)?([num]?s|m|h))+)$
                                           x-kubernetes-int-or-string: true
                                         format:
                                           type: string
@@ -4025,9 +3707,6 @@ spec:
                                             json:
                                               properties:
                                                 infoBufferSize:
-                                                  anyOf:
-                                                  - type: integer
-                                                  - type: string
                                                   pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                                   x-kubernetes-int-or-string: true
                                                 splitStream:
@@ -4036,9 +3715,6 @@ spec:
                                             text:
                                               properties:
                                                 infoBufferSize:
-                                                  anyOf:
-                                                  - type: integer
-                                                  - type: string
                                                   pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                                   x-kubernetes-int-or-string: true
                                                 splitStream:
@@ -4046,7 +3722,6 @@ spec:
                                               type: object
                                           type: object
                                         verbosity:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
@@ -4056,7 +3731,6 @@ spec:
                                               filePattern:
                                                 type: string
                                               verbosity:
-                                                format: int64
                                                 maximum: 4294967295
                                                 minimum: 0
                                                 type: integer
@@ -4066,7 +3740,6 @@ spec:
                                     makeIPTablesUtilChains:
                                       type: boolean
                                     maxOpenFiles:
-                                      format: int64
                                       type: integer
                                     maxParallelImagePulls:
                                       format: int32
@@ -4087,11 +3760,6 @@ spec:
                                           type: string
                                       type: object
                                     memoryThrottlingFactor:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
-                                      description: A number; quote a fraction, as
-                                        in "0.5".
                                       pattern: ^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$
                                       x-kubernetes-int-or-string: true
                                     mergeDefaultEvictionSettings:
@@ -4104,11 +3772,11 @@ spec:
                                       type: integer
                                     nodeStatusReportFrequency:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     nodeStatusUpdateFrequency:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     oomScoreAdj:
                                       format: int32
@@ -4118,7 +3786,6 @@ spec:
                                     podLogsDir:
                                       type: string
                                     podPidsLimit:
-                                      format: int64
                                       type: integer
                                     podsPerCore:
                                       format: int32
@@ -4187,9 +3854,6 @@ spec:
                                         properties:
                                           limits:
                                             additionalProperties:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                               x-kubernetes-int-or-string: true
                                             type: object
@@ -4218,7 +3882,7 @@ spec:
                                       type: boolean
                                     runtimeRequestTimeout:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     seccompDefault:
                                       description: 'Rejected: Talos sets it.'
@@ -4235,7 +3899,7 @@ spec:
                                       type: string
                                     shutdownGracePeriod:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     shutdownGracePeriodByPodPriority:
                                       items:
@@ -4244,13 +3908,12 @@ spec:
                                             format: int32
                                             type: integer
                                           shutdownGracePeriodSeconds:
-                                            format: int64
                                             type: integer
                                         type: object
                                       type: array
                                     shutdownGracePeriodCriticalPods:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     singleProcessOOMKill:
                                       type: boolean
@@ -4281,11 +3944,11 @@ spec:
                                         rule: "false"
                                     streamingConnectionIdleTimeout:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     syncFrequency:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                     systemCgroups:
                                       description: 'Rejected: Talos sets it.'
@@ -4334,14 +3997,13 @@ spec:
                                     userNamespaces:
                                       properties:
                                         idsPerPod:
-                                          format: int64
                                           type: integer
                                       type: object
                                     volumePluginDir:
                                       type: string
                                     volumeStatsAggPeriod:
                                       maxLength: 64
-                                      pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                      pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                       type: string
                                   type: object
                                 extraMounts:
@@ -4354,17 +4016,14 @@ spec:
                                         items:
                                           properties:
                                             containerID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             hostID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             size:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -4387,17 +4046,14 @@ spec:
                                         items:
                                           properties:
                                             containerID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             hostID:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             size:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -4430,7 +4086,6 @@ spec:
                                   items:
                                     properties:
                                       endpoint:
-                                        description: A URL without user and password.
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
@@ -4485,7 +4140,6 @@ spec:
                                       bond:
                                         properties:
                                           adActorSysPrio:
-                                            format: int32
                                             maximum: 65535
                                             minimum: 0
                                             type: integer
@@ -4496,12 +4150,10 @@ spec:
                                             maxLength: 1024
                                             type: string
                                           adUserPortKey:
-                                            format: int32
                                             maximum: 65535
                                             minimum: 0
                                             type: integer
                                           allSlavesActive:
-                                            format: int32
                                             maximum: 255
                                             minimum: 0
                                             type: integer
@@ -4515,7 +4167,6 @@ spec:
                                             maxItems: 128
                                             type: array
                                           arpInterval:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4546,7 +4197,6 @@ spec:
                                             maxItems: 128
                                             type: array
                                           downdelay:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4563,17 +4213,14 @@ spec:
                                             maxLength: 1024
                                             type: string
                                           lpInterval:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           miimon:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           minLinks:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4581,17 +4228,14 @@ spec:
                                             maxLength: 1024
                                             type: string
                                           numPeerNotif:
-                                            format: int32
                                             maximum: 255
                                             minimum: 0
                                             type: integer
                                           packetsPerSlave:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           peerNotifyDelay:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4602,17 +4246,14 @@ spec:
                                             maxLength: 1024
                                             type: string
                                           resendIgmp:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           tlbDynamicLb:
-                                            format: int32
                                             maximum: 255
                                             minimum: 0
                                             type: integer
                                           updelay:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4682,7 +4323,6 @@ spec:
                                           ipv6:
                                             type: boolean
                                           routeMetric:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -4695,7 +4335,6 @@ spec:
                                         maxLength: 1024
                                         type: string
                                       mtu:
-                                        format: int64
                                         type: integer
                                       routes:
                                         items:
@@ -4704,12 +4343,10 @@ spec:
                                               maxLength: 1024
                                               type: string
                                             metric:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
                                             mtu:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -4735,7 +4372,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               apiTokenSecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -4761,7 +4397,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               apiTokenSecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -4804,13 +4439,11 @@ spec:
                                                 ipv6:
                                                   type: boolean
                                                 routeMetric:
-                                                  format: int64
                                                   maximum: 4294967295
                                                   minimum: 0
                                                   type: integer
                                               type: object
                                             mtu:
-                                              format: int64
                                               maximum: 4294967295
                                               minimum: 0
                                               type: integer
@@ -4821,12 +4454,10 @@ spec:
                                                     maxLength: 1024
                                                     type: string
                                                   metric:
-                                                    format: int64
                                                     maximum: 4294967295
                                                     minimum: 0
                                                     type: integer
                                                   mtu:
-                                                    format: int64
                                                     maximum: 4294967295
                                                     minimum: 0
                                                     type: integer
@@ -4853,8 +4484,6 @@ spec:
                                                         reason: FieldValueForbidden
                                                         rule: "false"
                                                     apiTokenSecretRef:
-                                                      description: Secret key in this
-                                                        namespace.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -4881,8 +4510,6 @@ spec:
                                                         reason: FieldValueForbidden
                                                         rule: "false"
                                                     apiTokenSecretRef:
-                                                      description: Secret key in this
-                                                        namespace.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -4902,7 +4529,6 @@ spec:
                                                   type: string
                                               type: object
                                             vlanId:
-                                              format: int32
                                               maximum: 65535
                                               minimum: 0
                                               type: integer
@@ -4912,10 +4538,8 @@ spec:
                                       wireguard:
                                         properties:
                                           firewallMark:
-                                            format: int64
                                             type: integer
                                           listenPort:
-                                            format: int64
                                             type: integer
                                           peers:
                                             items:
@@ -4930,10 +4554,8 @@ spec:
                                                   maxLength: 1024
                                                   type: string
                                                 persistentKeepaliveInterval:
-                                                  description: A duration such as
-                                                    1h30m.
                                                   maxLength: 64
-                                                  pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                                  pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                                   type: string
                                                 publicKey:
                                                   maxLength: 1024
@@ -4950,7 +4572,6 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           privateKeySecretRef:
-                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -4985,7 +4606,6 @@ spec:
                                           maxItems: 128
                                           type: array
                                         excludeAdvertisedNetworks:
-                                          description: Since Talos 1.13.
                                           items:
                                             maxLength: 1024
                                             type: string
@@ -4995,7 +4615,6 @@ spec:
                                     harvestExtraEndpoints:
                                       type: boolean
                                     mtu:
-                                      format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
@@ -5041,8 +4660,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             podsFrom:
-                              description: Pods in YAML or JSON, in keys of Secrets
-                                or ConfigMaps of this namespace.
                               items:
                                 properties:
                                   configMapKeyRef:
@@ -5096,7 +4713,6 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           authSecretRef:
-                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5120,7 +4736,6 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           identityTokenSecretRef:
-                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5144,7 +4759,6 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           passwordSecretRef:
-                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5184,7 +4798,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               keySecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -5229,8 +4842,6 @@ spec:
                                     maxLength: 1024
                                     type: string
                                   value:
-                                    description: A seccomp profile, as in the OCI
-                                      runtime specification.
                                     properties:
                                       architectures:
                                         items:
@@ -5273,9 +4884,6 @@ spec:
                                         - SCMP_ACT_NOTIFY
                                         type: string
                                       defaultErrnoRet:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^(0|[1-9][0-9]{0,19})$
                                         x-kubernetes-int-or-string: true
                                       flags:
@@ -5306,9 +4914,6 @@ spec:
                                               items:
                                                 properties:
                                                   index:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                   op:
@@ -5322,23 +4927,14 @@ spec:
                                                     - SCMP_CMP_MASKED_EQ
                                                     type: string
                                                   value:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                   valueTwo:
-                                                    anyOf:
-                                                    - type: integer
-                                                    - type: string
                                                     pattern: ^(0|[1-9][0-9]{0,19})$
                                                     x-kubernetes-int-or-string: true
                                                 type: object
                                               type: array
                                             errnoRet:
-                                              anyOf:
-                                              - type: integer
-                                              - type: string
                                               pattern: ^(0|[1-9][0-9]{0,19})$
                                               x-kubernetes-int-or-string: true
                                             names:
@@ -5368,14 +4964,12 @@ spec:
                                 ephemeral:
                                   properties:
                                     blockSize:
-                                      format: int64
                                       minimum: 0
                                       type: integer
                                     cipher:
                                       maxLength: 1024
                                       type: string
                                     keySize:
-                                      format: int64
                                       minimum: 0
                                       type: integer
                                     keys:
@@ -5390,7 +4984,6 @@ spec:
                                           nodeID:
                                             type: object
                                           slot:
-                                            format: int64
                                             type: integer
                                           static:
                                             properties:
@@ -5403,7 +4996,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               passphraseSecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -5439,14 +5031,12 @@ spec:
                                 state:
                                   properties:
                                     blockSize:
-                                      format: int64
                                       minimum: 0
                                       type: integer
                                     cipher:
                                       maxLength: 1024
                                       type: string
                                     keySize:
-                                      format: int64
                                       minimum: 0
                                       type: integer
                                     keys:
@@ -5461,7 +5051,6 @@ spec:
                                           nodeID:
                                             type: object
                                           slot:
-                                            format: int64
                                             type: integer
                                           static:
                                             properties:
@@ -5474,7 +5063,6 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               passphraseSecretRef:
-                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -5511,9 +5099,8 @@ spec:
                             time:
                               properties:
                                 bootTimeout:
-                                  description: A duration such as 1h30m.
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                  pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                   type: string
                                 disabled:
                                   type: boolean
@@ -5555,9 +5142,8 @@ spec:
                           type: boolean
                       type: object
                     containerConfig:
-                      description: |-
-                        Runs a container next to Talos' own services (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/container/containerconfig
+                      description: Runs a container next to Talos' own services (Talos
+                        1.14).
                       properties:
                         args:
                           items:
@@ -5635,7 +5221,6 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to environment, by name.
                           maxProperties: 64
                           type: object
                         image:
@@ -5757,13 +5342,10 @@ spec:
                       - name
                       type: object
                     criBaseRuntimeSpecConfig:
-                      description: |-
-                        Overrides the OCI runtime specification that containers start with (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/cribaseruntimespecconfig
+                      description: Overrides the OCI runtime specification that containers
+                        start with (Talos 1.14).
                       properties:
                         overrides:
-                          description: Linux' part of the OCI runtime specification.
-                            Replaces earlier layers.
                           properties:
                             annotations:
                               additionalProperties:
@@ -5795,7 +5377,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5813,7 +5394,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5831,7 +5411,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5849,7 +5428,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5867,7 +5445,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5885,7 +5462,6 @@ spec:
                                       path:
                                         type: string
                                       timeout:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: array
@@ -5900,29 +5476,22 @@ spec:
                                   items:
                                     properties:
                                       fileMode:
-                                        description: File permissions; the octal 0644
-                                          is 420.
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       gid:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       major:
-                                        format: int64
                                         type: integer
                                       minor:
-                                        format: int64
                                         type: integer
                                       path:
                                         type: string
                                       type:
                                         type: string
                                       uid:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
@@ -5932,17 +5501,14 @@ spec:
                                   items:
                                     properties:
                                       containerID:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       hostID:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       size:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
@@ -6038,7 +5604,6 @@ spec:
                                     blockIO:
                                       properties:
                                         leafWeight:
-                                          format: int32
                                           maximum: 65535
                                           minimum: 0
                                           type: integer
@@ -6046,15 +5611,10 @@ spec:
                                           items:
                                             properties:
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               rate:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                             type: object
@@ -6063,15 +5623,10 @@ spec:
                                           items:
                                             properties:
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               rate:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                             type: object
@@ -6080,15 +5635,10 @@ spec:
                                           items:
                                             properties:
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               rate:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                             type: object
@@ -6097,21 +5647,15 @@ spec:
                                           items:
                                             properties:
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               rate:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
                                                 pattern: ^(0|[1-9][0-9]{0,19})$
                                                 x-kubernetes-int-or-string: true
                                             type: object
                                           type: array
                                         weight:
-                                          format: int32
                                           maximum: 65535
                                           minimum: 0
                                           type: integer
@@ -6119,18 +5663,14 @@ spec:
                                           items:
                                             properties:
                                               leafWeight:
-                                                format: int32
                                                 maximum: 65535
                                                 minimum: 0
                                                 type: integer
                                               major:
-                                                format: int64
                                                 type: integer
                                               minor:
-                                                format: int64
                                                 type: integer
                                               weight:
-                                                format: int32
                                                 maximum: 65535
                                                 minimum: 0
                                                 type: integer
@@ -6140,40 +5680,25 @@ spec:
                                     cpu:
                                       properties:
                                         burst:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         cpus:
                                           type: string
                                         idle:
-                                          format: int64
                                           type: integer
                                         mems:
                                           type: string
                                         period:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         quota:
-                                          format: int64
                                           type: integer
                                         realtimePeriod:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         realtimeRuntime:
-                                          format: int64
                                           type: integer
                                         shares:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                       type: object
@@ -6185,10 +5710,8 @@ spec:
                                           allow:
                                             type: boolean
                                           major:
-                                            format: int64
                                             type: integer
                                           minor:
-                                            format: int64
                                             type: integer
                                           type:
                                             type: string
@@ -6198,9 +5721,6 @@ spec:
                                       items:
                                         properties:
                                           limit:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
                                             pattern: ^(0|[1-9][0-9]{0,19})$
                                             x-kubernetes-int-or-string: true
                                           pageSize:
@@ -6214,24 +5734,16 @@ spec:
                                         disableOOMKiller:
                                           type: boolean
                                         kernel:
-                                          format: int64
                                           type: integer
                                         kernelTCP:
-                                          format: int64
                                           type: integer
                                         limit:
-                                          format: int64
                                           type: integer
                                         reservation:
-                                          format: int64
                                           type: integer
                                         swap:
-                                          format: int64
                                           type: integer
                                         swappiness:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^(0|[1-9][0-9]{0,19})$
                                           x-kubernetes-int-or-string: true
                                         useHierarchy:
@@ -6240,7 +5752,6 @@ spec:
                                     network:
                                       properties:
                                         classID:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
@@ -6250,7 +5761,6 @@ spec:
                                               name:
                                                 type: string
                                               priority:
-                                                format: int64
                                                 maximum: 4294967295
                                                 minimum: 0
                                                 type: integer
@@ -6260,19 +5770,16 @@ spec:
                                     pids:
                                       properties:
                                         limit:
-                                          format: int64
                                           type: integer
                                       type: object
                                     rdma:
                                       additionalProperties:
                                         properties:
                                           hcaHandles:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
                                           hcaObjects:
-                                            format: int64
                                             maximum: 4294967295
                                             minimum: 0
                                             type: integer
@@ -6328,9 +5835,6 @@ spec:
                                       - SCMP_ACT_NOTIFY
                                       type: string
                                     defaultErrnoRet:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                     flags:
@@ -6361,9 +5865,6 @@ spec:
                                             items:
                                               properties:
                                                 index:
-                                                  anyOf:
-                                                  - type: integer
-                                                  - type: string
                                                   pattern: ^(0|[1-9][0-9]{0,19})$
                                                   x-kubernetes-int-or-string: true
                                                 op:
@@ -6377,23 +5878,14 @@ spec:
                                                   - SCMP_CMP_MASKED_EQ
                                                   type: string
                                                 value:
-                                                  anyOf:
-                                                  - type: integer
-                                                  - type: string
                                                   pattern: ^(0|[1-9][0-9]{0,19})$
                                                   x-kubernetes-int-or-string: true
                                                 valueTwo:
-                                                  anyOf:
-                                                  - type: integer
-                                                  - type: string
                                                   pattern: ^(0|[1-9][0-9]{0,19})$
                                                   x-kubernetes-int-or-string: true
                                               type: object
                                             type: array
                                           errnoRet:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
                                             pattern: ^(0|[1-9][0-9]{0,19})$
                                             x-kubernetes-int-or-string: true
                                           names:
@@ -6413,12 +5905,10 @@ spec:
                                   additionalProperties:
                                     properties:
                                       nanosecs:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       secs:
-                                        format: int64
                                         type: integer
                                     type: object
                                   type: object
@@ -6426,17 +5916,14 @@ spec:
                                   items:
                                     properties:
                                       containerID:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       hostID:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       size:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
@@ -6452,17 +5939,14 @@ spec:
                                     items:
                                       properties:
                                         containerID:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         hostID:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         size:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
@@ -6480,17 +5964,14 @@ spec:
                                     items:
                                       properties:
                                         containerID:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         hostID:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
                                         size:
-                                          format: int64
                                           maximum: 4294967295
                                           minimum: 0
                                           type: integer
@@ -6541,15 +6022,9 @@ spec:
                                 consoleSize:
                                   properties:
                                     height:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                     width:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                   type: object
@@ -6575,27 +6050,19 @@ spec:
                                       - IOPRIO_CLASS_IDLE
                                       type: string
                                     priority:
-                                      format: int64
                                       type: integer
                                   type: object
                                 noNewPrivileges:
                                   type: boolean
                                 oomScoreAdj:
-                                  format: int64
                                   type: integer
                                 rlimits:
                                   items:
                                     properties:
                                       hard:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^(0|[1-9][0-9]{0,19})$
                                         x-kubernetes-int-or-string: true
                                       soft:
-                                        anyOf:
-                                        - type: integer
-                                        - type: string
                                         pattern: ^(0|[1-9][0-9]{0,19})$
                                         x-kubernetes-int-or-string: true
                                       type:
@@ -6605,9 +6072,6 @@ spec:
                                 scheduler:
                                   properties:
                                     deadline:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                     flags:
@@ -6626,9 +6090,6 @@ spec:
                                       format: int32
                                       type: integer
                                     period:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                     policy:
@@ -6645,9 +6106,6 @@ spec:
                                       format: int32
                                       type: integer
                                     runtime:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^(0|[1-9][0-9]{0,19})$
                                       x-kubernetes-int-or-string: true
                                   type: object
@@ -6659,23 +6117,19 @@ spec:
                                   properties:
                                     additionalGids:
                                       items:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
                                       type: array
                                     gid:
-                                      format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     uid:
-                                      format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     umask:
-                                      format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
@@ -6730,15 +6184,12 @@ spec:
                           type: object
                       type: object
                     criCustomizationConfig:
-                      description: |-
-                        Adds to containerd's configuration (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/cricustomizationconfig
+                      description: Adds to containerd's configuration (Talos 1.14).
                       properties:
                         content:
                           maxLength: 262144
                           type: string
                         contentFrom:
-                          description: Instead of content.
                           properties:
                             configMapKeyRef:
                               properties:
@@ -6783,9 +6234,7 @@ spec:
                       - message: set one of content and contentFrom
                         rule: '!has(self.content)||!has(self.contentFrom)'
                     dhcpv4Config:
-                      description: |-
-                        Requests IPv4 addresses by DHCP on a link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv4config
+                      description: Requests IPv4 addresses by DHCP on a link.
                       properties:
                         clientIdentifier:
                           enum:
@@ -6794,21 +6243,18 @@ spec:
                           - duid
                           type: string
                         duidRaw:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         ignoreHostname:
                           type: boolean
                         ignoreRoutes:
-                          description: Since Talos 1.14.
                           type: boolean
                         name:
                           maxLength: 1024
                           minLength: 1
                           type: string
                         routeMetric:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -6816,9 +6262,7 @@ spec:
                       - name
                       type: object
                     dhcpv6Config:
-                      description: |-
-                        Requests IPv6 addresses by DHCP on a link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv6config
+                      description: Requests IPv6 addresses by DHCP on a link.
                       properties:
                         clientIdentifier:
                           enum:
@@ -6827,9 +6271,8 @@ spec:
                           - duid
                           type: string
                         duidRaw:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         ignoreHostname:
                           type: boolean
@@ -6838,7 +6281,6 @@ spec:
                           minLength: 1
                           type: string
                         routeMetric:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -6846,12 +6288,10 @@ spec:
                       - name
                       type: object
                     discoveryServiceConfig:
-                      description: |-
-                        Sets the discovery service for cluster members (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cluster/discoveryserviceconfig
+                      description: Sets the discovery service for cluster members
+                        (Talos 1.14).
                       properties:
                         endpoint:
-                          description: A URL without user and password.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -6868,20 +6308,16 @@ spec:
                       - name
                       type: object
                     dummyLinkConfig:
-                      description: |-
-                        Adds a dummy link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dummylinkconfig
+                      description: Adds a dummy link.
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -6889,12 +6325,10 @@ spec:
                           maxItems: 128
                           type: array
                         hardwareAddr:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -6908,36 +6342,26 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -6949,9 +6373,8 @@ spec:
                       - name
                       type: object
                     environmentConfig:
-                      description: |-
-                        Sets environment variables of Talos' services, such as proxies (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/environmentconfig
+                      description: Sets environment variables of Talos' services,
+                        such as proxies (Talos 1.13).
                       properties:
                         variables:
                           additionalProperties:
@@ -6993,20 +6416,16 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to variables, by name.
                           maxProperties: 64
                           type: object
                       type: object
                     etcFileConfig:
-                      description: |-
-                        Writes a file in /etc (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/etcfileconfig
+                      description: Writes a file in /etc (Talos 1.14).
                       properties:
                         contents:
                           maxLength: 262144
                           type: string
                         contentsFrom:
-                          description: Instead of contents.
                           properties:
                             configMapKeyRef:
                               properties:
@@ -7041,8 +6460,6 @@ spec:
                           - message: set exactly one of secretKeyRef and configMapKeyRef
                             rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
                         mode:
-                          description: File permissions; the octal 0644 is 420.
-                          format: int64
                           maximum: 4095
                           minimum: 0
                           type: integer
@@ -7057,29 +6474,24 @@ spec:
                       - message: set one of contents and contentsFrom
                         rule: '!has(self.contents)||!has(self.contentsFrom)'
                     ethernetConfig:
-                      description: |-
-                        Tunes a network card: offloads, rings, channels, wake on LAN.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/ethernetconfig
+                      description: 'Tunes a network card: offloads, rings, channels,
+                        wake on LAN.'
                       properties:
                         channels:
                           properties:
                             combined:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             other:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             rx:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             tx:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
@@ -7096,27 +6508,22 @@ spec:
                         rings:
                           properties:
                             cqe-size:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             rx:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             rx-buf-len:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             rx-jumbo:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             rx-mini:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
@@ -7125,14 +6532,12 @@ spec:
                             tcp-data-split:
                               type: boolean
                             tx:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
                             tx-push:
                               type: boolean
                             tx-push-buf-len:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
@@ -7154,26 +6559,20 @@ spec:
                       - name
                       type: object
                     eventSinkConfig:
-                      description: |-
-                        Sends Talos' events to an endpoint.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/eventsinkconfig
+                      description: Sends Talos' events to an endpoint.
                       properties:
                         endpoint:
                           maxLength: 1024
                           type: string
                       type: object
                     existingVolumeConfig:
-                      description: |-
-                        Mounts an existing partition, at /var/mnt/<name>.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/existingvolumeconfig
+                      description: Mounts an existing partition, at /var/mnt/<name>.
                       properties:
                         discovery:
                           properties:
                             volumeSelector:
                               properties:
                                 match:
-                                  description: CEL over volume and disk, such as volume.partition_label
-                                    == "data".
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
@@ -7182,48 +6581,39 @@ spec:
                         mount:
                           properties:
                             disableAccessTime:
-                              description: Since Talos 1.13.
                               type: boolean
                             readOnly:
                               type: boolean
                             secure:
-                              description: Since Talos 1.13.
                               type: boolean
                           type: object
                         name:
-                          description: 'Name of the mount: /var/mnt/<name>.'
                           maxLength: 1024
                           minLength: 1
                           type: string
                         scrub:
-                          description: Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                         trim:
-                          description: Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                       required:
                       - name
                       type: object
                     extensionServiceConfig:
-                      description: |-
-                        Configures the service of a system extension.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/extensions/extensionserviceconfig
+                      description: Configures the service of a system extension.
                       properties:
                         configFiles:
                           items:
@@ -7232,7 +6622,6 @@ spec:
                                 maxLength: 262144
                                 type: string
                               contentFrom:
-                                description: Instead of content.
                                 properties:
                                   configMapKeyRef:
                                     properties:
@@ -7316,7 +6705,6 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to environment, by name.
                           maxProperties: 64
                           type: object
                         name:
@@ -7327,9 +6715,8 @@ spec:
                       - name
                       type: object
                     externalVolumeConfig:
-                      description: |-
-                        Mounts a volume from outside the machine, at /var/mnt/<name> (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/externalvolumeconfig
+                      description: Mounts a volume from outside the machine, at /var/mnt/<name>
+                        (Talos 1.13).
                       properties:
                         filesystemType:
                           enum:
@@ -7362,31 +6749,24 @@ spec:
                       - name
                       type: object
                     filesystemScrubConfig:
-                      description: |-
-                        Schedules checks of filesystems (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/filesystemscrubconfig
+                      description: Schedules checks of filesystems (Talos 1.14).
                       properties:
                         interval:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                       type: object
                     filesystemTrimConfig:
-                      description: |-
-                        Schedules discarding of unused blocks (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/filesystemtrimconfig
+                      description: Schedules discarding of unused blocks (Talos 1.14).
                       properties:
                         interval:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                       type: object
                     hcloudVIPConfig:
-                      description: |-
-                        Shares a virtual IP address of Hetzner Cloud between control-plane machines.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/hcloudvipconfig
+                      description: Shares a virtual IP address of Hetzner Cloud between
+                        control-plane machines.
                       properties:
                         apiToken:
                           description: 'Rejected: a credential; use apiTokenSecretRef.'
@@ -7396,7 +6776,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         apiTokenSecretRef:
-                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -7421,48 +6800,37 @@ spec:
                       - name
                       type: object
                     hostnameConfig:
-                      description: |-
-                        Sets the hostname, or how Talos derives one.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/hostnameconfig
+                      description: Sets the hostname, or how Talos derives one.
                       properties:
                         auto:
-                          description: 'Quote "off" in YAML: unquoted it is a boolean.
-                            Conflicts with hostname.'
                           enum:
                           - "off"
                           - talos-addr
                           - stable
                           type: string
                         hostname:
-                          description: 'A fixed name, with or without domain. For
-                            one machine only: use layer Machine.'
                           maxLength: 1024
                           type: string
                       type: object
                     httpProbeConfig:
-                      description: |-
-                        Marks the network as up only while a URL answers (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/httpprobeconfig
+                      description: Marks the network as up only while a URL answers
+                        (Talos 1.14).
                       properties:
                         failureThreshold:
-                          format: int64
                           type: integer
                         interval:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                         name:
                           maxLength: 1024
                           minLength: 1
                           type: string
                         timeout:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                         url:
-                          description: A URL without user and password.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -7475,9 +6843,7 @@ spec:
                       - name
                       type: object
                     imageCacheConfig:
-                      description: |-
-                        Enables the on-disk image cache (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/imagecacheconfig
+                      description: Enables the on-disk image cache (Talos 1.14).
                       properties:
                         local:
                           properties:
@@ -7486,9 +6852,7 @@ spec:
                           type: object
                       type: object
                     imageVerificationConfig:
-                      description: |-
-                        Sets whose signatures images must have (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/security/imageverificationconfig
+                      description: Sets whose signatures images must have (Talos 1.13).
                       properties:
                         rules:
                           items:
@@ -7523,17 +6887,13 @@ spec:
                           type: array
                       type: object
                     kernelModuleConfig:
-                      description: |-
-                        Loads a kernel module (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/kernelmoduleconfig
+                      description: Loads a kernel module (Talos 1.14).
                       properties:
                         name:
-                          description: Name of the module, such as nvme_tcp.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         parameters:
-                          description: Parameters of the module, such as max=4.
                           items:
                             maxLength: 1024
                             type: string
@@ -7632,16 +6992,13 @@ spec:
                       maxLength: 28
                       type: string
                     kmsgLogConfig:
-                      description: |-
-                        Sends the kernel's log to an endpoint.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/kmsglogconfig
+                      description: Sends the kernel's log to an endpoint.
                       properties:
                         name:
                           maxLength: 1024
                           minLength: 1
                           type: string
                         url:
-                          description: A URL without user and password.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -7654,12 +7011,9 @@ spec:
                       - name
                       type: object
                     kubeAPIServerConfig:
-                      description: |-
-                        Sets up the Kubernetes API server (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeapiserverconfig
+                      description: Sets up the Kubernetes API server (Talos 1.14).
                       properties:
                         apiPort:
-                          format: int64
                           type: integer
                         certExtraSANs:
                           items:
@@ -7707,20 +7061,15 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to env, by name.
                           maxProperties: 64
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: Always a list; more items repeat the flag
-                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos rejects
-                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
@@ -7730,18 +7079,12 @@ spec:
                           properties:
                             limits:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
                               type: object
                             requests:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
@@ -7751,13 +7094,10 @@ spec:
                           type: boolean
                       type: object
                     kubeAdmissionControlConfig:
-                      description: |-
-                        Configures an admission plugin of the Kubernetes API server (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeadmissioncontrolconfig
+                      description: Configures an admission plugin of the Kubernetes
+                        API server (Talos 1.14).
                       properties:
                         configuration:
-                          description: Kubernetes' PodSecurityConfiguration, for the
-                            plugin PodSecurity.
                           properties:
                             apiVersion:
                               enum:
@@ -7801,7 +7141,6 @@ spec:
                               type: string
                           type: object
                         configurationFrom:
-                          description: Any YAML or JSON object, instead of configuration.
                           properties:
                             configMapKeyRef:
                               properties:
@@ -7850,13 +7189,10 @@ spec:
                         rule: '!has(self.configuration)||has(self.name)&&self.name
                           in [''PodSecurity'']'
                     kubeAuditPolicyConfig:
-                      description: |-
-                        Sets what the Kubernetes API server writes to its audit log (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauditpolicyconfig
+                      description: Sets what the Kubernetes API server writes to its
+                        audit log (Talos 1.14).
                       properties:
                         configuration:
-                          description: Kubernetes' audit Policy. Replaces earlier
-                            layers.
                           properties:
                             apiVersion:
                               enum:
@@ -7951,13 +7287,10 @@ spec:
                           type: object
                       type: object
                     kubeAuthenticationConfig:
-                      description: |-
-                        Sets the authenticators of the Kubernetes API server, such as OIDC issuers (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauthenticationconfig
+                      description: Sets the authenticators of the Kubernetes API server,
+                        such as OIDC issuers (Talos 1.14).
                       properties:
                         configuration:
-                          description: Kubernetes' AuthenticationConfiguration. Replaces
-                            earlier layers.
                           properties:
                             anonymous:
                               properties:
@@ -8077,9 +7410,8 @@ spec:
                           type: object
                       type: object
                     kubeAuthorizerConfig:
-                      description: |-
-                        Adds an authorizer to the Kubernetes API server (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauthorizerconfig
+                      description: Adds an authorizer to the Kubernetes API server
+                        (Talos 1.14).
                       properties:
                         name:
                           maxLength: 1024
@@ -8089,11 +7421,10 @@ spec:
                           maxLength: 1024
                           type: string
                         webhook:
-                          description: Kubernetes' settings of a webhook authorizer.
                           properties:
                             authorizedTTL:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             cacheAuthorizedRequests:
                               type: boolean
@@ -8122,20 +7453,19 @@ spec:
                               type: string
                             timeout:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             unauthorizedTTL:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                           type: object
                       required:
                       - name
                       type: object
                     kubeControllerManagerConfig:
-                      description: |-
-                        Sets up the Kubernetes controller manager (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubecontrollermanagerconfig
+                      description: Sets up the Kubernetes controller manager (Talos
+                        1.14).
                       properties:
                         enabled:
                           type: boolean
@@ -8179,13 +7509,10 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to env, by name.
                           maxProperties: 64
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: Always a list; more items repeat the flag
-                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -8200,18 +7527,12 @@ spec:
                           properties:
                             limits:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
                               type: object
                             requests:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
@@ -8219,9 +7540,7 @@ spec:
                           type: object
                       type: object
                     kubeCoreDNSConfig:
-                      description: |-
-                        Sets up CoreDNS (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubecorednsconfig
+                      description: Sets up CoreDNS (Talos 1.14).
                       properties:
                         enabled:
                           type: boolean
@@ -8230,13 +7549,10 @@ spec:
                           type: string
                       type: object
                     kubeCredentialProviderConfig:
-                      description: |-
-                        Sets where the kubelet gets credentials for images from (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubecredentialproviderconfig
+                      description: Sets where the kubelet gets credentials for images
+                        from (Talos 1.14).
                       properties:
                         configuration:
-                          description: Kubernetes' CredentialProviderConfig. Replaces
-                            earlier layers.
                           properties:
                             apiVersion:
                               enum:
@@ -8257,7 +7573,7 @@ spec:
                                     type: array
                                   defaultCacheDuration:
                                     maxLength: 64
-                                    pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                    pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                     type: string
                                   env:
                                     items:
@@ -8267,7 +7583,6 @@ spec:
                                         value:
                                           type: string
                                         valueFrom:
-                                          description: Instead of value.
                                           properties:
                                             configMapKeyRef:
                                               properties:
@@ -8341,9 +7656,8 @@ spec:
                           type: object
                       type: object
                     kubeExternalManifestConfig:
-                      description: |-
-                        Applies Kubernetes manifests from a URL (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeexternalmanifestconfig
+                      description: Applies Kubernetes manifests from a URL (Talos
+                        1.14).
                       properties:
                         headers:
                           additionalProperties:
@@ -8385,7 +7699,6 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to headers, by name.
                           maxProperties: 64
                           type: object
                         name:
@@ -8393,7 +7706,6 @@ spec:
                           minLength: 1
                           type: string
                         url:
-                          description: A URL without user and password.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -8406,13 +7718,9 @@ spec:
                       - name
                       type: object
                     kubeFlannelCNIConfig:
-                      description: |-
-                        Sets up the pod network flannel (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeflannelcniconfig
+                      description: Sets up the pod network flannel (Talos 1.14).
                       properties:
                         backendExtraConfig:
-                          description: Options of flannel's backend, by flannel's
-                            names.
                           properties:
                             AccessKeyID:
                               description: 'Rejected: a credential; use AccessKeyIDSecretRef.'
@@ -8422,7 +7730,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             AccessKeyIDSecretRef:
-                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8444,7 +7751,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             AccessKeySecretSecretRef:
-                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8467,12 +7773,10 @@ spec:
                             Learning:
                               type: boolean
                             ListenPort:
-                              format: int32
                               maximum: 65535
                               minimum: 0
                               type: integer
                             ListenPortV6:
-                              format: int32
                               maximum: 65535
                               minimum: 0
                               type: integer
@@ -8498,7 +7802,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             PSKSecretRef:
-                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8546,12 +7849,10 @@ spec:
                               type: integer
                           type: object
                         backendMTU:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         backendPort:
-                          format: int32
                           maximum: 65535
                           minimum: 0
                           type: integer
@@ -8570,18 +7871,12 @@ spec:
                           properties:
                             limits:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
                               type: object
                             requests:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
@@ -8589,15 +7884,12 @@ spec:
                           type: object
                       type: object
                     kubeInlineManifestConfig:
-                      description: |-
-                        Applies inline Kubernetes manifests (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeinlinemanifestconfig
+                      description: Applies inline Kubernetes manifests (Talos 1.14).
                       properties:
                         manifest:
                           maxLength: 1048576
                           type: string
                         manifestFrom:
-                          description: Instead of manifest.
                           properties:
                             configMapKeyRef:
                               properties:
@@ -8642,61 +7934,48 @@ spec:
                       - message: set one of manifest and manifestFrom
                         rule: '!has(self.manifest)||!has(self.manifestFrom)'
                     kubeNetworkConfig:
-                      description: |-
-                        Sets the cluster's DNS domain and its pod and service networks (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubenetworkconfig
+                      description: Sets the cluster's DNS domain and its pod and service
+                        networks (Talos 1.14).
                       properties:
                         dnsDomain:
                           maxLength: 1024
                           type: string
                         nodeCIDRMaskSizeIPv4:
-                          format: int64
                           type: integer
                         nodeCIDRMaskSizeIPv6:
-                          format: int64
                           type: integer
                         podSubnets:
-                          description: Replaces earlier layers.
                           items:
-                            description: A network such as 10.0.0.0/8.
                             maxLength: 64
-                            pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                            pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                             type: string
                           maxItems: 128
                           type: array
                         serviceSubnets:
-                          description: Replaces earlier layers.
                           items:
-                            description: A network such as 10.0.0.0/8.
                             maxLength: 64
-                            pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                            pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                             type: string
                           maxItems: 128
                           type: array
                       type: object
                     kubeNodeConfig:
-                      description: |-
-                        Sets the Kubernetes node's addresses, labels, annotations and taints (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubenodeconfig
+                      description: Sets the Kubernetes node's addresses, labels, annotations
+                        and taints (Talos 1.14).
                       properties:
                         annotations:
                           additionalProperties:
                             type: string
-                          description: Annotations of the Node.
                           maxProperties: 256
                           type: object
                         labels:
                           additionalProperties:
                             type: string
-                          description: Labels of the Node.
                           maxProperties: 256
                           type: object
                         nodeIP:
-                          description: Selects the Node's IP addresses.
                           properties:
                             validSubnets:
-                              description: Subnets to choose the address from; prefix
-                                with ! to exclude one.
                               items:
                                 maxLength: 1024
                                 type: string
@@ -8704,41 +7983,29 @@ spec:
                               type: array
                           type: object
                         registerWithFQDN:
-                          description: Names the Node by host and domain.
                           type: boolean
                         skipNodeRegistration:
-                          description: 'Runs static pods only: the machine does not
-                            become a Node.'
                           type: boolean
                         taints:
                           additionalProperties:
                             type: string
-                          description: 'By key: "NoSchedule", or "value:NoSchedule"
-                            with a value.'
                           maxProperties: 256
                           type: object
                       type: object
                     kubePrismConfig:
-                      description: |-
-                        Sets up the node-local load balancer for the Kubernetes API (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeprismconfig
+                      description: Sets up the node-local load balancer for the Kubernetes
+                        API (Talos 1.14).
                       properties:
                         port:
-                          description: Local port of the API server load balancer,
-                            usually 7445.
-                          format: int64
                           type: integer
                         tlsServerName:
                           maxLength: 1024
                           type: string
                       type: object
                     kubeProxyConfig:
-                      description: |-
-                        Sets up kube-proxy (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeproxyconfig
+                      description: Sets up kube-proxy (Talos 1.14).
                       properties:
                         config:
-                          description: Kubernetes' KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1).
                           properties:
                             apiVersion:
                               enum:
@@ -8760,10 +8027,6 @@ spec:
                                 kubeconfig:
                                   type: string
                                 qps:
-                                  anyOf:
-                                  - type: integer
-                                  - type: string
-                                  description: A number; quote a fraction, as in "0.5".
                                   pattern: ^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$
                                   x-kubernetes-int-or-string: true
                               type: object
@@ -8771,7 +8034,7 @@ spec:
                               type: string
                             configSyncPeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             conntrack:
                               properties:
@@ -8785,19 +8048,19 @@ spec:
                                   type: boolean
                                 tcpCloseWaitTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 tcpEstablishedTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 udpStreamTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 udpTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             detectLocal:
@@ -8830,11 +8093,11 @@ spec:
                                   type: integer
                                 minSyncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 syncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             ipvs:
@@ -8845,7 +8108,7 @@ spec:
                                   type: array
                                 minSyncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 scheduler:
                                   type: string
@@ -8853,19 +8116,19 @@ spec:
                                   type: boolean
                                 syncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 tcpFinTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 tcpTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 udpTimeout:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             kind:
@@ -8875,11 +8138,7 @@ spec:
                             logging:
                               properties:
                                 flushFrequency:
-                                  anyOf:
-                                  - type: integer
-                                  - type: string
-                                  description: A duration such as 5s, or nanoseconds.
-                                  pattern: ^(0|[1-9][0-9]*|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^(0|[1-9][0-9]*|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   x-kubernetes-int-or-string: true
                                 format:
                                   type: string
@@ -8888,9 +8147,6 @@ spec:
                                     json:
                                       properties:
                                         infoBufferSize:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                           x-kubernetes-int-or-string: true
                                         splitStream:
@@ -8899,9 +8155,6 @@ spec:
                                     text:
                                       properties:
                                         infoBufferSize:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                           x-kubernetes-int-or-string: true
                                         splitStream:
@@ -8909,7 +8162,6 @@ spec:
                                       type: object
                                   type: object
                                 verbosity:
-                                  format: int64
                                   maximum: 4294967295
                                   minimum: 0
                                   type: integer
@@ -8919,7 +8171,6 @@ spec:
                                       filePattern:
                                         type: string
                                       verbosity:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
@@ -8939,11 +8190,11 @@ spec:
                                   type: integer
                                 minSyncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 syncPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             nodePortAddresses:
@@ -8974,45 +8225,32 @@ spec:
                                 rule: "false"
                           type: object
                         enabled:
-                          description: false for a CNI that replaces it, such as Cilium.
                           type: boolean
                         extraArgs:
                           additionalProperties:
-                            description: Always a list; more items repeat the flag
-                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos rejects
-                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
-                          description: Derived from the Machine's version; omit it.
                           maxLength: 1024
                           type: string
                         mode:
-                          description: nftables, iptables or ipvs.
                           maxLength: 1024
                           type: string
                         resources:
                           properties:
                             limits:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
                               type: object
                             requests:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
@@ -9020,12 +8258,9 @@ spec:
                           type: object
                       type: object
                     kubeSchedulerConfig:
-                      description: |-
-                        Sets up the Kubernetes scheduler (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeschedulerconfig
+                      description: Sets up the Kubernetes scheduler (Talos 1.14).
                       properties:
                         config:
-                          description: Kubernetes' KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1).
                           properties:
                             apiVersion:
                               enum:
@@ -9043,10 +8278,6 @@ spec:
                                 kubeconfig:
                                   type: string
                                 qps:
-                                  anyOf:
-                                  - type: integer
-                                  - type: string
-                                  description: A number; quote a fraction, as in "0.5".
                                   pattern: ^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$
                                   x-kubernetes-int-or-string: true
                               type: object
@@ -9067,7 +8298,7 @@ spec:
                                     type: string
                                   httpTimeout:
                                     maxLength: 64
-                                    pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                    pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                     type: string
                                   ignorable:
                                     type: boolean
@@ -9110,7 +8341,6 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       keyDataSecretRef:
-                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -9139,7 +8369,6 @@ spec:
                                       reason: FieldValueForbidden
                                       rule: '!self.contains(''@'')'
                                   weight:
-                                    format: int64
                                     type: integer
                                 type: object
                               maxItems: 16
@@ -9154,11 +8383,11 @@ spec:
                                   type: boolean
                                 leaseDuration:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 renewDeadline:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                                 resourceLock:
                                   type: string
@@ -9168,7 +8397,7 @@ spec:
                                   type: string
                                 retryPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             parallelism:
@@ -9178,10 +8407,8 @@ spec:
                               format: int32
                               type: integer
                             podInitialBackoffSeconds:
-                              format: int64
                               type: integer
                             podMaxBackoffSeconds:
-                              format: int64
                               type: integer
                             profiles:
                               items:
@@ -9301,11 +8528,10 @@ spec:
                                               - kubescheduler.config.k8s.io/v1
                                               type: string
                                             bindTimeoutSeconds:
-                                              format: int64
                                               type: integer
                                             bindingTimeout:
                                               maxLength: 64
-                                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                               type: string
                                             defaultConstraints:
                                               items:
@@ -9371,7 +8597,7 @@ spec:
                                               type: string
                                             filterTimeout:
                                               maxLength: 64
-                                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                               type: string
                                             hardPodAffinityWeight:
                                               format: int32
@@ -9409,7 +8635,6 @@ spec:
                                                   name:
                                                     type: string
                                                   weight:
-                                                    format: int64
                                                     type: integer
                                                 type: object
                                               type: array
@@ -9435,7 +8660,6 @@ spec:
                                                       name:
                                                         type: string
                                                       weight:
-                                                        format: int64
                                                         type: integer
                                                     type: object
                                                   type: array
@@ -9874,13 +9098,10 @@ spec:
                             x-kubernetes-validations:
                             - message: set exactly one of secretKeyRef and configMapKeyRef
                               rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
-                          description: Adds to env, by name.
                           maxProperties: 64
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: Always a list; more items repeat the flag
-                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -9895,18 +9116,12 @@ spec:
                           properties:
                             limits:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
                               type: object
                             requests:
                               additionalProperties:
-                                anyOf:
-                                - type: integer
-                                - type: string
                                 pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-int-or-string: true
                               maxProperties: 256
@@ -9914,9 +9129,8 @@ spec:
                           type: object
                       type: object
                     kubeSpanConfig:
-                      description: |-
-                        Sets up KubeSpan, the WireGuard mesh between machines (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/kubespanconfig
+                      description: Sets up KubeSpan, the WireGuard mesh between machines
+                        (Talos 1.13).
                       properties:
                         advertiseKubernetesNetworks:
                           type: boolean
@@ -9934,9 +9148,8 @@ spec:
                               type: array
                             excludeAdvertisedNetworks:
                               items:
-                                description: A network such as 10.0.0.0/8.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               maxItems: 128
                               type: array
@@ -9944,29 +9157,24 @@ spec:
                         harvestExtraEndpoints:
                           type: boolean
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                       type: object
                     kubeSpanEndpointsConfig:
-                      description: |-
-                        Adds endpoints by which this machine can be reached over KubeSpan.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/kubespanendpointsconfig
+                      description: Adds endpoints by which this machine can be reached
+                        over KubeSpan.
                       properties:
                         extraAnnouncedEndpoints:
                           items:
-                            description: An IP address and a port.
                             maxLength: 80
-                            pattern: ^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$
+                            pattern: ^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$|\$\(
                             type: string
                           maxItems: 128
                           type: array
                       type: object
                     kubeStaticPodConfig:
-                      description: |-
-                        Runs a pod without the API server (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubestaticpodconfig
+                      description: Runs a pod without the API server (Talos 1.14).
                       properties:
                         name:
                           maxLength: 1024
@@ -9983,8 +9191,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         podFrom:
-                          description: A Pod in YAML or JSON, in a key of a Secret
-                            or ConfigMap of this namespace.
                           properties:
                             configMapKeyRef:
                               properties:
@@ -10022,9 +9228,8 @@ spec:
                       - name
                       type: object
                     kubeTalosAPIAccessConfig:
-                      description: |-
-                        Gives pods in the cluster access to the Talos API (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubetalosapiaccessconfig
+                      description: Gives pods in the cluster access to the Talos API
+                        (Talos 1.14).
                       properties:
                         allowedKubernetesNamespaces:
                           items:
@@ -10040,19 +9245,15 @@ spec:
                           type: array
                       type: object
                     kubeletConfig:
-                      description: |-
-                        Sets up the kubelet (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeletconfig
+                      description: Sets up the kubelet (Talos 1.14).
                       properties:
                         clusterDNS:
-                          description: Overrides the cluster DNS addresses.
                           items:
                             maxLength: 1024
                             type: string
                           maxItems: 128
                           type: array
                         config:
-                          description: Kubernetes' KubeletConfiguration (kubelet.config.k8s.io/v1beta1).
                           properties:
                             address:
                               type: string
@@ -10116,7 +9317,7 @@ spec:
                               type: integer
                             containerLogMonitorInterval:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             containerRuntimeEndpoint:
                               type: string
@@ -10126,7 +9327,7 @@ spec:
                               type: boolean
                             cpuCFSQuotaPeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             cpuManagerPolicy:
                               type: string
@@ -10136,13 +9337,13 @@ spec:
                               type: object
                             cpuManagerReconcilePeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             crashLoopBackOff:
                               properties:
                                 maxContainerRestartPeriod:
                                   maxLength: 64
-                                  pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   type: string
                               type: object
                             enableContentionProfiling:
@@ -10184,7 +9385,7 @@ spec:
                               type: object
                             evictionPressureTransitionPeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             evictionSoft:
                               additionalProperties:
@@ -10204,7 +9405,7 @@ spec:
                               type: object
                             fileCheckFrequency:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             hairpinMode:
                               type: string
@@ -10215,7 +9416,7 @@ spec:
                               type: integer
                             httpCheckFrequency:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             imageGCHighThresholdPercent:
                               format: int32
@@ -10225,11 +9426,11 @@ spec:
                               type: integer
                             imageMaximumGCAge:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             imageMinimumGCAge:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             imagePullCredentialsVerificationPolicy:
                               enum:
@@ -10279,11 +9480,7 @@ spec:
                             logging:
                               properties:
                                 flushFrequency:
-                                  anyOf:
-                                  - type: integer
-                                  - type: string
-                                  description: A duration such as 5s, or nanoseconds.
-                                  pattern: ^(0|[1-9][0-9]*|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                                  pattern: ^(0|[1-9][0-9]*|(\d+(\.\d+)?([num]?s|m|h))+)$
                                   x-kubernetes-int-or-string: true
                                 format:
                                   type: string
@@ -10292,9 +9489,6 @@ spec:
                                     json:
                                       properties:
                                         infoBufferSize:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                           x-kubernetes-int-or-string: true
                                         splitStream:
@@ -10303,9 +9497,6 @@ spec:
                                     text:
                                       properties:
                                         infoBufferSize:
-                                          anyOf:
-                                          - type: integer
-                                          - type: string
                                           pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                           x-kubernetes-int-or-string: true
                                         splitStream:
@@ -10313,7 +9504,6 @@ spec:
                                       type: object
                                   type: object
                                 verbosity:
-                                  format: int64
                                   maximum: 4294967295
                                   minimum: 0
                                   type: integer
@@ -10323,7 +9513,6 @@ spec:
                                       filePattern:
                                         type: string
                                       verbosity:
-                                        format: int64
                                         maximum: 4294967295
                                         minimum: 0
                                         type: integer
@@ -10333,7 +9522,6 @@ spec:
                             makeIPTablesUtilChains:
                               type: boolean
                             maxOpenFiles:
-                              format: int64
                               type: integer
                             maxParallelImagePulls:
                               format: int32
@@ -10354,10 +9542,6 @@ spec:
                                   type: string
                               type: object
                             memoryThrottlingFactor:
-                              anyOf:
-                              - type: integer
-                              - type: string
-                              description: A number; quote a fraction, as in "0.5".
                               pattern: ^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$
                               x-kubernetes-int-or-string: true
                             mergeDefaultEvictionSettings:
@@ -10370,11 +9554,11 @@ spec:
                               type: integer
                             nodeStatusReportFrequency:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             nodeStatusUpdateFrequency:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             oomScoreAdj:
                               format: int32
@@ -10384,7 +9568,6 @@ spec:
                             podLogsDir:
                               type: string
                             podPidsLimit:
-                              format: int64
                               type: integer
                             podsPerCore:
                               format: int32
@@ -10452,9 +9635,6 @@ spec:
                                 properties:
                                   limits:
                                     additionalProperties:
-                                      anyOf:
-                                      - type: integer
-                                      - type: string
                                       pattern: ^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                       x-kubernetes-int-or-string: true
                                     type: object
@@ -10483,7 +9663,7 @@ spec:
                               type: boolean
                             runtimeRequestTimeout:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             seccompDefault:
                               description: 'Rejected: Talos sets it.'
@@ -10500,7 +9680,7 @@ spec:
                               type: string
                             shutdownGracePeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             shutdownGracePeriodByPodPriority:
                               items:
@@ -10509,13 +9689,12 @@ spec:
                                     format: int32
                                     type: integer
                                   shutdownGracePeriodSeconds:
-                                    format: int64
                                     type: integer
                                 type: object
                               type: array
                             shutdownGracePeriodCriticalPods:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             singleProcessOOMKill:
                               type: boolean
@@ -10545,11 +9724,11 @@ spec:
                                 rule: "false"
                             streamingConnectionIdleTimeout:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             syncFrequency:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                             systemCgroups:
                               description: 'Rejected: Talos sets it.'
@@ -10598,48 +9777,38 @@ spec:
                             userNamespaces:
                               properties:
                                 idsPerPod:
-                                  format: int64
                                   type: integer
                               type: object
                             volumePluginDir:
                               type: string
                             volumeStatsAggPeriod:
                               maxLength: 64
-                              pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
+                              pattern: ^-?(0|(\d+(\.\d+)?([num]?s|m|h))+)$
                               type: string
                           type: object
                         defaultRuntimeSeccompProfileEnabled:
-                          description: Defaults pods to the runtime's seccomp profile.
                           type: boolean
                         extraArgs:
                           additionalProperties:
-                            description: Always a list; more items repeat the flag
-                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos rejects
-                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
-                          description: Derived from the Machine's version; omit it.
                           maxLength: 1024
                           type: string
                       type: object
                     layer2VIPConfig:
-                      description: |-
-                        Shares a virtual IP address between the control-plane machines of one network.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/layer2vipconfig
+                      description: Shares a virtual IP address between the control-plane
+                        machines of one network.
                       properties:
                         link:
-                          description: Name of the link in the network of the address.
                           maxLength: 1024
                           type: string
                         name:
-                          description: The shared IP address itself, such as 192.0.2.10.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -10647,20 +9816,15 @@ spec:
                       - name
                       type: object
                     linkAliasConfig:
-                      description: |-
-                        Assigns an alias to the link that a selector matches.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/linkaliasconfig
+                      description: Assigns an alias to the link that a selector matches.
                       properties:
                         name:
-                          description: Alias that other documents use for the link.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         selector:
                           properties:
                             match:
-                              description: CEL over link, such as mac(link.permanent_addr)
-                                == "00:1a:2b:3c:4d:5e".
                               maxLength: 4096
                               minLength: 1
                               type: string
@@ -10669,20 +9833,16 @@ spec:
                       - name
                       type: object
                     linkConfig:
-                      description: |-
-                        Sets addresses, routes and MTU of a link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/linkconfig
+                      description: Sets addresses, routes and MTU of a link.
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -10690,15 +9850,12 @@ spec:
                           maxItems: 128
                           type: array
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         multicast:
                           type: boolean
                         name:
-                          description: Name of the interface, such as enp1s0, or an
-                            alias of LinkAliasConfig.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -10706,36 +9863,26 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -10747,12 +9894,10 @@ spec:
                       - name
                       type: object
                     lvmLogicalVolumeConfig:
-                      description: |-
-                        Adds a logical volume to an LVM volume group (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/lvmlogicalvolumeconfig
+                      description: Adds a logical volume to an LVM volume group (Talos
+                        1.14).
                       properties:
                         mirrors:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -10763,13 +9908,10 @@ spec:
                         provisioning:
                           properties:
                             maxSize:
-                              description: 'A size, or a share of the disk such as
-                                50%. Negative: space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: A size such as 10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -10778,7 +9920,6 @@ spec:
                               type: string
                           type: object
                         stripes:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -10793,9 +9934,7 @@ spec:
                       - name
                       type: object
                     lvmVolumeGroupConfig:
-                      description: |-
-                        Creates an LVM volume group of disks (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/lvmvolumegroupconfig
+                      description: Creates an LVM volume group of disks (Talos 1.14).
                       properties:
                         name:
                           maxLength: 1024
@@ -10806,7 +9945,6 @@ spec:
                             volumeSelector:
                               properties:
                                 match:
-                                  description: A CEL expression.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
@@ -10816,56 +9954,40 @@ spec:
                       - name
                       type: object
                     networkDefaultActionConfig:
-                      description: |-
-                        Sets what the ingress firewall does with packets that no rule matches.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/networkdefaultactionconfig
+                      description: Sets what the ingress firewall does with packets
+                        that no rule matches.
                       properties:
                         ingress:
-                          description: 'block needs rules for all required traffic:
-                            Talos API 50000, kubelet, etcd.'
                           enum:
                           - accept
                           - block
                           type: string
                       type: object
                     networkRuleConfig:
-                      description: |-
-                        Adds a rule to the ingress firewall.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/networkruleconfig
+                      description: Adds a rule to the ingress firewall.
                       properties:
                         ingress:
-                          description: Allowed sources. Replaces earlier layers.
                           items:
                             properties:
                               except:
-                                description: An excluded part of it.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               subnet:
-                                description: An allowed subnet.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                             type: object
                           maxItems: 128
                           type: array
                         name:
-                          description: A name of your choice, which identifies the
-                            rule.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         portSelector:
                           properties:
                             ports:
-                              description: Numbers, or ranges such as 30000-32767.
-                                Replaces earlier layers.
                               items:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A port or a range of ports.
                                 pattern: ^[0-9]{1,5}-[0-9]{1,5}$
                                 x-kubernetes-int-or-string: true
                               maxItems: 128
@@ -10882,33 +10004,26 @@ spec:
                       - name
                       type: object
                     oomConfig:
-                      description: |-
-                        Tunes which cgroups Talos kills when memory runs out, and when.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/oomconfig
+                      description: Tunes which cgroups Talos kills when memory runs
+                        out, and when.
                       properties:
                         cgroupRankingExpression:
-                          description: A CEL expression.
                           maxLength: 4096
                           minLength: 1
                           type: string
                         sampleInterval:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                         strictCgroupClassOrdering:
-                          description: Since Talos 1.14.
                           type: boolean
                         triggerExpression:
-                          description: A CEL expression.
                           maxLength: 4096
                           minLength: 1
                           type: string
                       type: object
                     pciDriverRebindConfig:
-                      description: |-
-                        Binds a PCI device to another driver.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/hardware/pcidriverrebindconfig
+                      description: Binds a PCI device to another driver.
                       properties:
                         name:
                           maxLength: 1024
@@ -10921,9 +10036,7 @@ spec:
                       - name
                       type: object
                     raidArrayConfig:
-                      description: |-
-                        Creates a RAID array of disks (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/raidarrayconfig
+                      description: Creates a RAID array of disks (Talos 1.14).
                       properties:
                         level:
                           enum:
@@ -10943,7 +10056,6 @@ spec:
                             volumeSelector:
                               properties:
                                 match:
-                                  description: A CEL expression.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
@@ -10953,50 +10065,35 @@ spec:
                       - name
                       type: object
                     rawVolumeConfig:
-                      description: |-
-                        Adds a volume without a filesystem.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/rawvolumeconfig
+                      description: Adds a volume without a filesystem.
                       properties:
                         encryption:
                           properties:
                             allowDiscards:
-                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
-                              format: int64
                               minimum: 0
                               type: integer
                             cipher:
                               maxLength: 1024
                               type: string
                             keySize:
-                              format: int64
                               minimum: 0
                               type: integer
                             keys:
-                              description: 'Required: one or more ways to unlock the
-                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
-                                    description: Sealed by a key server on the network.
                                     properties:
                                       endpoint:
                                         maxLength: 1024
                                         type: string
                                     type: object
                                   lockToState:
-                                    description: Binds the key to the STATE volume
-                                      of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: Derived from the machine UUID; not
-                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on. Must
-                                      be unique; never reuse it for a new key.'
-                                    format: int64
                                     type: integer
                                   static:
                                     properties:
@@ -11009,7 +10106,6 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       passphraseSecretRef:
-                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -11025,7 +10121,6 @@ spec:
                                         type: object
                                     type: object
                                   tpm:
-                                    description: Sealed by the machine's TPM.
                                     properties:
                                       checkSecurebootStatusOnEnroll:
                                         type: boolean
@@ -11033,7 +10128,6 @@ spec:
                                         properties:
                                           pcrs:
                                             items:
-                                              format: int64
                                               type: integer
                                             maxItems: 128
                                             type: array
@@ -11049,44 +10143,30 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
                           type: object
                         name:
-                          description: 'Name of the volume: a partition labeled r-<name>,
-                            without a filesystem.'
                           maxLength: 1024
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Disk and size of the volume.
                           properties:
                             diskSelector:
-                              description: By disk.dev_path, serial, model, wwid,
-                                size or transport; uses a match with space.
                               properties:
                                 match:
-                                  description: CEL over disk and system_disk, such
-                                    as disk.transport == "nvme" && !system_disk.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
                               type: object
                             grow:
-                              description: Whether an existing volume grows up to
-                                maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; default: all. Negative:
-                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: Minimum free space on the disk, such as
-                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -11095,9 +10175,7 @@ spec:
                       - name
                       type: object
                     registryAuthConfig:
-                      description: |-
-                        Sets the credentials for a registry.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registryauthconfig
+                      description: Sets the credentials for a registry.
                       properties:
                         auth:
                           description: 'Rejected: a credential; use authSecretRef.'
@@ -11107,7 +10185,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         authSecretRef:
-                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11129,7 +10206,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         identityTokenSecretRef:
-                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11144,8 +10220,6 @@ spec:
                           - name
                           type: object
                         name:
-                          description: 'Host that is contacted: a mirror''s own, if
-                            there is one.'
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -11157,7 +10231,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         passwordSecretRef:
-                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11178,20 +10251,14 @@ spec:
                       - name
                       type: object
                     registryMirrorConfig:
-                      description: |-
-                        Sets where images of a registry are pulled from.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registrymirrorconfig
+                      description: Sets where images of a registry are pulled from.
                       properties:
                         endpoints:
-                          description: Mirrors in the order in which they are tried.
                           items:
                             properties:
                               overridePath:
-                                description: The URL has the whole path, /v2 included;
-                                  nothing is added.
                                 type: boolean
                               url:
-                                description: A URL without user and password.
                                 maxLength: 1024
                                 minLength: 1
                                 type: string
@@ -11204,21 +10271,16 @@ spec:
                           maxItems: 32
                           type: array
                         name:
-                          description: Host of the registry, such as docker.io; *
-                            for all others.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         skipFallback:
-                          description: Disables fallback to the registry.
                           type: boolean
                       required:
                       - name
                       type: object
                     registryTLSConfig:
-                      description: |-
-                        Sets the CAs and client certificate for a registry.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registrytlsconfig
+                      description: Sets the CAs and client certificate for a registry.
                       properties:
                         ca:
                           maxLength: 262144
@@ -11236,7 +10298,6 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             keySecretRef:
-                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -11254,8 +10315,6 @@ spec:
                         insecureSkipVerify:
                           type: boolean
                         name:
-                          description: 'Host that is contacted: a mirror''s own, if
-                            there is one.'
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -11263,12 +10322,10 @@ spec:
                       - name
                       type: object
                     resolverConfig:
-                      description: |-
-                        Sets DNS servers, search domains and the host's DNS cache.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/resolverconfig
+                      description: Sets DNS servers, search domains and the host's
+                        DNS cache.
                       properties:
                         hostDNS:
-                          description: Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
@@ -11281,20 +10338,16 @@ spec:
                           items:
                             properties:
                               address:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               protocol:
-                                description: Do53 is plain DNS, DoT over TLS, DoH
-                                  over HTTPS. Since Talos 1.14.
                                 enum:
                                 - Do53
                                 - DoT
                                 - DoH
                                 type: string
                               tlsServerName:
-                                description: Since Talos 1.14.
                                 maxLength: 1024
                                 type: string
                             type: object
@@ -11305,7 +10358,6 @@ spec:
                             disableDefault:
                               type: boolean
                             domains:
-                              description: Replaces earlier layers.
                               items:
                                 maxLength: 1024
                                 type: string
@@ -11314,9 +10366,8 @@ spec:
                           type: object
                       type: object
                     routingRuleConfig:
-                      description: |-
-                        Adds a rule that chooses a routing table (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/routingruleconfig
+                      description: Adds a rule that chooses a routing table (Talos
+                        1.13).
                       properties:
                         action:
                           enum:
@@ -11327,17 +10378,14 @@ spec:
                           - prohibit
                           type: string
                         dst:
-                          description: A network such as 10.0.0.0/8.
                           maxLength: 64
-                          pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                          pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                           type: string
                         fwMark:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         fwMask:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -11352,32 +10400,24 @@ spec:
                           maxLength: 1024
                           type: string
                         src:
-                          description: A network such as 10.0.0.0/8.
                           maxLength: 64
-                          pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                          pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                           type: string
                         table:
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          description: A routing table's name or number.
                           pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                           x-kubernetes-int-or-string: true
                       required:
                       - name
                       type: object
                     securityProfileConfig:
-                      description: |-
-                        Sets how workloads are isolated from the machine (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/securityprofileconfig
+                      description: Sets how workloads are isolated from the machine
+                        (Talos 1.14).
                       properties:
                         workloadIsolation:
                           type: boolean
                       type: object
                     staticHostConfig:
-                      description: |-
-                        Adds an entry to /etc/hosts.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/statichostconfig
+                      description: Adds an entry to /etc/hosts.
                       properties:
                         hostnames:
                           items:
@@ -11393,50 +10433,35 @@ spec:
                       - name
                       type: object
                     swapVolumeConfig:
-                      description: |-
-                        Adds a volume for swap.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/swapvolumeconfig
+                      description: Adds a volume for swap.
                       properties:
                         encryption:
                           properties:
                             allowDiscards:
-                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
-                              format: int64
                               minimum: 0
                               type: integer
                             cipher:
                               maxLength: 1024
                               type: string
                             keySize:
-                              format: int64
                               minimum: 0
                               type: integer
                             keys:
-                              description: 'Required: one or more ways to unlock the
-                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
-                                    description: Sealed by a key server on the network.
                                     properties:
                                       endpoint:
                                         maxLength: 1024
                                         type: string
                                     type: object
                                   lockToState:
-                                    description: Binds the key to the STATE volume
-                                      of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: Derived from the machine UUID; not
-                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on. Must
-                                      be unique; never reuse it for a new key.'
-                                    format: int64
                                     type: integer
                                   static:
                                     properties:
@@ -11449,7 +10474,6 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       passphraseSecretRef:
-                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -11465,7 +10489,6 @@ spec:
                                         type: object
                                     type: object
                                   tpm:
-                                    description: Sealed by the machine's TPM.
                                     properties:
                                       checkSecurebootStatusOnEnroll:
                                         type: boolean
@@ -11473,7 +10496,6 @@ spec:
                                         properties:
                                           pcrs:
                                             items:
-                                              format: int64
                                               type: integer
                                             maxItems: 128
                                             type: array
@@ -11489,42 +10511,30 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
                           type: object
                         name:
-                          description: 'Name of the volume: a partition labeled s-<name>.'
                           maxLength: 1024
                           minLength: 1
                           type: string
                         provisioning:
                           properties:
                             diskSelector:
-                              description: By disk.dev_path, serial, model, wwid,
-                                size or transport; uses a match with space.
                               properties:
                                 match:
-                                  description: CEL over disk and system_disk, such
-                                    as disk.transport == "nvme" && !system_disk.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
                               type: object
                             grow:
-                              description: Whether an existing volume grows up to
-                                maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; default: all. Negative:
-                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: Minimum free space on the disk, such as
-                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -11533,22 +10543,16 @@ spec:
                       - name
                       type: object
                     sysctlConfig:
-                      description: |-
-                        Sets kernel parameters (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/sysctlconfig
+                      description: Sets kernel parameters (Talos 1.14).
                       properties:
                         params:
                           additionalProperties:
                             type: string
-                          description: By name, such as vm.nr_hugepages. Numbers are
-                            quoted.
                           maxProperties: 256
                           type: object
                       type: object
                     sysfsConfig:
-                      description: |-
-                        Sets values in /sys (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/sysfsconfig
+                      description: Sets values in /sys (Talos 1.14).
                       properties:
                         params:
                           additionalProperties:
@@ -11557,42 +10561,35 @@ spec:
                           type: object
                       type: object
                     tcpProbeConfig:
-                      description: |-
-                        Marks the network as up only while a TCP endpoint answers (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/tcpprobeconfig
+                      description: Marks the network as up only while a TCP endpoint
+                        answers (Talos 1.13).
                       properties:
                         endpoint:
                           maxLength: 1024
                           type: string
                         failureThreshold:
-                          format: int64
                           type: integer
                         interval:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                         name:
                           maxLength: 1024
                           minLength: 1
                           type: string
                         timeout:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                       required:
                       - name
                       type: object
                     timeSyncConfig:
-                      description: |-
-                        Sets the time servers.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/timesyncconfig
+                      description: Sets the time servers.
                       properties:
                         bootTimeout:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                         enabled:
                           type: boolean
@@ -11605,7 +10602,6 @@ spec:
                               maxItems: 128
                               type: array
                             useNTS:
-                              description: Since Talos 1.14.
                               type: boolean
                           type: object
                         ptp:
@@ -11619,9 +10615,7 @@ spec:
                           type: object
                       type: object
                     trustedRootsConfig:
-                      description: |-
-                        Adds certificate authorities that the machine trusts.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/security/trustedrootsconfig
+                      description: Adds certificate authorities that the machine trusts.
                       properties:
                         certificates:
                           maxLength: 262144
@@ -11634,9 +10628,7 @@ spec:
                       - name
                       type: object
                     udevRulesConfig:
-                      description: |-
-                        Adds udev rules (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/udevrulesconfig
+                      description: Adds udev rules (Talos 1.14).
                       properties:
                         rules:
                           items:
@@ -11646,14 +10638,11 @@ spec:
                           type: array
                       type: object
                     unattendedInstallConfig:
-                      description: |-
-                        Sets what is installed to which disk (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/unattendedinstallconfig
+                      description: Sets what is installed to which disk (Talos 1.14).
                       properties:
                         installer:
                           properties:
                             image:
-                              description: Derived from the Talos version; omit it.
                               maxLength: 1024
                               type: string
                           type: object
@@ -11662,66 +10651,46 @@ spec:
                             diskSelector:
                               properties:
                                 match:
-                                  description: CEL over disk, such as disk.size >
-                                    100u * GB.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
                               type: object
                             wipe:
-                              description: Erases the disk first.
                               type: boolean
                           type: object
                         reboot:
                           type: boolean
                       type: object
                     userVolumeConfig:
-                      description: |-
-                        Adds a volume, mounted at /var/mnt/<name>.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/uservolumeconfig
+                      description: Adds a volume, mounted at /var/mnt/<name>.
                       properties:
                         encryption:
-                          description: Encrypts the volume. Does not change an existing
-                            volume.
                           properties:
                             allowDiscards:
-                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
-                              format: int64
                               minimum: 0
                               type: integer
                             cipher:
                               maxLength: 1024
                               type: string
                             keySize:
-                              format: int64
                               minimum: 0
                               type: integer
                             keys:
-                              description: 'Required: one or more ways to unlock the
-                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
-                                    description: Sealed by a key server on the network.
                                     properties:
                                       endpoint:
                                         maxLength: 1024
                                         type: string
                                     type: object
                                   lockToState:
-                                    description: Binds the key to the STATE volume
-                                      of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: Derived from the machine UUID; not
-                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on. Must
-                                      be unique; never reuse it for a new key.'
-                                    format: int64
                                     type: integer
                                   static:
                                     properties:
@@ -11734,7 +10703,6 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       passphraseSecretRef:
-                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -11750,7 +10718,6 @@ spec:
                                         type: object
                                     type: object
                                   tpm:
-                                    description: Sealed by the machine's TPM.
                                     properties:
                                       checkSecurebootStatusOnEnroll:
                                         type: boolean
@@ -11758,7 +10725,6 @@ spec:
                                         properties:
                                           pcrs:
                                             items:
-                                              format: int64
                                               type: integer
                                             maxItems: 128
                                             type: array
@@ -11774,7 +10740,6 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
@@ -11782,11 +10747,8 @@ spec:
                         filesystem:
                           properties:
                             projectQuotaSupport:
-                              description: Enables project quotas for local ephemeral
-                                storage limits.
                               type: boolean
                             type:
-                              description: xfs is the default.
                               enum:
                               - none
                               - xfs
@@ -11795,89 +10757,63 @@ spec:
                               - btrfs
                               type: string
                             xfs:
-                              description: Since Talos 1.14.
                               properties:
                                 minAllocationGroupSize:
-                                  description: Smallest allocation group that mkfs.xfs
-                                    may create.
                                   maxLength: 32
                                   pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                                   type: string
                               type: object
                           type: object
                         mount:
-                          description: Since Talos 1.13.
                           properties:
                             disableAccessTime:
-                              description: Mounts with noatime.
                               type: boolean
                             secure:
-                              description: Mounts with nosuid and nodev. On by default.
                               type: boolean
                           type: object
                         name:
-                          description: 'Name of the volume: it is mounted at /var/mnt/<name>.'
                           maxLength: 1024
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Disk and size of the volume. Not for a directory.
                           properties:
                             diskSelector:
-                              description: By disk.dev_path, serial, model, wwid,
-                                size or transport; uses a match with space.
                               properties:
                                 match:
-                                  description: CEL over disk and system_disk, such
-                                    as disk.transport == "nvme" && !system_disk.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
                               type: object
                             grow:
-                              description: Whether an existing volume grows up to
-                                maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; default: all. Negative:
-                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: Minimum free space on the disk, such as
-                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
                           type: object
                         scrub:
-                          description: Overrides FilesystemScrubConfig for this volume.
-                            Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                         trim:
-                          description: Overrides FilesystemTrimConfig for this volume.
-                            Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                         volumeType:
-                          description: partition (default), disk (a whole one) or
-                            directory (on EPHEMERAL).
                           enum:
                           - partition
                           - disk
@@ -11887,20 +10823,16 @@ spec:
                       - name
                       type: object
                     vethConfig:
-                      description: |-
-                        Adds a pair of virtual links (Talos 1.14).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/vethconfig
+                      description: Adds a pair of virtual links (Talos 1.14).
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -11908,7 +10840,6 @@ spec:
                           maxItems: 128
                           type: array
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -11924,12 +10855,10 @@ spec:
                               items:
                                 properties:
                                   address:
-                                    description: In CIDR form, such as 192.0.2.11/24.
                                     maxLength: 64
-                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                     type: string
                                   routePriority:
-                                    format: int64
                                     maximum: 4294967295
                                     minimum: 0
                                     type: integer
@@ -11937,7 +10866,6 @@ spec:
                               maxItems: 128
                               type: array
                             mtu:
-                              format: int64
                               maximum: 4294967295
                               minimum: 0
                               type: integer
@@ -11950,36 +10878,26 @@ spec:
                               items:
                                 properties:
                                   destination:
-                                    description: A CIDR. Omit for the default route.
                                     maxLength: 64
-                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                     type: string
                                   gateway:
-                                    description: Omit for an on-link route.
                                     maxLength: 64
-                                    pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                    pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                     type: string
                                   metric:
-                                    description: The lowest wins.
-                                    format: int64
                                     maximum: 4294967295
                                     minimum: 0
                                     type: integer
                                   mtu:
-                                    format: int64
                                     maximum: 4294967295
                                     minimum: 0
                                     type: integer
                                   source:
-                                    description: An IP address.
                                     maxLength: 64
-                                    pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                    pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                     type: string
                                   table:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
-                                    description: A routing table's name or number.
                                     pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                     x-kubernetes-int-or-string: true
                                 type: object
@@ -11992,36 +10910,26 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -12033,20 +10941,16 @@ spec:
                       - name
                       type: object
                     vlanConfig:
-                      description: |-
-                        Adds a VLAN to a link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/vlanconfig
+                      description: Adds a VLAN to a link.
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -12054,55 +10958,42 @@ spec:
                           maxItems: 128
                           type: array
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         multicast:
                           type: boolean
                         name:
-                          description: Name of the new link.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         parent:
-                          description: Name of the link that carries the VLAN.
                           maxLength: 1024
                           type: string
                         routes:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -12111,14 +11002,10 @@ spec:
                         up:
                           type: boolean
                         vlanID:
-                          description: The tag, 1 to 4094.
-                          format: int32
                           maximum: 65535
                           minimum: 0
                           type: integer
                         vlanMode:
-                          description: 802.1q is the default; 802.1ad for the outer
-                            tag of QinQ.
                           enum:
                           - 802.1q
                           - 802.1ad
@@ -12127,51 +11014,36 @@ spec:
                       - name
                       type: object
                     volumeConfig:
-                      description: |-
-                        Sets size, disk and encryption of a system volume, such as EPHEMERAL or STATE.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/volumeconfig
+                      description: Sets size, disk and encryption of a system volume,
+                        such as EPHEMERAL or STATE.
                       properties:
                         encryption:
-                          description: Encrypts the volume when it is created.
                           properties:
                             allowDiscards:
-                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
-                              format: int64
                               minimum: 0
                               type: integer
                             cipher:
                               maxLength: 1024
                               type: string
                             keySize:
-                              format: int64
                               minimum: 0
                               type: integer
                             keys:
-                              description: 'Required: one or more ways to unlock the
-                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
-                                    description: Sealed by a key server on the network.
                                     properties:
                                       endpoint:
                                         maxLength: 1024
                                         type: string
                                     type: object
                                   lockToState:
-                                    description: Binds the key to the STATE volume
-                                      of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: Derived from the machine UUID; not
-                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on. Must
-                                      be unique; never reuse it for a new key.'
-                                    format: int64
                                     type: integer
                                   static:
                                     properties:
@@ -12184,7 +11056,6 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       passphraseSecretRef:
-                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -12200,7 +11071,6 @@ spec:
                                         type: object
                                     type: object
                                   tpm:
-                                    description: Sealed by the machine's TPM.
                                     properties:
                                       checkSecurebootStatusOnEnroll:
                                         type: boolean
@@ -12208,7 +11078,6 @@ spec:
                                         properties:
                                           pcrs:
                                             items:
-                                              format: int64
                                               type: integer
                                             maxItems: 128
                                             type: array
@@ -12224,113 +11093,84 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
                           type: object
                         filesystem:
-                          description: Since Talos 1.14.
                           properties:
                             xfs:
                               properties:
                                 minAllocationGroupSize:
-                                  description: Smallest allocation group that mkfs.xfs
-                                    may create.
                                   maxLength: 32
                                   pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                                   type: string
                               type: object
                           type: object
                         mount:
-                          description: Since Talos 1.13.
                           properties:
                             disableAccessTime:
-                              description: Mounts with noatime. Since Talos 1.14.
                               type: boolean
                             secure:
-                              description: Mounts with nosuid and nodev. On by default.
                               type: boolean
                           type: object
                         name:
-                          description: EPHEMERAL (/var), STATE, IMAGECACHE; from Talos
-                            1.14 on also ETCD, CRI, KUBELET, LOG.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Disk and size of the volume. Not for STATE.
                           properties:
                             diskSelector:
-                              description: By disk.dev_path, serial, model, wwid,
-                                size or transport; uses a match with space.
                               properties:
                                 match:
-                                  description: CEL over disk and system_disk, such
-                                    as disk.transport == "nvme" && !system_disk.
                                   maxLength: 4096
                                   minLength: 1
                                   type: string
                               type: object
                             grow:
-                              description: Whether an existing volume grows up to
-                                maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; default: all. Negative:
-                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: Minimum free space on the disk, such as
-                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
                           type: object
                         scrub:
-                          description: Overrides FilesystemScrubConfig for this volume.
-                            Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                         trim:
-                          description: Overrides FilesystemTrimConfig for this volume.
-                            Since Talos 1.14.
                           properties:
                             enabled:
                               type: boolean
                             interval:
-                              description: A duration such as 1h30m.
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                              pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                               type: string
                           type: object
                       required:
                       - name
                       type: object
                     vrfConfig:
-                      description: |-
-                        Adds a virtual routing and forwarding domain (Talos 1.13).
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/vrfconfig
+                      description: Adds a virtual routing and forwarding domain (Talos
+                        1.13).
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -12338,9 +11178,8 @@ spec:
                           maxItems: 128
                           type: array
                         hardwareAddr:
-                          description: A hardware address such as 00:1a:2b:3c:4d:5e.
                           maxLength: 400
-                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
+                          pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$|\$\(
                           type: string
                         links:
                           items:
@@ -12349,7 +11188,6 @@ spec:
                           maxItems: 128
                           type: array
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -12363,46 +11201,32 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
                           maxItems: 128
                           type: array
                         table:
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          description: A routing table's name or number.
                           pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                           x-kubernetes-int-or-string: true
                         up:
@@ -12411,34 +11235,27 @@ spec:
                       - name
                       type: object
                     watchdogTimerConfig:
-                      description: |-
-                        Sets up the hardware watchdog.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/runtime/watchdogtimerconfig
+                      description: Sets up the hardware watchdog.
                       properties:
                         device:
                           maxLength: 1024
                           type: string
                         timeout:
-                          description: A duration such as 1h30m.
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                          pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                           type: string
                       type: object
                     wireguardConfig:
-                      description: |-
-                        Adds a WireGuard link.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/wireguardconfig
+                      description: Adds a WireGuard link.
                       properties:
                         addresses:
                           items:
                             properties:
                               address:
-                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               routePriority:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
@@ -12446,13 +11263,10 @@ spec:
                           maxItems: 128
                           type: array
                         firewallMark:
-                          format: int64
                           type: integer
                         listenPort:
-                          format: int64
                           type: integer
                         mtu:
-                          format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
@@ -12466,24 +11280,19 @@ spec:
                           items:
                             properties:
                               allowedIPs:
-                                description: 'Networks behind the peer: allowed sources
-                                  and routed destinations.'
                                 items:
-                                  description: A network such as 10.0.0.0/8.
                                   maxLength: 64
-                                  pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                  pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                   type: string
                                 maxItems: 128
                                 type: array
                               endpoint:
-                                description: An IP address and a port.
                                 maxLength: 80
-                                pattern: ^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$
+                                pattern: ^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$|\$\(
                                 type: string
                               persistentKeepaliveInterval:
-                                description: A duration such as 1h30m.
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
+                                pattern: ^(\d+(\.\d+)?([num]?s|m|h))+$
                                 type: string
                               presharedKey:
                                 description: 'Rejected: a credential; use presharedKeySecretRef.'
@@ -12493,7 +11302,6 @@ spec:
                                   reason: FieldValueForbidden
                                   rule: "false"
                               presharedKeySecretRef:
-                                description: Secret key in this namespace.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -12521,7 +11329,6 @@ spec:
                             reason: FieldValueForbidden
                             rule: "false"
                         privateKeySecretRef:
-                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -12539,36 +11346,26 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$|\$\(
                                 type: string
                               gateway:
-                                description: Omit for an on-link route.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               metric:
-                                description: The lowest wins.
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               mtu:
-                                format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               source:
-                                description: An IP address.
                                 maxLength: 64
-                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
+                                pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$|\$\(
                                 type: string
                               table:
-                                anyOf:
-                                - type: integer
-                                - type: string
-                                description: A routing table's name or number.
                                 pattern: ^(unspec|default|main|local|[0-9]{1,10})$
                                 x-kubernetes-int-or-string: true
                             type: object
@@ -12580,12 +11377,9 @@ spec:
                       - name
                       type: object
                     zswapConfig:
-                      description: |-
-                        Sets up compressed swap in memory.
-                        See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/zswapconfig
+                      description: Sets up compressed swap in memory.
                       properties:
                         maxPoolPercent:
-                          format: int64
                           type: integer
                         shrinkerEnabled:
                           type: boolean
@@ -12616,28 +11410,13 @@ spec:
                   Unset or empty selects every machine of the targeted Clusters.
                 properties:
                   matchExpressions:
-                    description: matchExpressions is a list of label selector requirements.
-                      The requirements are ANDed.
                     items:
-                      description: |-
-                        A label selector requirement is a selector that contains values, a key, and an operator that
-                        relates the key and values.
                       properties:
                         key:
-                          description: key is the label key that the selector applies
-                            to.
                           type: string
                         operator:
-                          description: |-
-                            operator represents a key's relationship to a set of values.
-                            Valid operators are In, NotIn, Exists and DoesNotExist.
                           type: string
                         values:
-                          description: |-
-                            values is an array of string values. If the operator is In or NotIn,
-                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
-                            the values array must be empty. This array is replaced during a strategic
-                            merge patch.
                           items:
                             type: string
                           type: array
@@ -12651,10 +11430,6 @@ spec:
                   matchLabels:
                     additionalProperties:
                       type: string
-                    description: |-
-                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
-                      map is equivalent to an element of matchExpressions, whose key field is "key", the
-                      operator is "In", and the values array contains only "value". The requirements are ANDed.
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
@@ -12669,6 +11444,13 @@ spec:
                 enum:
                 - ControlPlane
                 - Worker
+                type: string
+              values:
+                description: values, if Enabled, replaces placeholders such as $(host.address)
+                  in the documents' strings for each machine. Defaults to Disabled.
+                enum:
+                - Enabled
+                - Disabled
                 type: string
             required:
             - layer
@@ -12691,49 +11473,28 @@ spec:
                 description: 'conditions of the TalosConfigPatch: Ready, Valid, Effective,
                   Movable, Paused.'
                 items:
-                  description: Condition contains details for one aspect of the current
-                    state of this API Resource.
                   properties:
                     lastTransitionTime:
-                      description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
-                      description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
-                      format: int64
                       minimum: 0
                       type: integer
                     reason:
-                      description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: status of the condition, one of True, False, Unknown.
                       enum:
                       - "True"
                       - "False"
                       - Unknown
                       type: string
                     type:
-                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
                       maxLength: 316
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
                       type: string
@@ -12768,7 +11529,6 @@ spec:
               observedGeneration:
                 description: observedGeneration is the generation that the status
                   was computed from.
-                format: int64
                 minimum: 1
                 type: integer
             type: object

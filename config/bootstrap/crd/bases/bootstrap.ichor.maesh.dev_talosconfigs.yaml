@@ -70,6 +70,55 @@ spec:
           spec:
             description: spec is the desired machine config.
             properties:
+              addressClaims:
+                description: |-
+                  addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
+                  Changing them needs a new Machine, and a MachinePool cannot have any.
+                items:
+                  description: AddressClaim requests one IP address for a Machine.
+                  properties:
+                    name:
+                      description: |-
+                        name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
+                        named MACHINE-NAME.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[a-z][a-z0-9]*$
+                      type: string
+                    poolRef:
+                      description: poolRef is the pool that allocates the address.
+                      properties:
+                        apiGroup:
+                          description: apiGroup of the pool, for example "ipam.cluster.x-k8s.io".
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        kind:
+                          description: kind of the pool, for example "InClusterIPPool".
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        name:
+                          description: name of the pool. A namespaced pool must be
+                            in the Machine's namespace.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - apiGroup
+                      - kind
+                      - name
+                      type: object
+                  required:
+                  - name
+                  - poolRef
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               configContract:
                 description: |-
                   configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
@@ -311,6 +360,11 @@ spec:
                 type: string
             type: object
         type: object
+        x-kubernetes-validations:
+        - message: 'spec.addressClaims is immutable: replace the Machine'
+          rule: 'has(self.spec) && has(self.spec.addressClaims) ? has(oldSelf.spec)
+            && has(oldSelf.spec.addressClaims) && self.spec.addressClaims == oldSelf.spec.addressClaims
+            : !has(oldSelf.spec) || !has(oldSelf.spec.addressClaims)'
     served: true
     storage: true
     subresources:

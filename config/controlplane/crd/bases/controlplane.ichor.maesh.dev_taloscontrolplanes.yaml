@@ -1007,6 +1007,11 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  pruneManifests:
+                    description: |-
+                      pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs, volumes and
+                      objects that another tool has taken over always stay. Defaults to false.
+                    type: boolean
                   readyTimeoutSeconds:
                     description: |-
                       readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
@@ -1225,6 +1230,55 @@ spec:
               talosConfigSpec:
                 description: talosConfigSpec is the spec of the machines' TalosConfigs.
                 properties:
+                  addressClaims:
+                    description: |-
+                      addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
+                      Changing them needs a new Machine, and a MachinePool cannot have any.
+                    items:
+                      description: AddressClaim requests one IP address for a Machine.
+                      properties:
+                        name:
+                          description: |-
+                            name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
+                            named MACHINE-NAME.
+                          maxLength: 16
+                          minLength: 1
+                          pattern: ^[a-z][a-z0-9]*$
+                          type: string
+                        poolRef:
+                          description: poolRef is the pool that allocates the address.
+                          properties:
+                            apiGroup:
+                              description: apiGroup of the pool, for example "ipam.cluster.x-k8s.io".
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            kind:
+                              description: kind of the pool, for example "InClusterIPPool".
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            name:
+                              description: name of the pool. A namespaced pool must
+                                be in the Machine's namespace.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          required:
+                          - apiGroup
+                          - kind
+                          - name
+                          type: object
+                      required:
+                      - name
+                      - poolRef
+                      type: object
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   configContract:
                     description: |-
                       configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.

@@ -148,6 +148,21 @@ spec:
                 minLength: 36
                 pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$
                 type: string
+              values:
+                additionalProperties:
+                  type: string
+                description: values are settings of this host, such as a MAC address
+                  or a disk, that patches use as $(host.values.KEY). They are not
+                  secret.
+                maxProperties: 64
+                minProperties: 1
+                type: object
+                x-kubernetes-validations:
+                - message: each key must be a letter followed by at most 62 letters
+                    and digits, such as installDisk
+                  rule: self.all(key, key.matches('^[a-zA-Z][a-zA-Z0-9]{0,62}$'))
+                - message: each value must have 1 to 1024 characters
+                  rule: self.all(key, size(self[key]) >= 1 && size(self[key]) <= 1024)
             required:
             - address
             type: object
