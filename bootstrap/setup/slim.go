@@ -14,12 +14,13 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
 // slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.
 type slimmer struct{ launch.Slimmer }
 
-// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to the running
+// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to its values, the running
 // inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
@@ -28,7 +29,16 @@ func (s slimmer) machine(in any) (any, error) {
 	}
 
 	s.Meta(&machine.ObjectMeta)
-	machine.Annotations = s.Only(machine.Annotations, bootstrapv1.RunningInputsAnnotation, controlplanev1.OperationFailedAnnotation)
+
+	kept := []string{bootstrapv1.RunningInputsAnnotation, controlplanev1.OperationFailedAnnotation}
+
+	for name := range machine.Annotations {
+		if values.IsAnnotation(name) {
+			kept = append(kept, name)
+		}
+	}
+
+	machine.Annotations = s.Only(machine.Annotations, kept...)
 	machine.Finalizers = nil
 
 	// The Machines of a MachineSet share an owner.

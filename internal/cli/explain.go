@@ -156,7 +156,7 @@ func (r ExplainResult) text() string {
 	document := ""
 
 	for _, value := range r.Values {
-		if len(r.Values) > 1 && value.Identifies() {
+		if len(r.Values) > 1 && value.Identifies() && len(value.Uses) == 0 {
 			continue
 		}
 
@@ -166,6 +166,10 @@ func (r ExplainResult) text() string {
 		}
 
 		fmt.Fprintf(&b, "  %s: %s\n    set by  %s\n", value.Path, oneLine(value.Value), value.SetBy)
+
+		for _, used := range value.Uses {
+			fmt.Fprintf(&b, "    uses    %s\n", used)
+		}
 
 		for _, covered := range value.Covered {
 			fmt.Fprintf(&b, "    covers  %s from %s\n", oneLine(covered.Value), covered.SetBy)

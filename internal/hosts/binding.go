@@ -9,6 +9,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
 // Binding is everything that the next steps of a TalosHostMachine depend on. Bind modifies none of the objects.
@@ -42,6 +43,9 @@ type BindingDecision struct {
 	// HostLabel is the value of the host label to add to the Machine, or empty. The label never changes, because the config is rendered
 	// for it.
 	HostLabel string
+
+	// HostValues is the annotation with the host's values to set on the Machine, or empty. It is written together with the label.
+	HostValues string
 
 	// LinkNode is true if the host's Node and the TalosHostMachine must have a provider ID.
 	LinkNode bool
@@ -88,9 +92,23 @@ func Bind(b Binding) BindingDecision {
 		d.HostLabel = b.Host.Name
 	}
 
+	if !hasValuesOf(b.Machine, b.Host) {
+		d.HostValues = values.OfHost(b.Host).Encode()
+	}
+
 	d.LinkNode = b.Phase == infrastructurev1.HostProvisioned
 
 	return d
+}
+
+// hasValuesOf reports whether the Machine's copy of the host's values is current.
+func hasValuesOf(machine *clusterv1.Machine, host *infrastructurev1.TalosHost) bool {
+	return machine.Annotations[infrastructurev1.HostValuesAnnotation] == values.OfHost(host).Encode()
+}
+
+// HasOldValuesOf reports whether an edit of the host has yet to reach the Machine's copy of its values.
+func HasOldValuesOf(machine *clusterv1.Machine, host *infrastructurev1.TalosHost) bool {
+	return machine.Annotations[infrastructurev1.HostValuesAnnotation] != "" && !hasValuesOf(machine, host)
 }
 
 // release lets the deletion wait until the host has been reset or retained.

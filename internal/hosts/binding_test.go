@@ -27,6 +27,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 
 	deleted := &metav1.Time{Time: start}
 	h := readyHost("h")
+	copied := `{"host.address":"` + h.Spec.Address + `"}`
 
 	noOwner := func(b *hosts.Binding) { b.Machine = nil }
 	deleteMachine := func(b *hosts.Binding) { b.Machine.DeletionTimestamp = deleted }
@@ -38,7 +39,14 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 	noFreeHost := func(b *hosts.Binding) { b.Free = nil }
 	deleteHost := func(b *hosts.Binding) { b.Free[0].DeletionTimestamp = deleted }
 	labeled := func(host string) edit {
-		return func(b *hosts.Binding) { b.Machine.Labels = map[string]string{infrastructurev1.HostLabel: host} }
+		return func(b *hosts.Binding) {
+			b.Machine.Labels = map[string]string{infrastructurev1.HostLabel: host}
+			b.Machine.Annotations = map[string]string{infrastructurev1.HostValuesAnnotation: copied}
+		}
+	}
+	editValues := func(b *hosts.Binding) {
+		b.Host = h.DeepCopy()
+		b.Host.Spec.Values = map[string]string{"disk": "/dev/sdb"}
 	}
 	holds := func(phase infrastructurev1.HostPhase) edit {
 		return func(b *hosts.Binding) { b.Host, b.Phase = h, phase }
@@ -52,7 +60,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 
 	noHost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.NoHostAvailableReason}}
 	lost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.HostLostReason}}
-	adopted := decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, Adopt: true, HostLabel: "h"}
+	adopted := decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, Adopt: true, HostLabel: "h", HostValues: copied}
 
 	for name, test := range map[string]struct {
 		edits []edit
@@ -66,12 +74,12 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 		"removes the finalizer without an owner":         {[]edit{deleteHostMachine, noOwner}, decision{RemoveFinalizer: true}},
 		"deletes a Node that was never linked":           {[]edit{labeled("h"), deleteHostMachine}, decision{DeleteNode: true, RemoveFinalizer: true}},
 		"leaves a linked Node to Cluster API":            {[]edit{labeled("h"), linked, deleteHostMachine}, decision{RemoveFinalizer: true}},
-		"claims a host and labels the Machine":           {nil, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, HostLabel: "h"}},
+		"claims a host and labels the Machine":           {nil, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, HostLabel: "h", HostValues: copied}},
 		"claims the host that the label names":           {[]edit{labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
 		"claims no other host than the labeled one":      {[]edit{labeled("other")}, noHost},
 		"claims no host in another failure domain":       {[]edit{otherFailureDomain}, noHost},
 		"reports that no host is free":                   {[]edit{noFreeHost}, noHost},
-		"adds the label after an interrupted claim":      {[]edit{holds(claimed)}, decision{AddFinalizer: true, HostLabel: "h"}},
+		"adds the label after an interrupted claim":      {[]edit{holds(claimed)}, decision{AddFinalizer: true, HostLabel: "h", HostValues: copied}},
 		"does not link the Node during provisioning":     {[]edit{holds(infrastructurev1.HostProvisioning), labeled("h")}, decision{AddFinalizer: true}},
 		"links the Node of a provisioned host":           {[]edit{holds(provisioned), labeled("h")}, decision{AddFinalizer: true, LinkNode: true}},
 		"adopts the named host":                          {[]edit{adopts}, adopted},
@@ -85,6 +93,10 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 		"does not reclaim a paused host":                 {[]edit{hasProviderID, labeled("h"), pauseHost}, lost},
 		"does not reclaim a deleted host":                {[]edit{hasProviderID, labeled("h"), deleteHost}, lost},
 		"does not reclaim a host with an invalid record": {[]edit{hasProviderID, labeled("h"), corruptRecord}, lost},
+		"copies an edit of the host's values": {
+			[]edit{holds(claimed), labeled("h"), editValues},
+			decision{AddFinalizer: true, HostValues: `{"host.address":"` + h.Spec.Address + `","host.values.disk":"/dev/sdb"}`},
+		},
 		"reclaims a host that has lost its record": {
 			[]edit{hasProviderID, labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: provisioned, LinkNode: true},
 		},

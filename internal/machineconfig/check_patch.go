@@ -33,14 +33,14 @@ func (p *Patch) Review() (warnings []string, err error) {
 	var errs []error
 
 	for _, each := range Errors(read.err) {
-		if !filled.has(each) {
+		if !filled.has(each) && !p.sampled(each) {
 			errs = append(errs, each)
 		}
 	}
 
 	report := func(found rules.Finding, each *Error) {
 		switch {
-		case filled.has(each):
+		case filled.has(each), p.sampled(each):
 		case p.policy.Blocks(found):
 			errs = append(errs, each)
 		default:

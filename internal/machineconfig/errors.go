@@ -23,7 +23,7 @@ const (
 	// ReasonAmbiguousClusterConfig means that more than one TalosClusterConfig targets the Cluster.
 	ReasonAmbiguousClusterConfig Reason = bootstrapv1.TalosConfigAmbiguousClusterConfigReason
 
-	// ReasonInvalidReference means that a referenced Secret, key or patch is missing.
+	// ReasonInvalidReference means that a referenced Secret, key, patch or value is missing.
 	ReasonInvalidReference Reason = bootstrapv1.TalosConfigReferenceInvalidReason
 
 	// ReasonRenderFailed means that a layer cannot be applied.

@@ -17,6 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
@@ -80,11 +81,16 @@ type machineFacts struct {
 	InfrastructureName string                   `json:"infrastructureName,omitempty"`
 	Taints             []clusterv1.MachineTaint `json:"taints,omitempty"`
 	ControlPlane       bool                     `json:"controlPlane,omitempty"`
+
+	// Only the values that a patch uses count.
+	Values     values.Set `json:"-"`
+	AwaitsHost bool       `json:"-"`
 }
 
 type patchFacts struct {
-	Name string                           `json:"name"`
-	Spec bootstrapv1.TalosConfigPatchSpec `json:"spec"`
+	Name   string                           `json:"name"`
+	Spec   bootstrapv1.TalosConfigPatchSpec `json:"spec"`
+	Values values.Set                       `json:"values,omitempty"`
 }
 
 // keyFacts is the value of one referenced Secret or ConfigMap key. Other keys do not affect the fingerprint.
@@ -140,7 +146,7 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 	}
 
 	for _, patch := range patches {
-		facts.Patches = append(facts.Patches, patchFacts{patch.object.Name, patch.object.Spec})
+		facts.Patches = append(facts.Patches, patchFacts{patch.object.Name, patch.object.Spec, in.usedValues(patch)})
 		facts.ReferencedKeys = append(facts.ReferencedKeys, in.References.factsOf(patch)...)
 	}
 

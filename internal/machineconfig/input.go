@@ -3,11 +3,15 @@
 package machineconfig
 
 import (
+	"strings"
+
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -111,11 +115,21 @@ type Machine struct {
 
 	// ControlPlane reports whether the machine carries the control-plane label.
 	ControlPlane bool
+
+	// Values are those of the Machine's annotations and of its TalosHost.
+	Values values.Set
+
+	// AwaitsHost is true if the machine is to run on a TalosHost whose values are not known yet.
+	AwaitsHost bool
 }
 
 // NewMachine extracts the render inputs from a Machine.
 func NewMachine(machine *clusterv1.Machine) Machine {
 	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
+	own := values.OfMachine(machine.Annotations)
+
+	// The CLI's machines still refer to a template.
+	onHost := strings.TrimSuffix(machine.Spec.InfrastructureRef.Kind, "Template") == infrastructurev1.TalosHostMachineKind
 
 	return Machine{
 		Name:               machine.Name,
@@ -125,6 +139,8 @@ func NewMachine(machine *clusterv1.Machine) Machine {
 		InfrastructureName: machine.Spec.InfrastructureRef.Name,
 		Taints:             machine.Spec.Taints,
 		ControlPlane:       controlPlane,
+		Values:             own,
+		AwaitsHost:         onHost && own[values.HostAddress] == "",
 	}
 }
 

@@ -13,17 +13,19 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// Patch is a parsed TalosConfigPatch, safe for concurrent renders. Documents with references are parsed during each render, so that the
-// referenced values are never cached.
+// Patch is a parsed TalosConfigPatch, safe for concurrent renders. Documents with references or placeholders are parsed during each
+// render, so that the referenced values are never cached.
 type Patch struct {
 	object    *bootstrapv1.TalosConfigPatch
 	layer     Layer
-	documents []*merge.Patch // nil for a document that is unresolved or omitted
-	waiting   []int          // the documents with references
-	objects   []ObjectKey    // the objects that they reference
+	documents []*merge.Patch         // nil for a document that is unresolved or omitted
+	waiting   []int                  // the documents with references or placeholders
+	objects   []ObjectKey            // the objects that they reference
+	fields    map[int][]values.Field // the strings with placeholders in each document
 	secrets   []machineconfigv1alpha1.Source
 	policy    rules.Policy
 	variables bool             // whether any document contains "${"
@@ -38,7 +40,7 @@ type Patch struct {
 func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
 
-	patch.emptied = map[int][]string{}
+	patch.emptied, patch.fields = map[int][]string{}, map[int][]values.Field{}
 
 	allowed, err := rules.ParseAllowed(object.Annotations[bootstrapv1.AllowAnnotation])
 	if patch.policy.Allowed = allowed; err != nil {
@@ -48,19 +50,25 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	var errs []error
 
 	for i := range object.Spec.Documents {
-		if objects := objectsOf(&object.Spec.Documents[i]); len(objects) > 0 {
+		if invalid := patch.findPlaceholders(i); len(invalid) > 0 {
+			errs = append(errs, invalid...)
+
+			continue
+		}
+
+		if objects := objectsOf(&object.Spec.Documents[i]); len(objects) > 0 || len(patch.fields[i]) > 0 {
 			patch.waiting, patch.objects = append(patch.waiting, i), append(patch.objects, objects...)
 			patch.secrets = append(patch.secrets, secretsOf(&object.Spec.Documents[i])...)
 
 			continue
 		}
 
-		errs = append(errs, patch.read(i, References{})...)
+		errs = append(errs, patch.read(i, &object.Spec.Documents[i], References{})...)
 	}
 
 	patch.objects = sortedObjects(patch.objects)
 
-	patch.err = errors.Join(append(errs, patch.checkDeletions()...)...)
+	patch.err = errors.Join(slices.Concat(errs, patch.checkDeletions(), patch.checkDeletionValues())...)
 
 	return patch
 }
@@ -104,8 +112,8 @@ func (p *Patch) record(source Source, findings []rules.Finding) []error {
 	return errs
 }
 
-// resolve returns a copy in which the documents with references are parsed too.
-func (p *Patch) resolve(references References) *Patch {
+// resolve returns a copy in which the documents with references or placeholders are parsed too.
+func (p *Patch) resolve(references References, fill func(values.Field) (string, error)) *Patch {
 	if len(p.waiting) == 0 {
 		return p
 	}
@@ -116,7 +124,14 @@ func (p *Patch) resolve(references References) *Patch {
 	resolved.emptied, resolved.warned = maps.Clone(p.emptied), slices.Clone(p.warned)
 	errs := []error{p.err}
 	for _, i := range p.waiting {
-		errs = append(errs, resolved.read(i, references)...)
+		document, unfilled := p.filled(i, fill)
+		if len(unfilled) > 0 {
+			errs = append(errs, unfilled...)
+
+			continue
+		}
+
+		errs = append(errs, resolved.read(i, document, references)...)
 	}
 
 	resolved.err = errors.Join(errs...)
@@ -124,9 +139,30 @@ func (p *Patch) resolve(references References) *Patch {
 	return &resolved
 }
 
+// filled returns a document with its placeholders replaced.
+func (p *Patch) filled(i int, fill func(values.Field) (string, error)) (*machineconfigv1alpha1.Document, []error) {
+	document := &p.object.Spec.Documents[i]
+	if len(p.fields[i]) == 0 {
+		return document, nil
+	}
+
+	var errs []error
+
+	document = values.Fill(document, func(field values.Field) string {
+		text, err := fill(field)
+		if err != nil {
+			errs = append(errs, p.fieldError(ReasonInvalidReference, i, field, err))
+		}
+
+		return text
+	})
+
+	return document, errs
+}
+
 // read parses and checks one document.
-func (p *Patch) read(i int, references References) []error {
-	document, source := &p.object.Spec.Documents[i], p.source(documentPath(i))
+func (p *Patch) read(i int, document *machineconfigv1alpha1.Document, references References) []error {
+	source := p.source(documentPath(i))
 
 	data, err := document.TalosJSON(references.value)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {

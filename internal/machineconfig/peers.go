@@ -161,7 +161,10 @@ func (r *render) machineWithNodeName(nodeName string) string {
 			return targeted || slices.Contains(peer.TalosConfig.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.object.Name})
 		}
 
-		if peer.Machine.Name != r.in.Machine.Name && slices.ContainsFunc(naming, applies) && rules.NodeName(r.configOf(peer)) == nodeName {
+		byValue := slices.ContainsFunc(r.in.Patches, func(patch *Patch) bool { return patch.mayName(&in, host) })
+		mayHaveName := byValue || slices.ContainsFunc(naming, applies)
+
+		if peer.Machine.Name != r.in.Machine.Name && mayHaveName && rules.NodeName(r.configOf(peer)) == nodeName {
 			return peer.Machine.Name
 		}
 	}

@@ -3,7 +3,11 @@
 package machineconfig
 
 import (
+	"slices"
+
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
 // Placeholders for referenced values, used when a patch is checked without its Secrets and ConfigMaps.
@@ -20,7 +24,28 @@ func (f filledFields) has(fault *Error) bool {
 	return fault.Reason != ReasonInvalidReference && merge.WithinAny(fault.Field, f[fault.Source.Path])
 }
 
-// withPlaceholders returns a copy in which every reference is resolved to a placeholder.
+// sampled reports whether the sample for a value may have caused the error.
+func (p *Patch) sampled(fault *Error) bool {
+	// These hold for any value. A secret next to a placeholder, for example, is stored in the patch.
+	certain := []rules.ID{rules.PlaintextSecret, rules.ClusterSecret, rules.ControlPlaneOnly}
+	if fault.Reason == ReasonInvalidReference || slices.Contains(certain, fault.Rule) {
+		return false
+	}
+
+	overlaps := func(field values.Field) bool {
+		return merge.Within(fault.Field, field.Pointer) || merge.Within(field.Pointer, fault.Field)
+	}
+
+	for i, fields := range p.fields {
+		if fault.Source.Path == documentPath(i) && slices.ContainsFunc(fields, overlaps) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// withPlaceholders returns a copy in which every reference is resolved to a placeholder, and every value to a sample.
 func (p *Patch) withPlaceholders() (*Patch, filledFields) {
 	objects := map[ObjectKey]Object{}
 	filled := filledFields{}
@@ -45,5 +70,5 @@ func (p *Patch) withPlaceholders() (*Patch, filledFields) {
 	references := NewReferences(objects)
 	references.reserved = reservedNames(p.object.Spec.ClusterName, nil)
 
-	return p.resolve(references), filled
+	return p.resolve(references, func(field values.Field) (string, error) { return field.Sample(), nil }), filled
 }

@@ -3,9 +3,13 @@
 package machineconfig
 
 import (
+	"net/netip"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
 // Provenance records which object set each value of a config, and which values it overrode.
@@ -39,8 +43,17 @@ type Leaf struct {
 	// SetBy is the source that last set the value.
 	SetBy Source `json:"setBy"`
 
+	// Uses lists the machine's values that are part of this one.
+	Uses []UsedValue `json:"uses,omitempty"`
+
 	// Covered lists the overridden settings, most recent first.
 	Covered []Setting `json:"covered,omitempty"`
+}
+
+// UsedValue is a value that replaced a placeholder, such as "host.address".
+type UsedValue struct {
+	Name   string `json:"name"`
+	Source Source `json:"source"`
 }
 
 // Setting is one object's setting of a value.
@@ -122,3 +135,46 @@ func (p *Provenance) finish(merged *merge.Config) {
 	// Drop the history, which could leak secrets: fmt does not call the formatting methods of unexported fields.
 	p.history, p.effective = nil, nil
 }
+
+// addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so a leaf is recognized by
+// its step, the name of its field and its content.
+func (p *Provenance) addValues(steps []step) {
+	fields := map[Source][]values.Field{}
+	for _, each := range steps {
+		fields[each.source] = append(fields[each.source], each.fields...)
+	}
+
+	for i := range p.Leaves {
+		leaf := &p.Leaves[i]
+
+		for _, name := range namesOf(p.fieldsBehind(leaf, fields[leaf.SetBy])) {
+			leaf.Uses = append(leaf.Uses, UsedValue{name, p.in.valueSource(leaf.SetBy.Layer, name)})
+		}
+	}
+}
+
+func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(field values.Field) bool {
+		sameText := essence(field.Expand(p.in.value)) == essence(leaf.Value.Reveal())
+
+		return !sameText || fieldName(field.Pointer) != fieldName(leaf.Path)
+	})
+}
+
+// fieldName returns the last token of a pointer that is not an index.
+func fieldName(pointer string) string { return path.Base(strings.TrimRight(pointer, "/0123456789")) }
+
+// essence drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in an IPv6 address.
+func essence(text string) string {
+	if address, err := netip.ParseAddr(text); err == nil {
+		return address.String()
+	}
+
+	if prefix, err := netip.ParsePrefix(text); err == nil {
+		return prefix.String()
+	}
+
+	return strings.ToLower(celLayout.Replace(text))
+}
+
+var celLayout = strings.NewReplacer(" ", "", `"`, "", "'", "", "(", "", ")", "")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -59,6 +60,8 @@ type step struct {
 	patch *Patch
 	// emptied are the pointers that the step sets to an empty string.
 	emptied []string
+	// fields are the strings that the step has taken values for.
+	fields []values.Field
 }
 
 // Render builds and validates the config of one machine. The same Input always produces the same bytes. On failure, the error wraps one
@@ -239,11 +242,11 @@ func (r *render) addPatches(patches []*Patch) error {
 	references.reserved = reservedNames(r.in.Cluster.Name, r.in.ClusterConfig)
 
 	for _, patch := range patches {
-		if len(patch.waiting) > 0 && !r.in.References.resolved {
+		if len(patch.objects) > 0 && !r.in.References.resolved {
 			return fmt.Errorf("the Secrets and ConfigMaps that TalosConfigPatch %s refers to have not been resolved", patch.object.Name)
 		}
 
-		patch = patch.resolve(references)
+		patch = patch.resolve(references, r.in.fill)
 
 		if patch.err != nil {
 			errs = append(errs, patch.err)
@@ -264,7 +267,7 @@ func (r *render) addPatches(patches []*Patch) error {
 
 			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
 			s := mergeStep(patch.source(documentPath(i)), document)
-			s.patch, s.emptied = patch, patch.emptied[i]
+			s.patch, s.emptied, s.fields = patch, patch.emptied[i], patch.fields[i]
 			r.steps = append(r.steps, s)
 		}
 
@@ -307,6 +310,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		}
 
 		provenance.finish(merged)
+		provenance.addValues(r.steps)
 	}
 
 	return merged, provenance, nil

@@ -83,8 +83,8 @@ const noticeDelay = time.Minute
 // maxReported limits the number of remembered errors.
 const maxReported = 4096
 
-// Reconcile advances one TalosConfig. It is driven by watches, and polls only for a stale cache or a bundle that is not
-// valid yet.
+// Reconcile advances one TalosConfig. It is driven by watches, and polls only for a stale cache, an address, or a bundle that
+// is not valid yet.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Result, reterr error) {
 	config := &bootstrapv1.TalosConfig{}
 	if err := r.Client.Get(ctx, req.NamespacedName, config); err != nil {
@@ -141,6 +141,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 
 	if err := r.logOnce(ctx, config, fault); err != nil {
 		return ctrl.Result{}, err
+	}
+
+	if done.dataSecret.reason == bootstrapv1.TalosConfigWaitingForAddressReason {
+		return ctrl.Result{RequeueAfter: addressDelay(r.Clock.Since(config.CreationTimestamp.Time))}, nil
 	}
 
 	return requeueForNotice(done), nil

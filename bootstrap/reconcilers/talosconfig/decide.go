@@ -124,6 +124,12 @@ func renderBlocker(seen observation) wait {
 			fmt.Sprintf("Waiting for Cluster %s to have a control-plane endpoint (spec.controlPlaneEndpoint)", cluster.Name),
 		}
 
+	case owner.machine.Kind == machineconfig.KindMachinePool && len(seen.config.Spec.AddressClaims) > 0:
+		return wait{
+			bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+			fmt.Sprintf("The instances of %s share one config and cannot have addresses: recreate the TalosConfig without spec.addressClaims", owner),
+		}
+
 	case owner.needsHost:
 		return wait{
 			bootstrapv1.TalosConfigWaitingForHostReason,

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -136,8 +138,23 @@ func (e *staleCacheError) Error() string {
 	return e.object + ": the controller's cache is stale; the config will be rendered once it catches up"
 }
 
-// render renders the config and creates the data Secret.
+// render claims the machine's addresses, then renders the config and creates the data Secret.
 func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (outcome, error) {
+	allocated, pending, err := r.claimAddresses(ctx, seen)
+
+	switch {
+	case err != nil:
+		return outcome{}, err
+	case pending != "":
+		return waiting(wait{bootstrapv1.TalosConfigWaitingForAddressReason, prose.Shorten(pending)}), nil
+	case !maps.Equal(allocated, values.OfConfig(seen.config)):
+		return outcome{}, r.recordAddresses(ctx, seen.config, allocated)
+	}
+
+	return r.createSecret(ctx, seen, again)
+}
+
+func (r *Reconciler) createSecret(ctx context.Context, seen observation, again bool) (outcome, error) {
 	// The machine boots from this render, so it must include every input created before it.
 	behind, err := r.Inputs.Behind(ctx, seen.config.Namespace)
 	if err != nil {
@@ -151,6 +168,11 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	observed, err := r.Inputs.Observe(ctx, seen.subject())
 	if err != nil {
 		return outcome{}, err
+	}
+
+	if observed.AwaitsHostValues() {
+		return waiting(wait{bootstrapv1.TalosConfigWaitingForHostReason, fmt.Sprintf(
+			"Waiting for the infrastructure manager to copy the values of its TalosHost to %s", seen.owner)}), nil
 	}
 
 	in, err := r.resolve(ctx, seen, observed)

@@ -136,5 +136,8 @@ func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, e
 		return machineconfig.Config{}, fmt.Errorf("generate a placeholder secrets bundle: %w", err)
 	}
 
+	// A machine that waits for its host or its addresses says nothing about the patch.
+	in, _ = machineconfig.WithoutAwaited(in)
+
 	return machineconfig.Render(in)
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -86,6 +87,7 @@ func changed() predicate.Predicate {
 			!maps.Equal(e.ObjectOld.GetLabels(), e.ObjectNew.GetLabels()) ||
 			e.ObjectOld.GetDeletionTimestamp().IsZero() != e.ObjectNew.GetDeletionTimestamp().IsZero() ||
 			joined(e.ObjectOld) != joined(e.ObjectNew) ||
+			!maps.Equal(values.OfMachine(e.ObjectOld.GetAnnotations()), values.OfMachine(e.ObjectNew.GetAnnotations())) ||
 			annotationChanged(e, bootstrapv1.RunningInputsAnnotation) ||
 			annotationChanged(e, controlplanev1.OperationFailedAnnotation)
 	}}
@@ -102,10 +104,11 @@ func joined(object client.Object) bool {
 	return ok && machine.Status.NodeRef.IsDefined()
 }
 
-// configChanged accepts changes to a TalosConfig's spec or pinned contract.
+// configChanged accepts changes to a TalosConfig's spec, pinned contract or addresses.
 func configChanged() predicate.Predicate {
 	return reporting.Updated(func(before, now *bootstrapv1.TalosConfig) bool {
-		return before.Generation != now.Generation || before.Status.ConfigContract != now.Status.ConfigContract
+		return before.Generation != now.Generation || before.Status.ConfigContract != now.Status.ConfigContract ||
+			!maps.Equal(values.OfConfig(before), values.OfConfig(now))
 	})
 }
 

@@ -39,7 +39,6 @@ rules:
   resources:
   - talosclusterconfigs
   - talosconfigpatches
-  - talosconfigs
   - talosstorages
   verbs:
   - list
@@ -52,6 +51,14 @@ rules:
   - talosconfigs/status
   verbs:
   - patch
+- apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
+  - talosconfigs
+  verbs:
+  - list
+  - patch
+  - watch
 - apiGroups:
   - cluster.x-k8s.io
   resources:
@@ -68,3 +75,16 @@ rules:
   verbs:
   - create
   - patch
+- apiGroups:
+  - ipam.cluster.x-k8s.io
+  resources:
+  - ipaddressclaims
+  verbs:
+  - create
+  - get
+- apiGroups:
+  - ipam.cluster.x-k8s.io
+  resources:
+  - ipaddresses
+  verbs:
+  - get

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
@@ -63,7 +64,7 @@ func (o *operation) poll(ctx context.Context) {
 	o.result.ready = o.result.problem == ""
 	o.result.otherCA = errors.Is(err, talos.ErrOtherCA)
 	o.result.finalPoll = nil
-	o.result.revision = o.basis()
+	o.result.revision = o.basis(o.machine)
 	o.result.last = o.State.History.Last
 
 	if o.shared.remember(o.machine.Name, o.result) {
@@ -102,10 +103,10 @@ func (o *operation) assess(ctx context.Context) error {
 
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
 	node := o.assessedNode()
-	key := nodeops.Digest(o.basis(), string(node.Active), string(node.Persistent), fmt.Sprint(
+	key := nodeops.Digest(o.basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Booted, o.Node.Facts(), o.TakesBack(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation]))
+		o.State.History.Booted, o.Node.Facts(), o.TakesBack(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config)))
 
 	o.result = o.shared.result(o.machine.Name)
 	if o.result.key == key {

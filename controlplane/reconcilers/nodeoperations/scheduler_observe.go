@@ -173,7 +173,7 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 	}
 
 	hasNode := object.Status.NodeRef.IsDefined()
-	newInputs := last.revision != s.basis()
+	newInputs := last.revision != s.basis(object)
 	newOperation := last.last != state.History.Last && !m.Leased
 
 	if !hasNode {

@@ -43,7 +43,9 @@ func (s *scope) readData(ctx context.Context) (hosts.Data, error) {
 	owner := metav1.GetControllerOf(secret)
 	rendered := owner != nil && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 
-	if _, renewed := s.renewed.Load(client.ObjectKeyFromObject(s.host)); rendered && !renewed {
+	_, renewed := s.renewed.Load(client.ObjectKeyFromObject(s.host))
+
+	if rendered && (!renewed || hosts.HasOldValuesOf(s.machine, s.host)) {
 		return hosts.DataOld, nil
 	}
 

@@ -57,9 +57,17 @@ func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 	return nil
 }
 
-func (s *scope) labelMachine(ctx context.Context, host string) error {
+// labelMachine writes the host's name and values at once, so that no config is rendered with only one of them.
+func (s *scope) labelMachine(ctx context.Context, d hosts.BindingDecision) error {
 	labeled := s.machine.DeepCopy()
-	metav1.SetMetaDataLabel(&labeled.ObjectMeta, infrastructurev1.HostLabel, host)
+
+	if d.HostLabel != "" {
+		metav1.SetMetaDataLabel(&labeled.ObjectMeta, infrastructurev1.HostLabel, d.HostLabel)
+	}
+
+	if d.HostValues != "" {
+		metav1.SetMetaDataAnnotation(&labeled.ObjectMeta, infrastructurev1.HostValuesAnnotation, d.HostValues)
+	}
 
 	return s.Client.Patch(ctx, labeled, objects.IfUnchanged(s.machine))
 }

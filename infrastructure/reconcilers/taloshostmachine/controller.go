@@ -151,8 +151,8 @@ func (s *scope) execute(ctx context.Context, d hosts.BindingDecision) error {
 		}
 	}
 
-	if d.HostLabel != "" {
-		if err := s.labelMachine(ctx, d.HostLabel); err != nil {
+	if d.HostLabel != "" || d.HostValues != "" {
+		if err := s.labelMachine(ctx, d); err != nil {
 			return err
 		}
 	}

@@ -75,7 +75,8 @@ func machineChanged(e event.UpdateEvent) bool {
 	after, _ := e.ObjectNew.(*clusterv1.Machine)
 
 	return before.Generation != after.Generation || linked(before) != linked(after) ||
-		before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel]
+		before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel] ||
+		before.Annotations[infrastructurev1.HostValuesAnnotation] != after.Annotations[infrastructurev1.HostValuesAnnotation]
 }
 
 // hostChanged enqueues the host's holder or, if it has none, all TalosHostMachines that wait for a host.

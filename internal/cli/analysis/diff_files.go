@@ -138,15 +138,24 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	c.paths.describe(&diff, subject)
 
 	if err == nil && !slices.Equal(before.result.Unread, after.result.Unread) {
-		diff.Notes = append(diff.Notes, "the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, "+
+		diff.noteUnseen("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
 			"so it may have more effects: add the decrypted object to both sides to see them")
+	}
 
-		if diff.Effect == EffectUnchanged {
-			diff.Effect = EffectUnknown
-		}
+	if err == nil && !slices.Equal(before.result.Awaited, after.result.Awaited) {
+		diff.noteUnseen("the change touches a document whose values are not assigned yet, so it may have more effects")
 	}
 
 	return diff, true
+}
+
+// noteUnseen records that the comparison lacks a part of the change.
+func (m *MachineDiff) noteUnseen(note string) {
+	m.Notes = append(m.Notes, note)
+
+	if m.Effect == EffectUnchanged {
+		m.Effect = EffectUnknown
+	}
 }
 
 // created describes a machine that only the new files have.

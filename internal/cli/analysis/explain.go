@@ -63,9 +63,21 @@ type ExplainedValue struct {
 	// SetBy is the source that last set the value.
 	SetBy Origin `json:"setBy"`
 
+	// Uses lists the machine's values that are part of this one.
+	Uses []UsedValue `json:"uses,omitempty"`
+
 	// Covered lists the overridden values, most recent first.
 	Covered []CoveredValue `json:"covered,omitempty"`
 }
+
+// UsedValue is a value of the machine that replaced a placeholder.
+type UsedValue struct {
+	Name string `json:"name"`
+	From Origin `json:"from"`
+}
+
+// String formats the value, for example "$(host.address) from TalosHost default/w1 spec.address (hosts.yaml:7)".
+func (u UsedValue) String() string { return fmt.Sprintf("$(%s) from %s", u.Name, u.From.object()) }
 
 // CoveredValue is a value that a later layer overrode.
 type CoveredValue struct {
@@ -92,7 +104,11 @@ func (o Origin) String() string {
 		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)
 	}
 
-	text := fmt.Sprintf("%s layer, %s", o.Layer, prose.JoinNonEmpty(" ", o.Ref.String(), o.Path))
+	return fmt.Sprintf("%s layer, %s", o.Layer, o.object())
+}
+
+func (o Origin) object() string {
+	text := prose.JoinNonEmpty(" ", o.Ref.String(), o.Path)
 	if o.Location != nil {
 		text += fmt.Sprintf(" (%s:%d)", o.Location.File, o.Location.Line)
 	}
@@ -112,6 +128,9 @@ func Explain(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.L
 
 	return ExplainedValue{
 		Document: leaf.Document, Path: leaf.Path, Value: show(leaf.Value), Secret: leaf.Secret, SetBy: originOf(set, subject, leaf.SetBy),
+		Uses: xslices.Map(leaf.Uses, func(used machineconfig.UsedValue) UsedValue {
+			return UsedValue{Name: used.Name, From: originOf(set, subject, used.Source)}
+		}),
 		Covered: xslices.Map(leaf.Covered, func(covered machineconfig.Setting) CoveredValue {
 			return CoveredValue{Value: show(covered.Value), SetBy: originOf(set, subject, covered.Source)}
 		}),

@@ -3,7 +3,6 @@
 package inventory
 
 import (
-	"maps"
 	"slices"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -34,8 +33,8 @@ func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
 
 		onHost := *subject
 		onHost.Ref = manifest.RefTo(infrastructurev1.TalosHostKind, host)
-		onHost.Machine.Name, onHost.Machine.Labels = host.Name, maps.Clone(subject.Machine.Labels)
-		onHost.Machine.Labels[infrastructurev1.HostLabel] = host.Name
+		onHost.Machine = subject.Machine.OnHost(host)
+		onHost.Machine.Name = host.Name
 		onHost.TalosConfig = subject.TalosConfig.DeepCopy()
 		onHost.TalosConfig.Name = host.Name
 

@@ -173,6 +173,25 @@ func without(input machineconfig.Input, objects []machineconfig.ObjectKey) machi
 	return input
 }
 
+// withoutAwaited omits the documents whose values a machine gets only in a management cluster.
+func withoutAwaited(input machineconfig.Input, result *Result) machineconfig.Input {
+	input, awaited := machineconfig.WithoutAwaited(input)
+
+	for _, each := range awaited {
+		patch := each.Patch.Object()
+		encoded, _ := json.Marshal(&patch.Spec.Documents[each.Document]) // API types always encode.
+
+		result.Awaited = append(result.Awaited, digestOf(string(encoded)))
+		result.Missing = append(result.Missing, MissingInput{
+			Ref:     manifest.RefTo(machineconfig.KindTalosConfigPatch, patch),
+			Field:   fmt.Sprintf("spec.documents[%d]", each.Document),
+			Message: fmt.Sprintf("uses the value %s, which is not assigned yet: the document is checked only by itself", each.Value),
+		})
+	}
+
+	return input
+}
+
 func (r *Renderer) recordMissing(namespace string, refs []missingReference, omitted []machineconfig.ObjectKey, result *Result) {
 	for _, each := range refs {
 		unchecked := "its values are not checked"

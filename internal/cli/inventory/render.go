@@ -62,6 +62,9 @@ type Result struct {
 	// If it differs between two results, so may the real configs.
 	Unread []string
 
+	// Awaited identifies the documents that were left out because the machine has no host or no addresses yet.
+	Awaited []string
+
 	// Omitted is a missing object for whose lack a whole document was left out, or the zero value.
 	Omitted machineconfig.ObjectKey
 
@@ -146,6 +149,10 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
 	input.Provenance, input.Running, input.Machines = provenance, subject.Running, subject.Machines
 	input.Strict, input.Proposed = !r.set.Live && !r.Stored, r.Proposed && !r.set.Live
+
+	if r.AllowMissing {
+		input = withoutAwaited(input, &result)
+	}
 
 	render := machineconfig.Render
 	if r.FirstInstall && subject.isNew && knowsRunningConfigs(r.set, cluster) {

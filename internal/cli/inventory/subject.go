@@ -232,6 +232,8 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: controlPlane.Spec.Version, Taints: controlPlane.Spec.MachineTemplate.Spec.Taints}}
 	machine.Name, machine.Namespace = controlPlane.Name+"-template", controlPlane.Namespace
 	machine.Labels = maps.Clone(controlPlane.Spec.MachineTemplate.ObjectMeta.Labels)
+	machine.Annotations = controlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
+	machine.Spec.InfrastructureRef = controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
 	applyMachineDefaults(&machine.Labels, &machine.Spec, cluster, map[string]string{
@@ -249,7 +251,7 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 func templated(kind string, owner metav1.Object, clusterName string, template clusterv1.MachineTemplateSpec, replicas *int32, ownerLabel string) origin {
 	machine := &clusterv1.Machine{Spec: *template.Spec.DeepCopy()}
 	machine.Name, machine.Namespace = owner.GetName()+"-template", owner.GetNamespace()
-	machine.Labels = maps.Clone(template.Labels)
+	machine.Labels, machine.Annotations = maps.Clone(template.Labels), template.Annotations
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
 	applyMachineDefaults(&machine.Labels, &machine.Spec, clusterName, map[string]string{ownerLabel: owner.GetName()})
@@ -288,6 +290,11 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1), isNew: !o.installed}
 	subject.Infrastructure = o.infrastructure.Kind + "/" + o.infrastructure.Name + "/" + o.failureDomain
 	subject.ControlPlane = ControlPlaneOf(set, cluster)
+
+	// The TalosHost may be newer than the Machine's copy of its values.
+	if host := subject.Host(set); host != nil {
+		subject.Machine = subject.Machine.OnHost(host)
+	}
 
 	ref, spec := o.bootstrap.ConfigRef, o.config
 

@@ -169,6 +169,8 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 		return claimStatus(m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
 		return hostStatus(host, m)
+	case hosts.HasOldValuesOf(m, host):
+		return line{step: "Reading the host's values", activity: waiting}
 	default:
 		return nodeStatus(host, m, row)
 	}

@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
 // Group is a set of machines, such as those of a MachineSet, whose configs differ at most in a hostname that no patch
@@ -45,6 +46,10 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 	}
 
 	named := slices.ContainsFunc(settings.Patches, parsedTouchesHostname)
+	usesName := slices.ContainsFunc(settings.Patches, func(patch *machineconfig.Patch) bool {
+		return slices.Contains(patch.ValueNames(), values.MachineName)
+	})
+
 	slices.SortFunc(subjects, func(a, b Subject) int { return cmp.Compare(a.Machine.Name, b.Machine.Name) })
 
 	var groups []Group
@@ -55,6 +60,10 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 		key, err := groupKey(subject, named)
 		if err != nil {
 			return nil, nil, err
+		}
+
+		if usesName {
+			key += subject.Machine.Name
 		}
 
 		i, ok := index[key]
@@ -105,7 +114,7 @@ func groupKey(subject Subject, named bool) (string, error) {
 	machine.Name, machine.InfrastructureName = "", ""
 
 	encoded, err := json.Marshal([]any{
-		subject.Cluster.UID, hostname, machine, subject.TalosConfig.Spec, subject.TalosConfig.Status.ConfigContract,
+		subject.Cluster.UID, hostname, machine, subject.TalosConfig.Spec, subject.TalosConfig.Status.ConfigContract, values.OfConfig(subject.TalosConfig),
 	})
 	if err != nil {
 		return "", fmt.Errorf("%s %s: encode: %w", subject.Machine.Kind, subject.Machine.Name, err)

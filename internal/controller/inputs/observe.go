@@ -5,6 +5,7 @@ package inputs
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -12,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -104,7 +106,9 @@ func (s Settings) Observe(subject Subject, controlPlanes []machineconfig.Peer) O
 	for _, peer := range controlPlanes {
 		// The Machines of a control plane converge on one spec, which their own TalosConfigs may not have yet.
 		if subject.Machine.ControlPlane {
-			peer.TalosConfig = subject.TalosConfig
+			config := *subject.TalosConfig
+			config.Annotations = peer.TalosConfig.Annotations // Each has its own addresses.
+			peer.TalosConfig = &config
 		}
 
 		seen.controlPlanes = append(seen.controlPlanes, peer)
@@ -143,6 +147,13 @@ func (r *Reader) Patches(ctx context.Context, namespace string) ([]*machineconfi
 // Err returns any error that blocks rendering before live reads: multiple TalosClusterConfigs, or one with an invalid
 // selector.
 func (o Observed) Err() error { return o.fault }
+
+// AwaitsHostValues reports whether a patch uses values that have not been copied from the machine's TalosHost yet.
+func (o Observed) AwaitsHostValues() bool {
+	_, awaited := machineconfig.WithoutAwaited(o.input())
+
+	return slices.ContainsFunc(awaited, func(each machineconfig.Awaited) bool { return values.IsOfHost(each.Value) })
+}
 
 // Contract selects the machine's config contract. clusterPin is the contract on the Cluster's bundle Secret, if any.
 func (o Observed) Contract(clusterPin string) (version.Contract, error) {

@@ -38,6 +38,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "OperationFailedAnnotation", "Machine"},
 	{"controlplane", "DropExtensionAnnotation", "Machine"},
 	{"controlplane", "LastKnownNodeAnnotation", "Machine"},
+	{"bootstrap", "ValueAnnotationPrefix", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},
 	{"bootstrap", "AcknowledgeStrictLocalAnnotation", "Machine"},
 	{"bootstrap", "RotateAnnotation", "Secret `<cluster>-talosconfig`"},

@@ -208,3 +208,18 @@ func TestTalosStorageVolumeChangeWarnsThatOnlyNewMachinesAreAffected(t *testing.
 	g.Expect(admin.Patch(t.Context(), storage, mergePatch("{spec: {volume: {minSize: 10GiB}}}"))).To(Succeed())
 	g.Expect(warnings()).To(ContainSubstring(want))
 }
+
+func TestAddressClaimsOfATalosConfigAreImmutable(t *testing.T) {
+	t.Parallel()
+
+	const claims = "addressClaims: [{name: lan, poolRef: {apiGroup: ipam.cluster.x-k8s.io, kind: InClusterIPPool, name: %s}}]"
+
+	g, config := NewWithT(t), object("TalosConfig", "with-claims", fmt.Sprintf(claims, "a"))
+	create(t, config)
+
+	for _, spec := range []string{fmt.Sprintf(claims, "b"), "addressClaims: null"} {
+		g.Expect(admin.Patch(t.Context(), config, mergePatch("spec: {"+spec+"}"))).To(MatchError(ContainSubstring("replace the Machine")))
+	}
+
+	g.Expect(admin.Patch(t.Context(), config, mergePatch("spec: {platform: Cloud}"))).To(Succeed())
+}

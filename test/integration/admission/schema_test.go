@@ -36,6 +36,7 @@ func TestSchemaRejectsInvalidObjects(t *testing.T) {
 		// want is a substring of the expected error, or empty if the object is accepted.
 		want string
 	}{
+		"address claim with a dash":                 {"TalosConfig", "addressClaims: [{name: a-b, poolRef: {apiGroup: a, kind: A, name: a}}]", "spec.addressClaims[0].name"},
 		"TalosConfig without anything":              {"TalosConfig", "{}", ""},
 		"disk and diskSelector":                     {"TalosConfig", "install: {disk: /dev/sda, diskSelector: system_disk}", "exactly one of disk and diskSelector"},
 		"neither disk nor diskSelector":             {"TalosConfig", "install: {wipe: true}", "exactly one of disk and diskSelector"},

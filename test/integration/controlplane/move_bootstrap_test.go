@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/ipamsim"
 )
 
 // Values in user-owned Secrets that move with the cluster.
@@ -55,6 +57,7 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	s.createEveryKind()
 	instances := s.createPool(1).Spec.ProviderIDList
 	s.settled(1)
+	addresses := s.addressed(1)
 	workers := s.workers(builder.KubernetesVersion, nil)
 
 	// Wait until Ichor has labeled the referenced Secrets and the ConfigMap, so that clusterctl moves them with the cluster.
@@ -74,9 +77,11 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	s.Eventually(moved.fingerprints).Should(Equal(before))
 	s.Expect(s.fingerprints(s)).To(BeEmpty(), "nothing remains in the source")
 	moved.regeneratedNothing()
+	s.Expect(moved.addressed(1)).To(Equal(addresses))
 
 	// The cluster keeps working in the target, with the same secrets.
 	moved.scaleWorkers(2)
+	moved.addressed(2)
 
 	for _, name := range moved.workers(builder.KubernetesVersion, nil) {
 		for what, text := range map[string]string{"machine token": moved.machineToken(), "password": movedPassword, "key": movedKey, "setting": builder.NFSSetting} {
@@ -102,7 +107,8 @@ func (s *scenario) createEveryKind() {
 				Host: "registry.example.com", Username: "ichor", AuthSecretRef: &corev1.LocalObjectReference{Name: "registry"},
 			}}
 		}),
-		builder.Workers("c", "workers", 1),
+		s.addressPatch(),
+		builder.Workers("c", "workers", 1).Config(ipamsim.Claim),
 	)
 }
 
@@ -149,6 +155,7 @@ var movedKinds = []schema.GroupVersionKind{
 	bootstrapv1.GroupVersion.WithKind("TalosConfig"), bootstrapv1.GroupVersion.WithKind("TalosConfigTemplate"),
 	bootstrapv1.GroupVersion.WithKind("TalosClusterConfig"), bootstrapv1.GroupVersion.WithKind("TalosConfigPatch"),
 	bootstrapv1.GroupVersion.WithKind("TalosStorage"),
+	ipamv1.GroupVersion.WithKind("IPAddressClaim"), ipamv1.GroupVersion.WithKind("IPAddress"),
 }
 
 // fingerprints returns a hash of each object that must survive a move, by kind and name. Hashes keep Secrets out of failure messages.

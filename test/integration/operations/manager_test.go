@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/permissions"
+	"github.com/maesh-dev/ichor/test/sim/ipamsim"
 )
 
 // maxEvents bounds the number of events in the test. Each missing input may get its own event, and an error that cannot be written to the
@@ -113,8 +114,10 @@ func work(w *tenant) {
 	w.secret("registry", map[string]string{"password": "hunter3-hunter3"})
 	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter3-hunter3"))
 
-	// Delete bootstrap data before the machine has joined.
-	w.machine("w-2")
+	// Claim an address, and delete bootstrap data before the machine has joined.
+	w.machine("w-2", func(config *bootstrapv1.TalosConfig) { ipamsim.Claim(&config.Spec) })
+	w.Eventually(func() (map[string]string, error) { return ipamsim.Allocate(w.t.Context(), admin, w.namespace) }).Should(HaveKey("w-2-data"))
+
 	first := w.ready("w-2")
 	w.Expect(admin.Delete(w.t.Context(), first)).To(Succeed())
 	w.Eventually(func(g Gomega) {
