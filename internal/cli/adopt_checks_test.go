@@ -31,9 +31,9 @@ func (a *adoption) allFiles() (all string) {
 	return all
 }
 
-// written loads the folder and the secrets file.
-func (a *adoption) written() *manifest.Set {
-	set, err := manifest.Load(manifest.Files{Names: []string{a.folder, a.secrets}}, "default", crdRules())
+// written loads the folder, the secrets file and any further files.
+func (a *adoption) written(more ...string) *manifest.Set {
+	set, err := manifest.Load(manifest.Files{Names: append([]string{a.folder, a.secrets}, more...)}, "default", crdRules())
 	a.Expect(err).NotTo(HaveOccurred())
 
 	return set
@@ -60,9 +60,16 @@ func (a *adoption) hasOnlyRecordedFindings() {
 	}
 }
 
-// rendersItsConfigs checks that node operations would find nothing to do, and returns the rendered configs by the name of their input.
-func (a *adoption) rendersItsConfigs() map[string]string {
-	set, configs := a.written(), map[string]string{}
+// renderedNode is the outcome of rendering an adopted node.
+type renderedNode struct {
+	config []byte
+	talos  version.Talos
+	err    error
+}
+
+// render renders each node with any further files, by the name of its input.
+func (a *adoption) render(files ...string) map[string]renderedNode {
+	set, nodes := a.written(files...), map[string]renderedNode{}
 	renderer := inventory.NewRenderer(set)
 
 	subjects, _, err := inventory.Subjects(set)
@@ -72,30 +79,40 @@ func (a *adoption) rendersItsConfigs() map[string]string {
 		name := strings.TrimPrefix(subject.Ref.Name, "lab-")
 
 		// A node with a static hostname is named after that.
-		input, err := os.ReadFile(filepath.Join(a.configs, name+".yaml"))
-		if err != nil {
+		if _, err := os.Stat(filepath.Join(a.configs, name+".yaml")); err != nil {
 			name = "cp1"
-			input, err = os.ReadFile(filepath.Join(a.configs, name+".yaml"))
 		}
 
-		a.Expect(err).NotTo(HaveOccurred())
-
-		rendered, err := renderer.Render(subject, false)
-		a.Expect(err).NotTo(HaveOccurred())
-
-		settings, err := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
+		settings, err := machineconfig.TalosFor(set.TalosClusterConfigs[0], subject.Machine.Labels)
 		a.Expect(err).NotTo(HaveOccurred())
 
 		talos, err := version.ParseTalos(settings.Version)
 		a.Expect(err).NotTo(HaveOccurred())
 
-		changes := configchange.Diff(a.parse(input), a.parse(rendered.Bytes), talos, configchange.Node{})
-		a.Expect(changes.OnlyInstallerImage()).To(BeTrue(), "%s changes at %v", name, changes.Effective().Paths())
-
-		configs[name] = string(rendered.Bytes)
+		rendered, err := renderer.Render(subject, false)
+		nodes[name] = renderedNode{rendered.Bytes, talos, err}
 	}
 
-	a.Expect(os.ReadDir(a.configs)).To(HaveLen(len(configs)))
+	a.Expect(os.ReadDir(a.configs)).To(HaveLen(len(nodes)))
+
+	return nodes
+}
+
+// rendersItsConfigs checks that node operations would find nothing to do, and returns the rendered configs by the name of their input.
+func (a *adoption) rendersItsConfigs() map[string]string {
+	configs := map[string]string{}
+
+	for name, rendered := range a.render() {
+		a.Expect(rendered.err).NotTo(HaveOccurred())
+
+		input, err := os.ReadFile(filepath.Join(a.configs, name+".yaml"))
+		a.Expect(err).NotTo(HaveOccurred())
+
+		changes := configchange.Diff(a.parse(input), a.parse(rendered.config), rendered.talos, configchange.Node{})
+		a.Expect(changes.OnlyInstallerImage()).To(BeTrue(), "%s changes at %v", name, changes.Effective().Paths())
+
+		configs[name] = string(rendered.config)
+	}
 
 	return configs
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -20,6 +21,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/config/validation"
 
+	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -173,8 +175,7 @@ func (c *generated) mixed(name string, contract int, moved []move) machineryconf
 
 // patch applies an example to some nodes, where Talos accepts the result. Networks and versions are those of the whole cluster.
 func (c *generated) patch(e example) {
-	loaded, err := configpatcher.LoadPatches([]string{e.patch})
-	if err != nil {
+	if _, err := configpatcher.LoadPatches([]string{e.patch}); err != nil {
 		return
 	}
 
@@ -186,10 +187,8 @@ func (c *generated) patch(e example) {
 			continue
 		}
 
-		if output, err := configpatcher.Apply(configpatcher.WithConfig(c.nodes[name]), loaded); err == nil {
-			if provider, err := output.Config(); err == nil && c.accepts(provider) == nil && c.staysInCluster(name, provider) {
-				patched[name] = provider
-			}
+		if provider, ok := c.patched(name, e); ok {
+			patched[name] = provider
 		}
 	}
 
@@ -197,6 +196,23 @@ func (c *generated) patch(e example) {
 		c.nodes[name] = provider
 		c.history = append(c.history, name+" has an example of "+e.location)
 	}
+}
+
+// patched returns what talosctl makes of a node's config and an example, and whether the node can run it.
+func (c *generated) patched(name string, e example) (machineryconfig.Provider, bool) {
+	loaded, err := configpatcher.LoadPatches([]string{e.patch})
+	if err != nil {
+		return nil, false
+	}
+
+	output, err := configpatcher.Apply(configpatcher.WithConfig(c.nodes[name]), loaded)
+	if err != nil {
+		return nil, false
+	}
+
+	provider, err := output.Config()
+
+	return provider, err == nil && c.accepts(provider) == nil && c.staysInCluster(name, provider)
 }
 
 // staysInCluster rejects what no healthy cluster has: nodes that disagree on versions or networks, or that share a hostname.
@@ -262,6 +278,48 @@ func (a *adoption) load(encoded []byte) machineryconfig.Provider {
 	return provider
 }
 
+// laterPatchTakesEffectOrIsReported adds an example to the adopted folder in the earliest layer, and compares each config with the one
+// that talosctl would make of the node's.
+func (c *generated) laterPatchTakesEffectOrIsReported(e example) {
+	expected := map[string]machineryconfig.Provider{}
+
+	for _, name := range c.names {
+		patched, ok := c.patched(name, e)
+		if !ok {
+			return
+		}
+
+		expected[name] = patched
+	}
+
+	root := filepath.Dir(c.folder)
+	input, patch := filepath.Join(root, "example.yaml"), filepath.Join(root, "added.yaml")
+	c.Expect(os.WriteFile(input, []byte(e.patch), 0o600)).To(Succeed())
+
+	// An example with a credential, or one that the schema rejects, is reported here.
+	code, converted, _ := runCLI("convert", "-f", input, "--name", "added", "--no-render")
+	if code != 0 {
+		return
+	}
+
+	c.Expect(os.WriteFile(patch, []byte(strings.Replace(converted, "\nspec:\n", "\nspec:\n  clusterName: lab\n", 1)), 0o600)).To(Succeed())
+
+	preview := sync.OnceValue(func() string {
+		return outputOf("diff", "--from", c.folder, "--from", c.secrets, "-f", c.folder, "-f", c.secrets, "-f", patch)
+	})
+
+	for name, rendered := range c.render(patch) {
+		encoded, err := expected[name].EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
+		c.Expect(err).NotTo(HaveOccurred())
+
+		if rendered.err != nil {
+			c.Expect(preview()).To(ContainSubstring("error"), "%s: %v", e.patch, rendered.err)
+		} else if changes := configchange.Diff(c.parse(encoded), c.parse(rendered.config), c.talos, configchange.Node{}); !changes.OnlyInstallerImage() {
+			c.Expect(preview()).To(MatchRegexp("TalosConfigPatch added.* has no effect"), "%s differs at %v with %s", name, changes.Effective().Paths(), e.patch)
+		}
+	}
+}
+
 func TestGeneratedClustersAreAdoptedWithoutFlags(t *testing.T) {
 	t.Parallel()
 
@@ -280,6 +338,10 @@ func TestGeneratedClustersAreAdoptedWithoutFlags(t *testing.T) {
 
 			c.hasOnlyRecordedFindings()
 			c.rendersItsConfigs()
+
+			for range 2 {
+				c.laterPatchTakesEffectOrIsReported(pick(c.random, talosExamples()...))
+			}
 		})
 	}
 }

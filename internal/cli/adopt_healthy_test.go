@@ -118,6 +118,13 @@ func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 			a.Contract.Minor = 6
 			a.add("worker2")
 		}},
+		"an own PodSecurity block": {minor: 11, rendered: `kind: PodSecurityConfiguration`, inGit: "- storage", prepare: func(a *adoption) {
+			a.add("cp1", "[{op: replace, path: /cluster/apiServer/admissionControl, value: [{name: PodSecurity, configuration: "+
+				"{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration, exemptions: {namespaces: [storage]}}}]}]")
+		}},
+		"a manifest with a trailing space": {minor: 12, rendered: "name: spaced", inGit: "  kind: Namespace \n", prepare: func(a *adoption) {
+			a.add("cp1", `cluster: {inlineManifests: [{name: a, contents: "apiVersion: v1\nkind: Namespace \nmetadata: {name: spaced}\n"}]}`)
+		}},
 		"an empty SAN": {minor: 12, rendered: `certSANs:\s+- ""`, prepare: func(a *adoption) { a.add("cp1", `machine: {certSANs: ["", 192.0.2.10]}`) }},
 		"a private installer": {minor: 12, rendered: "platform/talos:v1.12.6", inGit: "version: v1.12.6", noted: "change its tag", prepare: func(a *adoption) {
 			a.Installer = "registry.example.com/platform/talos:v1.12.6"
@@ -235,7 +242,7 @@ func TestAdoptWritesSettingsOfSomeWorkersOnce(t *testing.T) {
 	a.succeeds()
 
 	a.Expect(strings.Count(a.allFiles(), "vm.nr_hugepages")).To(Equal(1))
-	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)vm.nr_hugepages.*layer: Pool.*- lab-worker1\s+- lab-worker2\n`))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(inPatch("lab.pool-1", "layer: Pool", `\[lab-worker1, lab-worker2\]`, "vm.nr_hugepages")))
 	a.Expect(a.rendersItsConfigs()["worker3"]).NotTo(ContainSubstring("vm.nr_hugepages"))
 }
 

@@ -76,6 +76,17 @@ func (a *adoption) file(name string) string {
 	return string(content)
 }
 
+// inObject returns a pattern for one object of a file that has the parts in that order.
+func inObject(kind, name string, parts ...string) string {
+	const withinObject = `(?:.*\n )*.*`
+
+	return "kind: " + kind + `\nmetadata:[{ \n]+name: ` + name + `\b` + withinObject + `\nspec:` + withinObject + strings.Join(parts, withinObject)
+}
+
+func inPatch(name string, parts ...string) string {
+	return inObject("TalosConfigPatch", name, parts...)
+}
+
 func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 	t.Parallel()
 
@@ -89,8 +100,9 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 
 			cluster, worker := a.file("cluster.yaml"), a.file("host-lab-worker2.yaml")
 
-			a.Expect(cluster).To(MatchRegexp(`(?s)name: lab-cluster\n.*registry.example.com.*layer: Cluster`))
-			a.Expect(cluster).To(MatchRegexp(`(?s)kind: TalosStorage.*DoesNotExist.*type: Existing.*name: lab-workers\n.*longhorn.*role: Worker`))
+			a.Expect(cluster).To(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "registry.example.com")))
+			a.Expect(cluster).To(MatchRegexp(inObject("TalosStorage", "lab-longhorn", "DoesNotExist", "type: Existing")))
+			a.Expect(cluster).To(MatchRegexp(inPatch("lab-workers", "role: Worker", "longhorn")))
 			a.Expect(cluster).NotTo(Or(ContainSubstring("198.18.0.5"), ContainSubstring("hostname"), ContainSubstring("deletions")))
 			a.Expect(worker).To(And(ContainSubstring("address: 198.18.0.5\n"), ContainSubstring("hostname: worker2"), ContainSubstring("mode: Adopt")))
 			a.Expect(worker).NotTo(Or(ContainSubstring("registry"), ContainSubstring("luks2"), ContainSubstring("longhorn")))
@@ -115,7 +127,7 @@ func TestAdoptPutsNodeSpecificSettingsOfASingleNodeInItsHostFile(t *testing.T) {
 	a.succeeds()
 
 	a.Expect(a.file("host-lab-cp1.yaml")).To(And(ContainSubstring("BondConfig"), ContainSubstring("WireguardConfig"), ContainSubstring("/dev/sda")))
-	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)RegistryAuthConfig.*layer: Cluster`))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "RegistryAuthConfig")))
 }
 
 func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
@@ -127,7 +139,7 @@ func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 		a.add("cp")
 		a.succeeds()
 
-		a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("endpoint: https://k8s.example.com\n    name: Home_Lab"), ContainSubstring("port: 443")))
+		a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("name: Home_Lab\n    endpoint: https://k8s.example.com"), ContainSubstring("port: 443")))
 	}
 }
 
@@ -140,7 +152,7 @@ func TestAdoptAcceptsNodesWithDifferentTalosVersionsAndContracts(t *testing.T) {
 	a.add("worker")
 
 	a.Expect(a.succeeds()).To(ContainSubstring("runs Talos v1.14.1"))
-	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)pools:.*DoesNotExist.*schematicID: a{64}\s+version: v1.14.1`))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)pools:.*schematicID: a{64}\s+version: v1.14.1.*DoesNotExist`))
 	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("configContract: v1.14"))
 }
 
@@ -154,7 +166,7 @@ func TestAdoptGivesNewWorkersTheConfigContractOfExistingWorkers(t *testing.T) {
 	a.add("worker2")
 
 	a.Expect(a.succeeds()).NotTo(ContainSubstring("gets no config"))
-	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)kind: TalosConfigTemplate\nmetadata.*configContract: v1.14`))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(inObject("TalosConfigTemplate", "lab-workers", "configContract: v1.14")))
 }
 
 func TestAdoptKeepsStaticHostnamesOutOfTheSharedClusterFile(t *testing.T) {
@@ -182,7 +194,7 @@ func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {
 	}
 
 	a.succeeds()
-	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(`(?s)cloud-provider.*layer: Cluster`), Not(ContainSubstring("id=worker"))))
+	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "cloud-provider")), Not(ContainSubstring("id=worker"))))
 }
 
 func TestAdoptWritesAPossibleSecretToAManifestOnlyWithTheAllowFlag(t *testing.T) {
@@ -250,10 +262,11 @@ func TestAdoptRejectsBadInputBeforeItWritesAnything(t *testing.T) {
 			a.Bundle = newAdoption(t, 13).Bundle
 			a.add("worker")
 		}},
-		"another endpoint": {want: "endpoint would be modified on .*worker.yaml.*cannot make that change", prepare: func(a *adoption) {
+		"another endpoint": {want: "worker.yaml: has the endpoint https://192.0.2.1:6443, and .*cp.yaml has https://198.18.0.250:6443.*cannot change it", prepare: func(a *adoption) {
 			a.Endpoint = "https://192.0.2.1:6443"
 			a.add("worker")
 		}, flags: []string{"--accept-change", "Config:/cluster/controlPlane/endpoint"}},
+		"an address in the service subnet": {want: "validate would reject.*10.96.0.7 is inside service subnet", flags: []string{"--address", "cp.yaml=10.96.0.7"}},
 		"an old Talos": {want: "worker.yaml: the installer image names no supported Talos version", prepare: func(a *adoption) {
 			a.Installer = "ghcr.io/siderolabs/installer:v1.9.5"
 			a.add("worker")

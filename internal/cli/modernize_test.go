@@ -53,6 +53,10 @@ func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
 		"flags that kube-proxy would ignore": {
 			legacyDocument("cluster: {proxy: {extraArgs: {metrics-bind-address: ['0.0.0.0:10249']}}}"), "kube-proxy settings stay.*/cluster/proxy/extraArgs",
 		},
+		"taint that the mapping would drop": {
+			legacyDocument("machine: {nodeTaints: {node-role.kubernetes.io/control-plane: PreferNoSchedule}}, cluster: {allowSchedulingOnControlPlanes: true}"),
+			"Node settings stay.*other values at /K8sNodeConfig/Taints/node-role.kubernetes.io/control-plane",
+		},
 		"value that a document overrides": {
 			"documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}, {kind: Config, config: {machine: {sysctls: {vm.swappiness: '2'}}}}]",
 			"sysctls settings stay.*other values at SysctlConfig:/params/vm.swappiness",
@@ -119,4 +123,19 @@ func TestAModernizedFolderHasNoWarning(t *testing.T) {
 	exits(a, ExitFine, "validate", "--strict", "-f", a.folder, "-f", a.secrets)
 
 	a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("KubeFlannelCNIConfig"), ContainSubstring("/taints/")))
+}
+
+func TestModernizeWritesNoDocumentThatValidateRejects(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 12)
+	a.Installer = "ghcr.io/siderolabs/installer:v1.14.1"
+	a.add("cp1")
+	a.add("worker1", "cluster: {controllerManager: {extraArgs: {v: '4'}}}")
+	a.succeeds()
+
+	_, errOut := exits(a, ExitFine, "modernize", "--write", "-f", a.folder, "-f", a.secrets)
+	a.Expect(errOut).To(MatchRegexp("controller manager settings stay.*validate would report.*lab-workers"))
+
+	exits(a, ExitFine, "validate", "-f", a.folder, "-f", a.secrets)
 }

@@ -123,7 +123,9 @@ func (s *secretsOutput) checkKept(objects []*manifest.Object, manifests []byte, 
 	}
 
 	for _, object := range objects {
-		same := func(other *manifest.Object) bool { return reflect.DeepEqual(other.Unstructured(), object.Unstructured()) }
+		same := func(other *manifest.Object) bool {
+			return reflect.DeepEqual(other.Unstructured(), object.Unstructured())
+		}
 		if !slices.ContainsFunc(set.All(), same) {
 			return differentContentError(s.name)
 		}

@@ -59,6 +59,13 @@ func (c *comparison) valuesOf(loaded config.Config) values {
 	return v
 }
 
+// ReadDifferently returns the accessors through which Talos reads other values from two configs, such as "/K8sNodeConfig/Taints/gpu".
+func ReadDifferently(a, b Config, talos version.Talos) []string {
+	c := newComparison(a, b, talos, Node{})
+
+	return slices.Compact(slices.Sorted(slices.Values(c.beforeValues.differences(c.afterValues))))
+}
+
 func (c *comparison) loaded() bool { return c.before != nil && c.after != nil }
 
 // load returns the config as Talos reads it, or nil.

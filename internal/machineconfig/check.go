@@ -61,6 +61,10 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 		r.machine.KubePrismPort = config.Spec.Network.KubePrismPort
 	}
 
+	if schematic := r.settings.Schematic; schematic != nil {
+		r.machine.Extensions = schematic.Extensions
+	}
+
 	for _, patch := range r.patches {
 		r.machine.Policy.Allowed = append(r.machine.Policy.Allowed, patch.policy.Allowed...)
 	}

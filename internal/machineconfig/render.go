@@ -58,6 +58,8 @@ type step struct {
 
 	// patch is nil for a step of the system layer.
 	patch *Patch
+	// deletes is set for a deletion.
+	deletes bool
 	// emptied are the pointers that the step sets to an empty string.
 	emptied []string
 	// fields are the strings that the step has taken values for.
@@ -89,6 +91,8 @@ func renderConfig(in *Input) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
+
+	r.warnOfDeletedSettings()
 
 	warnings, err := r.check(merged)
 	if err != nil {
@@ -219,7 +223,7 @@ func (c contribution) step() (step, error) {
 }
 
 func deletionStep(source Source, id merge.ID, pointer string) step {
-	return step{source: source, touches: []merge.ID{id}, apply: func(merged *merge.Config, observer merge.Observer) error {
+	return step{source: source, touches: []merge.ID{id}, deletes: true, apply: func(merged *merge.Config, observer merge.Observer) error {
 		_, err := merged.Delete(id, pointer, observer)
 
 		return err

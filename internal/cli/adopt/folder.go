@@ -74,7 +74,7 @@ func (f *Folder) add(name, comment string, objects ...any) error {
 }
 
 func (f *Folder) encode(name, comment string, objects ...any) error {
-	content, err := yamlsyntax.MarshalAll(objects...)
+	content, err := yamlsyntax.MarshalReadable(objects...)
 	f.Files = append(f.Files, scaffold.File{Name: name, Content: append([]byte(comment), content...)})
 
 	return err
@@ -109,7 +109,7 @@ func (model *Model) folder() (*Folder, error) {
 
 	var err error
 
-	folder.Secrets, err = yamlsyntax.MarshalAll(append([]any{model.Bundle}, model.Secrets...)...)
+	folder.Secrets, err = yamlsyntax.MarshalReadable(append([]any{model.Bundle}, model.Secrets...)...)
 
 	return folder, errors.Join(append(errs, err)...)
 }

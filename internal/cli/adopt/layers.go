@@ -24,9 +24,13 @@ const (
 	controlPlaneSuffix = "-control-plane"
 	workersSuffix      = "-workers"
 
-	// poolInfix has a dot, which the name of a node's patch never has.
-	poolInfix = ".pool-"
+	// These have a dot, which the name of a node's patch never has.
+	poolInfix       = ".pool-"
+	deletionsSuffix = ".deletions"
 )
+
+// firstPriority puts a patch of the Cluster layer before those that are added later.
+const firstPriority = -100
 
 var sharedNames = []string{clusterSuffix, controlPlaneSuffix, workersSuffix}
 
@@ -91,7 +95,7 @@ func (model *Model) assignLayers() error {
 
 		var err error
 
-		m.Objects, err = model.patch(m.Name, []*Member{m}, m.settings, selecting(bootstrapv1.PatchLayerMachine, model.NodeLabel, m.Name))
+		m.Objects, err = model.patches(m.Name, []*Member{m}, m.settings, selecting(bootstrapv1.PatchLayerMachine, model.NodeLabel, m.Name))
 		errs = append(errs, err)
 	}
 
@@ -186,10 +190,32 @@ func take(group []*Member, eligible func(setting) bool) []setting {
 }
 
 func (model *Model) share(name string, nodes []*Member, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) error {
-	objects, err := model.patch(name, nodes, settings, spec)
+	objects, err := model.patches(name, nodes, settings, spec)
 	model.Shared = append(model.Shared, objects...)
 
 	return err
+}
+
+// patches returns the objects for the settings of some nodes. Deletions go to a patch that precedes all others, so that they remove
+// only what Ichor generates, and never what a later patch sets.
+func (model *Model) patches(name string, nodes []*Member, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) ([]any, error) {
+	first := bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster, Priority: new(int32(firstPriority))}
+
+	if spec.Layer == bootstrapv1.PatchLayerCluster {
+		return model.patch(name, nodes, settings, first)
+	}
+
+	switch first.MachineSelector = spec.MachineSelector; spec.Role {
+	case bootstrapv1.MachineRoleControlPlane:
+		first.MachineSelector = matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpExists)
+	case bootstrapv1.MachineRoleWorker:
+		first.MachineSelector = matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpDoesNotExist)
+	}
+
+	deletions, deletionsErr := model.patch(name+deletionsSuffix, nodes, xslices.Filter(settings, setting.deletesEarly), first)
+	others, err := model.patch(name, nodes, slices.DeleteFunc(slices.Clone(settings), setting.deletesEarly), spec)
+
+	return append(deletions, others...), errors.Join(deletionsErr, err)
 }
 
 // patch returns a TalosConfigPatch with its ConfigMap, and adds its Secret to the model.

@@ -189,7 +189,7 @@ func checkCluster(members []*Member) error {
 
 // checkMembers returns every cause for which Ichor cannot manage the nodes of one cluster.
 func checkMembers(members []*Member) error {
-	errs := []error{checkDistinct(members), checkEtcd(withRole(members, true))}
+	errs := []error{checkDistinct(members), checkEtcd(withRole(members, true)), checkEndpoints(members)}
 
 	errs = append(errs, xslices.Map(members, (*Member).checkManageable)...)
 
@@ -212,6 +212,30 @@ func checkDistinct(members []*Member) error {
 	}
 
 	return nil
+}
+
+// checkEndpoints requires the endpoint of the first control-plane node on all nodes.
+func checkEndpoints(members []*Member) error {
+	var errs []error
+
+	first := members[0]
+
+	for _, m := range members {
+		if own, shared := m.endpoint(), first.endpoint(); own != shared && own != "" && shared != "" {
+			errs = append(errs, m.errorf("has the endpoint %s, and %s has %s: a Cluster has one endpoint, and Ichor cannot change it on a "+
+				"running node, so make the nodes agree with talosctl first", own, first.Source, shared))
+		}
+	}
+
+	return errors.Join(errs...)
+}
+
+func (m *Member) endpoint() string {
+	if cluster := m.provider.K8sClusterConfig(); cluster != nil {
+		return cluster.ClusterEndpoint().Redacted()
+	}
+
+	return ""
 }
 
 func checkEtcd(controlPlanes []*Member) error {

@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
 // unnamedValues stands for the name of a patch's Secret and ConfigMap until the patch has a name.
@@ -161,6 +162,14 @@ func eachReference(value any, field string, visit func(reference map[string]any,
 // under reports whether the setting is at or below one of the locations.
 func (s setting) under(locations ...string) bool {
 	return slices.ContainsFunc(locations, func(location string) bool { return strings.HasPrefix(s.location+"/", location+"/") })
+}
+
+// deletesEarly reports whether the setting is a deletion that can leave its patch. That of a required document has to stay with the legacy
+// section that replaces it.
+func (s setting) deletesEarly() bool {
+	needsLegacySection := len(rules.CheckDeletion(merge.ID{Kind: s.deletion.Kind, Name: s.deletion.Name}, s.deletion.Path, nil)) > 0
+
+	return s.documents == "" && !needsLegacySection
 }
 
 // staticAddressField matches the fields of a link that hold its own addresses.

@@ -55,7 +55,7 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 
 	for _, m := range model.Members {
 		if m.customInstaller() {
-			model.note("a patch keeps the custom installer image of the nodes: to upgrade Talos, change its tag together with spec.talos.version")
+			model.note("a patch keeps the custom installer image of the nodes: to upgrade Talos, change its tag, and any digest, together with spec.talos.version")
 		}
 
 		each := m.system()
@@ -117,8 +117,8 @@ func (model *Model) findLonghorn() {
 	prepared := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return !slices.ContainsFunc(m.settings, preparesLonghorn) })
 
 	if len(prepared) == 0 {
-		if slices.ContainsFunc(model.Members, func(m *Member) bool { return slices.Contains(m.Reported.Extensions, "iscsi-tools") }) {
-			model.note("the nodes have iscsi-tools, but no config mentions Longhorn: if you run it, add a TalosStorage with volume.type Existing")
+		if slices.ContainsFunc(model.Members, (*Member).mayRunLonghorn) {
+			model.note("no config mentions Longhorn, so Ichor protects no volumes: if you run it, add a TalosStorage with volume.type Existing")
 		}
 
 		return
@@ -129,6 +129,11 @@ func (model *Model) findLonghorn() {
 	storage.Spec.Preset, storage.Spec.Volume.Type = bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeExisting
 
 	model.Shared = append(model.Shared, storage)
+}
+
+// mayRunLonghorn is false only for a node that is known to lack the iSCSI initiator. A file does not show the extensions.
+func (m *Member) mayRunLonghorn() bool {
+	return m.Reported.Version == "" || slices.Contains(m.Reported.Extensions, "iscsi-tools")
 }
 
 func preparesLonghorn(s setting) bool {

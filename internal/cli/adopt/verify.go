@@ -12,6 +12,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
@@ -30,8 +31,12 @@ type verifier struct {
 	templates []*inventory.Subject
 }
 
+func (model *Model) load(manifests []byte, schemas *admission.Rules) (*manifest.Set, error) {
+	return manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
+}
+
 func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*verifier, error) {
-	set, err := manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
+	set, err := model.load(manifests, schemas)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +78,7 @@ func (model *Model) Verify(manifests []byte, accepted []string, schemas *admissi
 	return p.check(accepted)
 }
 
-// VerifiedFolder returns a Folder that passes Verify. What a validation rule finds in the nodes' configs is recorded as allowed.
+// VerifiedFolder returns a Folder that passes Verify and the validate command. What a validation rule finds in the nodes' configs is recorded as allowed.
 func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {
@@ -91,7 +96,24 @@ func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) 
 		return nil, err
 	}
 
-	return model.folder()
+	folder, err := model.folder()
+	if err != nil {
+		return nil, err
+	}
+
+	return folder, model.validate(folder, schemas)
+}
+
+// validate returns the errors that the validate command would report for the folder.
+func (model *Model) validate(folder *Folder, schemas *admission.Rules) error {
+	set, err := model.load(folder.manifests(), schemas)
+	if err != nil {
+		return err
+	}
+
+	return errors.Join(xslices.Map(analysis.Errors(set), func(finding string) error {
+		return fmt.Errorf("validate would reject the manifests, so correct this with talosctl first: %s", finding)
+	})...)
 }
 
 func (p *verifier) check(accepted []string) error {

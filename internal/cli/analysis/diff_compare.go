@@ -38,7 +38,7 @@ type diffSide struct {
 }
 
 func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffSide, error) {
-	rendered, err := renderer.Render(subject, false)
+	rendered, err := renderer.Render(subject, true)
 	if err != nil {
 		return diffSide{input: machineconfig.Input{ClusterConfig: rendered.ClusterConfig, Machine: subject.Machine}, renderErr: err}, err
 	}
@@ -85,6 +85,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	// A rejected upgrade already names the image, if that is the cause.
 	if len(forecast.Problems) == 0 {
 		diff.Notes = append(diff.Notes, installerConflicts(s.pinned, s.talos)...)
+		diff.noteChangedDefaults(s.config)
 	}
 
 	for _, change := range forecast.Changes {

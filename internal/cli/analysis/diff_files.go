@@ -137,6 +137,10 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	c.noteReplacement(&diff, old, subject)
 	c.paths.describe(&diff, subject)
 
+	if err == nil {
+		diff.noteOverriddenEdits(before.result.Provenance, after.result.Provenance)
+	}
+
 	if err == nil && !slices.Equal(before.result.Unread, after.result.Unread) {
 		diff.noteUnseen("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
 			"so it may have more effects: add the decrypted object to both sides to see them")

@@ -43,6 +43,21 @@ func ValidateBeforeApply(set *manifest.Set, notes Notes) ValidateResult {
 	return validate(set, notes, false)
 }
 
+// Errors returns the errors that Validate finds, without their position in the input.
+func Errors(set *manifest.Set) []string {
+	var messages []string
+
+	ignore := func(string) {}
+
+	for _, finding := range Validate(set, Notes{Important: ignore, Verbose: ignore}).Findings {
+		if finding.Location = nil; finding.Severity == SeverityError {
+			messages = append(messages, finding.String())
+		}
+	}
+
+	return messages
+}
+
 func validate(set *manifest.Set, notes Notes, firstInstall bool) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()

@@ -92,7 +92,7 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 		switch _, value := yamlsyntax.Child(base, pair[0].Value); {
 		case slices.Contains(keep, pair[0].Value):
 			kept = append(kept, pair...)
-		case value == nil && pair[1].Kind == yaml.SequenceNode && len(pair[1].Content) == 0:
+		case value == nil && pair[1].Kind == yaml.SequenceNode && d.equalsAbsent(pair[1], below(tokens, pair[0].Value)):
 		case value == nil || d.node(value, pair[1], below(tokens, pair[0].Value)):
 			kept, needed = append(kept, pair...), true
 		}
@@ -117,9 +117,19 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 		}
 	}
 
-	if value.Kind != yaml.SequenceNode || len(value.Content) > 0 {
+	switch {
+	case d.equalsAbsent(value, tokens):
+	case merge.IsMap(d.document, tokens):
+		// The map may get other keys, such as the labels that Talos implies.
+		d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
+	default:
 		d.add(at, tokens)
 	}
+}
+
+// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one.
+func (d *differ) equalsAbsent(value *yaml.Node, tokens []string) bool {
+	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, tokens)
 }
 
 // items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the rest of want.

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Files holds the content of files by name.
@@ -92,7 +93,7 @@ func editDocument(text []byte, kind string, change editor) ([]byte, error) {
 	list := indentedList.FindSubmatch(plain)
 	compact := list == nil || len(list[1]) == len(list[2])
 
-	encoded, err := yaml.Dump(&root, yaml.WithIndent(2), yaml.WithCompactSeqIndent(compact), yaml.WithLineWidth(-1))
+	encoded, err := yamlsyntax.Dump(&root, compact)
 	if len(plain) < len(text) {
 		encoded = bytes.ReplaceAll(encoded, []byte("\n"), []byte("\r\n"))
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
@@ -44,7 +46,17 @@ type Loader func(Files) (*manifest.Set, error)
 type verifier struct {
 	load     Loader
 	original *inventory.Renderer
-	configs  map[manifest.Ref]configchange.Config
+	configs  map[manifest.Ref]config
+
+	// knownErrors are what validate reports for the original files.
+	knownErrors []string
+}
+
+// config is a machine's config as it is rendered, and with all sections moved. Unlike the patches, a whole config moves without regard
+// to how layers merge.
+type config struct {
+	rendered, moved configchange.Config
+	controlPlane    bool
 }
 
 // Rewrite moves each section that every machine keeps unchanged. It writes no file.
@@ -58,10 +70,10 @@ func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 		}
 	}
 
-	v := &verifier{load: load, original: inventory.NewPreviewRenderer(original)}
+	v := &verifier{load: load, original: inventory.NewPreviewRenderer(original), knownErrors: analysis.Errors(original)}
 
 	var err error
-	if v.configs, err = normalConfigs(original, v.original); err != nil {
+	if v.configs, err = renderConfigs(original, v.original); err != nil {
 		return Result{}, err
 	}
 
@@ -130,23 +142,53 @@ func (v *verifier) verify(files Files) (*manifest.Set, error) {
 	renderer := inventory.NewPreviewRenderer(set)
 	renderer.Pair(v.original)
 
-	configs, err := normalConfigs(set, renderer)
+	configs, err := renderConfigs(set, renderer)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, machine := range slices.SortedFunc(maps.Keys(configs), func(a, b manifest.Ref) int { return strings.Compare(a.String(), b.String()) }) {
-		if changes := configchange.Diff(v.configs[machine], configs[machine], version.Newest().Talos(), configchange.Node{}).Effective(); len(changes) > 0 {
-			return nil, fmt.Errorf("%s would get other values at %s", machine, prose.Names(changes.Paths()))
+		if paths := v.configs[machine].differences(configs[machine]); len(paths) > 0 {
+			return nil, fmt.Errorf("%s would get other values at %s", machine, prose.Names(paths))
 		}
+	}
+
+	// The message of a known error changes when its setting moves, so only an additional one counts.
+	if found := analysis.Errors(set); len(found) > len(v.knownErrors) {
+		added := slices.DeleteFunc(slices.Clone(found), func(message string) bool { return slices.Contains(v.knownErrors, message) })
+
+		return nil, fmt.Errorf("validate would report: %s", append(added, found...)[0])
 	}
 
 	return set, nil
 }
 
-// normalConfigs returns each machine's config with all sections moved. Unlike the patches, a whole config moves without regard to how
-// layers merge, so it is the reference for them.
-func normalConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifest.Ref]configchange.Config, error) {
+// formAccessors match what Talos reads differently from the two forms of a setting. docs/how-to/modernize.md lists the effects.
+var formAccessors = regexp.MustCompile(`^/(` + strings.Join([]string{
+	`Cluster/Discovery/`, `DiscoveryServiceConfigs/`, `NetworkStaticHostConfig/`, `NetworkKubeSpanConfig/Filters$`, `K8sProxyConfig/UseConfigFile`,
+	`K8sAPIServerConfig/(ExtraVolumes/\d+:ca-roots|InjectDefaultAuthorizers|UseAuthenticationConfig)`,
+	`K8sAuthenticationConfig`, `K8sAuthorizerConfigs/\d+:(node|rbac)`,
+}, "|") + `)`)
+
+// controlPlaneAccessors match what a worker has only in the legacy form, and never reads.
+var controlPlaneAccessors = regexp.MustCompile(`^/K8s(Admission|APIServerConfig|Audit|ControllerManager|CoreDNS|Flannel|InlineManifest|Proxy|Scheduler)`)
+
+// differences returns the settings that another config changes. Both moved configs pass through Ichor's mapping, so Talos' accessors
+// check that mapping on the rendered ones.
+func (c config) differences(other config) []string {
+	talos := version.Newest().Talos()
+
+	if paths := configchange.Diff(c.moved, other.moved, talos, configchange.Node{}).Effective().Paths(); len(paths) > 0 {
+		return paths
+	}
+
+	return slices.DeleteFunc(configchange.ReadDifferently(c.rendered, other.rendered, talos), func(path string) bool {
+		return formAccessors.MatchString(path) || !c.controlPlane && controlPlaneAccessors.MatchString(path)
+	})
+}
+
+// renderConfigs returns the config of each machine.
+func renderConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifest.Ref]config, error) {
 	subjects, _, err := inventory.Subjects(set)
 	if err != nil {
 		return nil, err
@@ -156,7 +198,7 @@ func normalConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifes
 		return nil, errors.New("the files have no machine to verify the result with: pass all manifests of the cluster")
 	}
 
-	configs := map[manifest.Ref]configchange.Config{}
+	configs := map[manifest.Ref]config{}
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
@@ -165,7 +207,7 @@ func normalConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifes
 		}
 
 		if err == nil {
-			configs[subject.Ref], err = normalize(rendered.Bytes)
+			configs[subject.Ref], err = parseConfig(rendered.Bytes, subject.Machine.ControlPlane)
 		}
 
 		if err != nil {
@@ -176,8 +218,19 @@ func normalConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifes
 	return configs, nil
 }
 
-func normalize(config []byte) (configchange.Config, error) {
-	provider, err := configloader.NewFromBytes(config)
+func parseConfig(encoded []byte, controlPlane bool) (config, error) {
+	rendered, err := configchange.Parse(encoded)
+	if err != nil {
+		return config{}, err
+	}
+
+	moved, err := moveAll(encoded)
+
+	return config{rendered, moved, controlPlane}, err
+}
+
+func moveAll(rendered []byte) (configchange.Config, error) {
+	provider, err := configloader.NewFromBytes(rendered)
 	if err != nil {
 		return configchange.Config{}, errors.New("the rendered config cannot be loaded") // The cause may quote a secret.
 	}

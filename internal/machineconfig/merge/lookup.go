@@ -83,3 +83,21 @@ func HasField(document config.Document, pointer string) bool {
 
 	return err == nil && p.descend(tokens) != nil
 }
+
+// IsFreeForm reports whether the path is at or below a value that Talos passes on without reading it.
+func IsFreeForm(document config.Document, path []string) bool {
+	return shapeAt(document, path) == shapeFreeForm
+}
+
+// IsMap reports whether the field at the path has keys of the user's choice, such as labels.
+func IsMap(document config.Document, path []string) bool { return shapeAt(document, path) == shapeMap }
+
+// shapeAt returns shapeScalar for a path that the kind does not have.
+func shapeAt(document config.Document, path []string) shape {
+	p, err := planFor(reflect.TypeOf(document).Elem())
+	if p = p.descend(path); err != nil || p == nil {
+		return shapeScalar
+	}
+
+	return p.target().shape
+}

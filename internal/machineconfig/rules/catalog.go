@@ -33,6 +33,7 @@ const (
 	EndpointVIP         ID = "endpoint-vip"
 	EtcdConfig          ID = "etcd-config"
 	EtcdUpgrade         ID = "etcd-upgrade"
+	ExtensionConfig     ID = "extension-config"
 	Firewall            ID = "firewall"
 	FirstBootTaint      ID = "first-boot-taint"
 	FlagTypo            ID = "flag-typo"
@@ -136,6 +137,7 @@ var severities = map[ID]Severity{
 	ConflictingForms:    SeverityWarning,
 	ControlPlaneOnly:    SeverityWarning,
 	EtcdUpgrade:         SeverityWarning,
+	ExtensionConfig:     SeverityWarning,
 	FirstBootTaint:      SeverityWarning,
 	FlagTypo:            SeverityWarning,
 	IneffectiveValue:    SeverityWarning,

@@ -23,6 +23,8 @@ type Machine struct {
 	Platform          bootstrapv1.Platform
 	// Documents is the contract whose documents the config uses, if that is not Contract.
 	Documents version.Contract
+	// Extensions are those of the machine's schematic, if its content is known.
+	Extensions []string
 	// Base is the generated config, before any layer is applied.
 	Base []config.Document
 	// Policy must include every override that could apply to the machine.
@@ -137,6 +139,7 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		tag(RequiredDocument, m.missingDocuments(documents)),
 		tag(KubeletMount, harmfulMounts(documents)),
 		tag(UnpinnedProxy, m.unpinnedProxy(documents)),
+		tag(ExtensionConfig, m.unconfiguredExtensions(documents)),
 		m.outages(documents),
 		m.UpgradeFindings(documents),
 		m.InstallFindings(documents),

@@ -25,6 +25,7 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 		tag(EndpointVIP, m.lostVIP(documents)),
 		tag(TokenIssuer, m.droppedIssuer(documents)),
 		tag(KubePrism, m.lostKubePrism(documents)),
+		tag(PinnedDigest, m.retaggedDigests(documents)),
 	)
 }
 

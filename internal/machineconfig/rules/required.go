@@ -36,7 +36,7 @@ func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 	return []Finding{findingf(id, "", "%s: change it instead of removing it, or set %s %s in the same patch", row.effect, legacyID, row.legacy)}
 }
 
-// missingDocuments finds required documents of the base config that were deleted.
+// missingDocuments finds required documents that were deleted from the base config, or never added to it.
 func (m *Machine) missingDocuments(documents []config.Document) []Finding {
 	present := make(map[merge.ID]bool, len(documents))
 	for _, document := range documents {
@@ -48,6 +48,35 @@ func (m *Machine) missingDocuments(documents []config.Document) []Finding {
 	for _, document := range m.Base {
 		if id := merge.IDOf(document); !present[id] {
 			findings = append(findings, deletedDocument(id, documents)...)
+		}
+	}
+
+	// Other rules reject the documents themselves on a worker and before Talos 1.14.
+	if len(findings) > 0 || !m.ControlPlane || !m.Talos.Contract().AtLeast(14) {
+		return findings
+	}
+
+	return missingCompanions(documents)
+}
+
+// companions lists the documents that another one depends on, because they replace parts of the same legacy section.
+var companions = map[string][]struct{ kind, example string }{
+	k8s.KubeAPIServerConfig: {
+		{k8s.KubeAuthenticationConfig, "one"},
+		{k8s.KubeAuthorizerConfig, "those of the types Node and RBAC"},
+	},
+}
+
+// missingCompanions finds a document that was added without those that it depends on.
+func missingCompanions(documents []config.Document) []Finding {
+	var findings []Finding
+
+	for _, document := range documents {
+		for _, needed := range companions[document.Kind()] {
+			if !slices.ContainsFunc(documents, func(each config.Document) bool { return each.Kind() == needed.kind }) {
+				findings = append(findings, findingf(merge.IDOf(document), "", "the API server does not start without a %s: "+
+					"add %s, or let clusterctl ichor modernize move the legacy settings", needed.kind, needed.example))
+			}
 		}
 	}
 

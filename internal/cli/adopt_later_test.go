@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+)
+
+// laterPatch writes a patch for the adopted cluster, whose name sorts before those of the adopted ones.
+func (a *adoption) laterPatch(spec string) string {
+	file := filepath.Join(filepath.Dir(a.folder), "added.yaml")
+	patch := "{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: added}, spec: {clusterName: lab, " + spec + "}}"
+
+	a.Expect(os.WriteFile(file, []byte("---\n"+patch), 0o600)).To(Succeed())
+
+	return file
+}
+
+func TestDeletionsOfAnAdoptedClusterSpareLaterPatches(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 11)
+	a.add("cp1", "[{op: remove, path: /machine/network}, {op: remove, path: /machine/nodeLabels}, {op: remove, path: /cluster/apiServer/admissionControl}]")
+	a.add("worker1", "[{op: remove, path: /machine/features/hostDNS}]")
+	a.succeeds()
+
+	a.Expect(a.allFiles()).NotTo(ContainSubstring("path: /machine/network"))
+
+	patch := a.laterPatch("layer: Cluster, " + legacyDocument("machine: {nodeLabels: {rack: r7}, features: {hostDNS: {enabled: true}}, "+
+		"network: {extraHostEntries: [{ip: 192.0.2.5, aliases: [nas]}]}}, cluster: {apiServer: {admissionControl: [{name: PodSecurity, configuration: {"+
+		"apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration, exemptions: {namespaces: [storage]}}}]}}"))
+
+	for _, machine := range []string{"lab-cp1", "lab-worker1"} {
+		out, _ := exits(a, ExitFine, "render", "--machine", machine, "-f", a.folder, "-f", a.secrets, "-f", patch)
+		a.Expect(out).To(And(ContainSubstring("rack: r7"), ContainSubstring("hostDNS"), ContainSubstring("- nas"), ContainSubstring("- storage")))
+		a.Expect(out).NotTo(Or(ContainSubstring("baseline"), ContainSubstring("exclude-from-external-load-balancers")))
+	}
+}
+
+func TestDiffNamesThePatchThatOverridesAnEdit(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	swappiness := func(value int) string {
+		return legacyDocument(fmt.Sprintf("machine: {sysctls: {vm.swappiness: '%d'}}", value))
+	}
+	early := func(value int) string {
+		return edited(t, hostPatch(t, "", swappiness(value)), "name: extra", "name: early", "priority: 10", "priority: 1")
+	}
+
+	late := hostPatch(t, "", swappiness(3))
+
+	out, _ := exits(g, ExitFine, "diff", "--from", hostCluster, "--from", early(1), "--from", late, "-f", hostCluster, "-f", early(2), "-f", late)
+	g.Expect(out).To(ContainSubstring("early has no effect at Config:/machine/sysctls/vm.swappiness, because TalosConfigPatch extra overrides it"))
+
+	out, _ = exits(g, ExitFine, "diff", "--from", hostCluster, "--from", early(1), "-f", hostCluster, "-f", early(1), "-f", late)
+	g.Expect(out).NotTo(ContainSubstring("overrides"), "the change is the override itself")
+}
+
+func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
+	t.Parallel()
+
+	const ownSettings = "machine: {time: {servers: [192.0.2.1]}, network: {searchDomains: [lab.example.com]}}, " +
+		"cluster: {etcd: {extraArgs: {listen-metrics-urls: ['http://0.0.0.0:2381']}}}"
+
+	for name, tc := range map[string]struct{ from, to, legacy, want string }{
+		"Talos' defaults":  {"v1.13.6", "v1.14.1", "debug: false", "search domains,NTS,TLS 1.3,2383"},
+		"own settings":     {"v1.13.6", "v1.14.1", ownSettings, "TLS 1.3"},
+		"a static address": {"v1.13.6", "v1.14.1", "machine: {network: {interfaces: [{interface: eno1, addresses: [192.0.2.11/24]}]}}", "NTS,TLS 1.3,2383"},
+		"a patch release":  {"v1.13.6", "v1.13.9", "debug: false", ""},
+		"one IP family":    {"v1.12.6", "v1.13.9", "machine: {network: {nameservers: [192.0.2.1]}}", "nameservers"},
+	} {
+		g, patch := NewWithT(t), hostPatch(t, "", legacyDocument(tc.legacy))
+		at := func(talos string) string {
+			return edited(t, hostCluster, "v1.13.6", talos, "configContract: v1.13", "configContract: v1.12",
+				"- 10.244.0.0/16", "- 10.244.0.0/16\n      - fc00:db8:10::/56")
+		}
+
+		out, _ := exits(g, ExitFine, "diff", "--from", at(tc.from), "--from", patch, "-f", at(tc.to), "-f", patch)
+
+		for _, topic := range []string{"search domains", "NTS", "TLS 1.3", "2383", "nameservers"} {
+			g.Expect(strings.Contains(out, topic)).To(Equal(strings.Contains(tc.want, topic)), "%s: %s in\n%s", name, topic, out)
+		}
+	}
+}
+
+func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
+	t.Parallel()
+
+	const note = "if you run it, add a TalosStorage"
+
+	a := newAdoption(t, 12)
+	a.add("cp1")
+	a.Expect(a.succeeds()).To(ContainSubstring(note))
+
+	a = newAdoption(t, 12)
+	a.add("cp1", `machine: {nodeLabels: {node.longhorn.io/create-default-disk: "true"}}`)
+	a.Expect(a.succeeds()).NotTo(ContainSubstring(note))
+}
