@@ -90,6 +90,7 @@ linters:
           list-mode: strict
           files:
             - "${base-path}/internal/etcd/**"
+            - "${base-path}/internal/holder/**"
             - "${base-path}/internal/hosts/**"
             - "${base-path}/internal/rollout/**"
             - "${base-path}/internal/schematic/**"

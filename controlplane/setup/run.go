@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/extension"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
@@ -98,7 +99,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		return err
 	}
 
-	if err := addStorageReconcilers(mgr, clusters, options); err != nil {
+	if err := errors.Join(addStorageReconcilers(mgr, clusters, options), addHolding(mgr, clusters, options)); err != nil {
 		return err
 	}
 
@@ -175,6 +176,20 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 	}
 
 	return reconciler.SetupWithManager(mgr, options.Concurrency)
+}
+
+// addHolding names the management cluster by what a manager knows without further permissions.
+func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) error {
+	reconciler := &holding.Reconciler{
+		Client: mgr.GetClient(), Clusters: clusters, Recorder: mgr.GetEventRecorder(managerName), Name: "the management cluster at " + mgr.GetConfig().Host,
+		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
+	}
+
+	if options.Pod.Name != "" {
+		reconciler.Name = fmt.Sprintf("the management cluster that ran Pod %s/%s", options.Pod.Namespace, options.Pod.Name)
+	}
+
+	return reconciler.SetupWithManager(mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
 }
 
 // longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.

@@ -170,7 +170,7 @@ func (p *planner) finish(d Decision) Decision {
 
 // note returns an unhealthy Machine's remediation status, even if another step takes precedence.
 func (p *planner) note(d Decision) *RemediationNote {
-	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason {
+	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason || d.Reason == controlplanev1.PlanHeldElsewhereReason {
 		return p.remediation
 	}
 
@@ -217,6 +217,8 @@ func do(action Action, reason, format string, args ...any) *Decision {
 
 func (p *planner) paused() *Decision {
 	switch {
+	case p.Cluster != nil && p.Cluster.Paused && p.Cluster.HeldElsewhere != "":
+		return wait(controlplanev1.PlanHeldElsewhereReason, "%s", p.Cluster.HeldElsewhere)
 	case p.Cluster != nil && p.Cluster.Paused:
 		return wait(controlplanev1.PlanPausedReason, "Cluster %s is paused", p.Cluster.Name)
 	case p.ControlPlane.Paused:

@@ -41,6 +41,9 @@ type Cluster struct {
 	Paused   bool
 	Deleting bool
 
+	// HeldElsewhere explains a pause that Ichor has set because another manager holds the cluster.
+	HeldElsewhere string
+
 	// InfrastructureProvisioned mirrors the Cluster's status. Endpoint is true if the control-plane endpoint is valid.
 	InfrastructureProvisioned bool
 	Endpoint                  bool

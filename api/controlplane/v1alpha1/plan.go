@@ -56,6 +56,9 @@ const (
 	// PlanPausedReason means the Cluster or the control plane is paused.
 	PlanPausedReason = "Paused"
 
+	// PlanHeldElsewhereReason means that another management cluster or the up command manages the cluster.
+	PlanHeldElsewhereReason = "HeldElsewhere"
+
 	// PlanClusterMissingReason means no Cluster that exists owns the control plane.
 	PlanClusterMissingReason = "ClusterMissing"
 

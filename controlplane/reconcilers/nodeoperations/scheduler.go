@@ -11,6 +11,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -81,6 +82,12 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 
 	admissions, admitErr := s.admit(ctx, v)
+
+	// An urgent revert undoes this manager's own change, and must not wait for the API server.
+	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
+	if startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster, s.tcp) {
+		return poll, nil
+	}
 
 	if err := cmp.Or(v.lease.Replace(ctx, s.Client, v.finished, grantsOf(admissions)), admitErr); err != nil {
 		return poll, err

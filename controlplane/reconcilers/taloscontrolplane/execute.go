@@ -11,6 +11,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
@@ -19,6 +20,10 @@ import (
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision rollout.Decision) error {
 	if !acts(decision.Action) {
 		return r.settle(ctx, seen)
+	}
+
+	if r.hasLostCluster(ctx, seen, decision.Action) {
+		return &notYetError{errors.New("another manager holds the cluster")}
 	}
 
 	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", rollout.Name(decision.Action), "reason", decision.Reason)
@@ -38,6 +43,17 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 	}
 
 	return err
+}
+
+// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion of a Cluster
+// waits only for its pause.
+func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action rollout.Action) bool {
+	switch any(action).(type) {
+	case rollout.CreateMachine, rollout.DeleteMachine, rollout.ForwardLeadership, rollout.LeaveEtcd, rollout.RemoveEtcdMember, rollout.ShutDownNode:
+		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster, seen.controlPlane)
+	default:
+		return false
+	}
 }
 
 // settle performs the maintenance that is safe at any time, and counts its failures.

@@ -296,6 +296,7 @@ func clusterOf(cluster *clusterv1.Cluster) *rollout.Cluster {
 		Name: cluster.Name, Deleting: !cluster.DeletionTimestamp.IsZero(), Paused: ptr.Deref(cluster.Spec.Paused, false),
 		InfrastructureProvisioned: ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false),
 		Endpoint:                  cluster.Spec.ControlPlaneEndpoint.IsValid(),
+		HeldElsewhere:             cluster.Annotations[controlplanev1.HeldElsewhereAnnotation],
 		UpgradeStep:               cluster.Annotations[clusterv1.ClusterTopologyUpgradeStepAnnotation],
 	}
 

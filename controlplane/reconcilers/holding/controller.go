@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package holding records in each workload cluster that this management cluster manages it, and pauses a Cluster that another one holds.
+// A pause is the only signal that also stops Cluster API and the infrastructure provider. Package holder makes the decisions.
+//
+// While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused.
+package holding
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/holder"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=patch
+
+// readTimeout limits how long an unreachable API server delays a repair.
+const readTimeout = 2 * time.Second
+
+// Reconciler keeps the holder's record of each Cluster that has a TalosControlPlane.
+type Reconciler struct {
+	Client   client.Client
+	Clusters workload.Clients
+	Recorder events.EventRecorder
+
+	// Name tells a user which management cluster this is.
+	Name string
+
+	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
+	WatchFilter string
+
+	// HealthInterval is how often the record is read, and PollInterval how soon after a failure.
+	HealthInterval, PollInterval time.Duration
+}
+
+// SetupWithManager adds the reconciler to the manager.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	changed := builder.WithPredicates(predicate.Or[client.Object](
+		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
+
+	return ctrl.NewControllerManagedBy(mgr).Named("holding").WithOptions(options).
+		For(&clusterv1.Cluster{}, changed).
+		Watches(&controlplanev1.TalosControlPlane{}, handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster), changed).
+		Complete(r)
+}
+
+// Reconcile claims or releases one cluster, or pauses its Cluster.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	cluster, tcp, err := r.observe(ctx, request.NamespacedName)
+	if err != nil || tcp == nil {
+		return ctrl.Result{}, err
+	}
+
+	// The source and the target of a move are both paused while it lasts.
+	if annotations.IsPaused(cluster, tcp) && !PausedByIchor(cluster) {
+		return ctrl.Result{}, nil
+	}
+
+	if !metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.LineageAnnotation) {
+		before := tcp.DeepCopy()
+		metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.LineageAnnotation, string(tcp.UID))
+
+		if err := r.Client.Patch(ctx, tcp, objects.IfUnchanged(before)); err != nil {
+			return retry.OnConflict(ctrl.Result{}, client.IgnoreNotFound(err))
+		}
+	}
+
+	refusal, err := r.hold(ctx, cluster, tcp)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)
+
+		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+	}
+
+	return retry.OnConflict(ctrl.Result{RequeueAfter: r.HealthInterval}, client.IgnoreNotFound(r.setPause(ctx, cluster, refusal)))
+}
+
+// observe returns no TalosControlPlane if the Cluster has none that this manager serves.
+func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*clusterv1.Cluster, *controlplanev1.TalosControlPlane, error) {
+	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, key.Namespace, key.Name)
+	if cluster == nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
+		return nil, nil, err
+	}
+
+	tcp, err := objects.Find[controlplanev1.TalosControlPlane](ctx, r.Client, key.Namespace, cluster.Spec.ControlPlaneRef.Name)
+	if tcp == nil || !watchfilter.Selects(r.WatchFilter, tcp) {
+		return nil, nil, err
+	}
+
+	return cluster, tcp, nil
+}
+
+// hold brings the record up to date. If another manager holds the cluster, it returns the message for the user instead.
+func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (refusal string, err error) {
+	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
+	if err != nil {
+		return "", err
+	}
+
+	if !admitted(held, tcp) {
+		return held.Refusal(tcp), nil
+	}
+
+	self := holder.ManagerOf(tcp, fmt.Sprintf("TalosControlPlane %s/%s with UID %s in %s", tcp.Namespace, tcp.Name, tcp.UID, r.Name))
+	isHolder, deleting := held.ID == self.ID, !cluster.DeletionTimestamp.IsZero()
+
+	if isHolder && held.Released == deleting {
+		return "", nil
+	}
+
+	// The state of an earlier holder is out of date from now on.
+	if !isHolder {
+		held.State = nil
+	}
+
+	held.Record = held.HeldBy(self)
+	held.Released = deleting
+
+	return "", held.Write(ctx, c)
+}
+
+// setPause pauses the Cluster for a refusal, and otherwise ends such a pause. The user may unpause a Cluster to let its deletion finish.
+func (r *Reconciler) setPause(ctx context.Context, cluster *clusterv1.Cluster, refusal string) error {
+	changed, paused := cluster.DeepCopy(), ptr.Deref(cluster.Spec.Paused, false)
+	reported := cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
+	deletionAllowed := reported != "" && !paused && !cluster.DeletionTimestamp.IsZero()
+
+	switch {
+	case refusal == "" && reported != "":
+		changed.Spec.Paused = nil
+		delete(changed.Annotations, controlplanev1.HeldElsewhereAnnotation)
+	case refusal == "", deletionAllowed, paused && refusal == reported:
+		return nil
+	default:
+		changed.Spec.Paused = new(true)
+		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, controlplanev1.HeldElsewhereAnnotation, refusal)
+		r.Recorder.Eventf(cluster, nil, corev1.EventTypeWarning, controlplanev1.PlanHeldElsewhereReason, "Pause", "%s", refusal)
+	}
+
+	return r.Client.Patch(ctx, changed, objects.IfUnchanged(cluster))
+}
+
+// PausedByIchor reports whether a Cluster is paused because another manager holds it.
+func PausedByIchor(cluster *clusterv1.Cluster) bool {
+	return metav1.HasAnnotation(cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation)
+}
+
+// Lost reports whether the record names another holder. A reconciler calls it before it changes a node, because the pause follows only
+// with the next periodic check.
+func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
+	_, held, err := read(ctx, management, clients, cluster)
+
+	return err == nil && !admitted(held, tcp)
+}
+
+func admitted(held *workload.Holding, tcp *controlplanev1.TalosControlPlane) bool {
+	return held.Admits(holder.ManagerOf(tcp, ""), tcp.Annotations[controlplanev1.TakeOverAnnotation])
+}
+
+func read(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) (client.Client, *workload.Holding, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+
+	c, err := workload.Connect(ctx, management, clients, client.ObjectKeyFromObject(cluster))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	held, err := workload.ReadHolding(ctx, c)
+
+	return c, held, err
+}

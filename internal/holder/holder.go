@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package holder decides which manager may change a cluster. The workload cluster stores one Record, and each write of it is a
+// compare-and-swap. The package is pure.
+package holder
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// Record names the manager of a cluster. The zero value means that none is recorded.
+type Record struct {
+	Manager
+
+	// Earlier has the IDs of the previous holders, oldest first.
+	Earlier []string `json:"earlier,omitempty"`
+
+	// Released is true once the holder has begun to delete its Cluster. The nodes may keep running.
+	Released bool `json:"released,omitempty"`
+
+	// Run is the last run of the up command. It is the zero value while a management cluster is the holder.
+	Run Run `json:"run,omitzero"`
+}
+
+// Manager is a set of objects that describes a cluster, in a management cluster or in the state of up.
+type Manager struct {
+	// ID is the UID of the TalosControlPlane, and Lineage the UID that it had before any move or restore.
+	ID      string `json:"id"`
+	Lineage string `json:"lineage"`
+
+	// Name tells a user where to find the manager.
+	Name string `json:"name"`
+}
+
+// Run is a run of the up command. All computers that share a state are one Manager, and take turns with their runs.
+type Run struct {
+	Version
+
+	// Active is true until the run has stored its final state. It stays true if the run is killed.
+	Active bool `json:"active,omitempty"`
+
+	// Time is that of the last write, by the writer's clock. It is only shown.
+	Time time.Time `json:"time"`
+}
+
+// Version identifies one write of a Record by the up command.
+type Version struct {
+	// Number grows with each write, and ID is random.
+	Number uint64 `json:"number"`
+	ID     string `json:"id"`
+}
+
+// ManagerOf returns the Manager that a TalosControlPlane belongs to.
+func ManagerOf(tcp *controlplanev1.TalosControlPlane, name string) Manager {
+	return Manager{ID: string(tcp.UID), Lineage: cmp.Or(tcp.Annotations[controlplanev1.LineageAnnotation], string(tcp.UID)), Name: name}
+}
+
+// Term identifies the time for which the current holder has the cluster.
+func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) }
+
+// Admits reports whether a manager is the holder, or may become it. takeOver is the term that the user has asked to end.
+func (r Record) Admits(m Manager, takeOver string) bool {
+	vacant := r.ID == "" || r.Released
+	succeeds := m.Lineage == r.Lineage && !slices.Contains(r.Earlier, m.ID)
+
+	return vacant || r.ID == m.ID || succeeds || takeOver == r.Term()
+}
+
+// HeldBy returns the Record with a manager as its holder.
+func (r Record) HeldBy(m Manager) Record {
+	switch r.ID {
+	case m.ID:
+		return r
+	case "":
+		return Record{Manager: m}
+	default:
+		return Record{Manager: m, Earlier: append(slices.Clone(r.Earlier), r.ID)}
+	}
+}
+
+// Refusal tells the user of a management cluster who the holder is, and how to take over.
+func (r Record) Refusal(tcp *controlplanev1.TalosControlPlane) string {
+	return fmt.Sprintf("The cluster is managed by %s, so this Cluster is paused. To manage it here instead, run: "+
+		"kubectl annotate --overwrite -n %s taloscontrolplane %s %s=%s", r.Name, tcp.Namespace, tcp.Name, controlplanev1.TakeOverAnnotation, r.Term())
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holder
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var (
+	first    = Manager{ID: "1", Lineage: "1"}
+	moved    = Manager{ID: "2", Lineage: "1"}
+	restored = Manager{ID: "3", Lineage: "1"}
+	adopter  = Manager{ID: "4", Lineage: "4"}
+)
+
+func heldInTurn(managers ...Manager) (r Record) {
+	for _, m := range managers {
+		r = r.HeldBy(m)
+	}
+
+	return r
+}
+
+func TestAdmits(t *testing.T) {
+	for name, test := range map[string]struct {
+		record   Record
+		manager  Manager
+		takeOver string
+		want     bool
+	}{
+		"a cluster from before the record":       {Record{}, adopter, "", true},
+		"the holder":                             {heldInTurn(first), first, "", true},
+		"the target of a move":                   {heldInTurn(first), moved, "", true},
+		"a restore of a backup before a move":    {heldInTurn(first, moved), restored, "", true},
+		"the original after a restore":           {heldInTurn(first, restored), first, "", false},
+		"a second adoption":                      {heldInTurn(first), adopter, "", false},
+		"an adoption after the Cluster's end":    {Record{Manager: first, Released: true}, adopter, "", true},
+		"a take-over":                            {heldInTurn(first), adopter, "term-1", true},
+		"a take-over that was itself taken over": {heldInTurn(first, adopter, first), adopter, "term-1", false},
+		"a restore after a take-over":            {heldInTurn(first, adopter), restored, "", false},
+		"an earlier holder that takes it back":   {heldInTurn(first, adopter), first, "term-2", true},
+	} {
+		if got := test.record.Admits(test.manager, test.takeOver); got != test.want {
+			t.Errorf("%s: admitted is %t, want %t", name, got, test.want)
+		}
+	}
+}
+
+func TestOnlyANewHolderDropsTheRunOfUp(t *testing.T) {
+	record := Record{Manager: first, Run: Run{Version: Version{Number: 7}}}
+
+	if diff := cmp.Diff(record, record.HeldBy(first)); diff != "" {
+		t.Error(diff)
+	}
+
+	if diff := cmp.Diff(Record{Manager: moved, Earlier: []string{"1"}}, record.HeldBy(moved)); diff != "" {
+		t.Error(diff)
+	}
+}
