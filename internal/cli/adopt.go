@@ -140,7 +140,7 @@ func (o *adoptOptions) run(ctx context.Context) (err error) {
 		return &findingError{err}
 	}
 
-	if err := o.secrets.write(o.Namespace, o.Name, folder.Secrets); err != nil {
+	if err := o.secrets.write(o.Namespace, o.Name, folder.KubernetesCA, folder.Secrets); err != nil {
 		return err
 	}
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,6 +23,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/cli/statekey"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -214,7 +216,12 @@ func (o *initOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	if err := o.secrets.write(o.Namespace, o.Name, nil); err != nil {
+	ca, err := statekey.NewCA(time.Now())
+	if err != nil {
+		return err
+	}
+
+	if err := o.secrets.write(o.Namespace, o.Name, ca, nil); err != nil {
 		return err
 	}
 

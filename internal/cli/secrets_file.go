@@ -4,6 +4,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,16 +34,16 @@ func (s *secretsOutput) addFlags(command *cobra.Command) {
 	command.Flags().BoolVar(&s.encrypt, "sops", false, "encrypt the secrets file with sops, by the rules of your .sops.yaml")
 }
 
+// defaultSecretsFile is beside the folder.
+func defaultSecretsFile(directory string) string {
+	absolute, _ := filepath.Abs(directory) // Without a working directory, no file can be opened either.
+
+	return filepath.Join(directory, "..", filepath.Base(absolute)+"-secrets.yaml")
+}
+
 // complete sets the default name, and checks it.
 func (s *secretsOutput) complete(directory string) error {
-	if s.name == "" {
-		absolute, err := filepath.Abs(directory)
-		if err != nil {
-			return err
-		}
-
-		s.name = filepath.Join(directory, "..", filepath.Base(absolute)+"-secrets.yaml")
-	}
+	s.name = cmp.Or(s.name, defaultSecretsFile(directory))
 
 	if inFolder(s.name, directory) {
 		return usagef("--secrets-file is inside folder %s, which is meant for Git and kubectl: choose a file outside it", directory)
@@ -53,13 +54,13 @@ func (s *secretsOutput) complete(directory string) error {
 
 // write writes the manifests of Secrets, and the cluster's state key. An existing file keeps its key and stays encrypted.
 // It must hold nothing else that would be lost, because it may be the only copy.
-func (s *secretsOutput) write(namespace, cluster string, secrets []byte) error {
+func (s *secretsOutput) write(namespace, cluster string, ca statekey.CA, secrets []byte) error {
 	present, err := s.read(namespace)
 	if err != nil {
 		return err
 	}
 
-	var key any = statekey.New(namespace, cluster)
+	var key any = statekey.New(ca).Secret(namespace, cluster)
 
 	for _, object := range present {
 		s.encrypt = s.encrypt || object.Decrypted

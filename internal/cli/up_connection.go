@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/share"
 	"github.com/maesh-dev/ichor/internal/cli/up"
 )
 
@@ -77,7 +78,7 @@ func (c *localConnection) runE(command *cobra.Command, args []string) error {
 	case err == nil:
 		defer state.Unlock()
 
-		return c.runWithoutManagers(command, args, state, cluster.Namespace)
+		return c.runWithoutManagers(command, args, state, cluster)
 	case !errors.As(err, &holder) || (c.needsManagers || c.writes) && holder.Command != up.Command:
 		return err
 	}
@@ -110,7 +111,7 @@ func (c *localConnection) findState() (*clusterv1.Cluster, *local.State, error) 
 }
 
 // runWithoutManagers starts only the API server. Controllers could resume an operation that nobody follows.
-func (c *localConnection) runWithoutManagers(command *cobra.Command, args []string, state *local.State, namespace string) (err error) {
+func (c *localConnection) runWithoutManagers(command *cobra.Command, args []string, state *local.State, cluster *clusterv1.Cluster) (err error) {
 	if c.needsManagers {
 		return usagef("this command needs the controllers: first run 'clusterctl-ichor up %s --watch' in another terminal", c.directory)
 	}
@@ -126,7 +127,17 @@ func (c *localConnection) runWithoutManagers(command *cobra.Command, args []stri
 		command.PrintErrf("note: up is not running for %s, so statuses are those of its last run\n", c.directory)
 	}
 
-	server, err := local.Start(command.Context(), state, components, namespace, 0)
+	ctx, session := command.Context(), newSession(state, cluster, nil, command.ErrOrStderr())
+
+	if err := session.Find(ctx); err != nil {
+		return err
+	}
+
+	if err := session.Join(ctx, c.writes); err != nil {
+		return err
+	}
+
+	server, err := local.Start(ctx, state, components, cluster.Namespace, 0)
 	if err != nil {
 		return err
 	}
@@ -137,7 +148,14 @@ func (c *localConnection) runWithoutManagers(command *cobra.Command, args []stri
 		return c.run(command, args)
 	}
 
-	if err := server.StartWebhooks(command.Context()); err != nil {
+	defer session.Release(ctx)
+
+	// A request changes no node, so it can be stored while the cluster is unreachable.
+	if err := share.IgnoreUnreachable(session.Hold(ctx, server.Export, func(error) {})); err != nil {
+		return err
+	}
+
+	if err := server.StartWebhooks(ctx); err != nil {
 		return err
 	}
 

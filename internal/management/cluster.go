@@ -47,6 +47,9 @@ type Options struct {
 
 	Etcd, APIServer Binary
 
+	// EtcdStarted, if set, is called before the API server starts.
+	EtcdStarted func(*Cluster) error
+
 	// APIServerPort defaults to a free port.
 	APIServerPort int
 

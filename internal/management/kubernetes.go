@@ -82,8 +82,11 @@ func (c *Cluster) startEtcd(ctx context.Context) error {
 	}
 
 	_, err := c.run(ctx, c.options.Etcd.program(Etcd, etcdGrace, Responds(c.etcdURL+"/health", c.ca.clientTLS), args))
+	if err != nil || c.options.EtcdStarted == nil {
+		return err
+	}
 
-	return err
+	return c.options.EtcdStarted(c)
 }
 
 func (c *Cluster) startAPIServer(ctx context.Context) (err error) {

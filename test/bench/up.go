@@ -3,10 +3,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -21,56 +24,120 @@ import (
 )
 
 const (
-	maxIdleUpSeconds = 15
-	maxUpMegabytes   = 1000
+	// upBaseline is the last release that starts a management cluster when there is nothing to do.
+	upBaseline = "fbea7bf1"
+
+	maxIdleUpShare = 0.25
+	maxUpMegabytes = 1000
 
 	upRounds = 3
 )
 
-// measureUp measures the CLI's up command: first creating a cluster, then running again with default flags when there is nothing to change.
-func measureUp(ctx context.Context, s sizes) (_ []result, err error) {
-	bin, binErr := scratch.Dir("install")
-	user, userErr := workstation.New(bin)
-	world, worldErr := talossim.New(talossim.Options{Kubernetes: true})
-
-	if err := errors.Join(binErr, userErr, worldErr); err != nil {
+// measureUp measures the CLI's up command while it creates a cluster, and with default flags when there is nothing to change.
+func measureUp(ctx context.Context, s sizes) (results []result, err error) {
+	bins, err := scratch.Dir("install")
+	if err != nil {
 		return nil, err
 	}
 
-	defer func() { err = errors.Join(err, world.Close(), scratch.Remove(bin), scratch.Remove(user.Home)) }()
+	defer func() { err = errors.Join(err, scratch.Remove(bins)) }()
+
+	current, baseline := filepath.Join(bins, "current"), filepath.Join(bins, upBaseline)
+	if err := errors.Join(os.Chmod(bins, 0o755), workstation.Install(ctx, current), workstation.InstallRevision(ctx, upBaseline, baseline)); err != nil {
+		return nil, err
+	}
+
+	err = withLab(ctx, baseline, s.upNodes, func(user *workstation.Workstation, _ upRun) (err error) {
+		results, err = compareIdleUp(ctx, user, current, s.upNodes)
+
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	err = withLab(ctx, current, s.upNodes, func(_ *workstation.Workstation, creation upRun) error {
+		results = append(results, creation.memory("peak memory while up creates them"))
+
+		return nil
+	})
+
+	return results, err
+}
+
+// withLab creates a cluster with the CLI in bin.
+func withLab(ctx context.Context, bin string, nodes int, use func(*workstation.Workstation, upRun) error) (err error) {
+	user, userErr := workstation.New(bin)
+	world, worldErr := talossim.New(talossim.Options{Kubernetes: true})
+
+	if err := errors.Join(userErr, worldErr); err != nil {
+		return err
+	}
+
+	defer func() { err = errors.Join(err, world.Close(), scratch.Remove(user.Home)) }()
 
 	endpoint, err := world.NewEndpoint("6443")
 	if err != nil {
-		return nil, err
+		return err
 	}
 
 	defer func() { err = errors.Join(err, endpoint.Close()) }()
 
 	vip, _ := endpoint.Address()
-	if err := errors.Join(os.Chmod(bin, 0o755), workstation.Install(ctx, bin), initLab(ctx, user, world, vip, s.upNodes)); err != nil {
-		return nil, err
+	if err := initLab(ctx, user, world, vip, nodes); err != nil {
+		return err
 	}
 
 	creation, err := timeUp(ctx, user, append([]string{"--yes"}, workstation.SimulatorFlags...)...)
 	if err != nil {
+		return err
+	}
+
+	return use(user, creation)
+}
+
+// compareIdleUp alternates between the two releases. They have the same folder and nodes, and each its own copy of the baseline's state.
+func compareIdleUp(ctx context.Context, old *workstation.Workstation, bin string, nodes int) ([]result, error) {
+	state := filepath.Join(old.Home, "state")
+	user := &workstation.Workstation{Home: old.Home, Bin: bin, Env: []string{"XDG_STATE_HOME=" + state}}
+
+	if err := exec.CommandContext(ctx, "cp", "-a", filepath.Join(old.Home, ".local", "state"), state).Run(); err != nil {
 		return nil, err
 	}
 
-	idle := make([]upRun, upRounds)
-	for i := range idle {
-		if idle[i], err = timeUp(ctx, user); err != nil {
-			return nil, err
+	first, err := timeUp(ctx, user)
+	if err != nil {
+		return nil, err
+	}
+
+	runs := map[*workstation.Workstation][]upRun{}
+
+	for range upRounds {
+		for _, each := range []*workstation.Workstation{old, user} {
+			run, err := timeUp(ctx, each)
+			if err != nil {
+				return nil, err
+			}
+
+			runs[each] = append(runs[each], run)
 		}
 	}
 
-	slices.SortFunc(idle, func(a, b upRun) int { return int(a.took - b.took) })
-	median := idle[upRounds/2]
+	now, before := medianRun(runs[user]), medianRun(runs[old])
 
 	return []result{
-		limited(fmt.Sprintf("up with nothing to do on %d nodes", s.upNodes), median.took.Seconds(), second, maxIdleUpSeconds, fmt.Sprint("median of ", upRounds)).noisy(),
-		median.memory("peak memory of that run"),
-		creation.memory("peak memory while up creates them"),
+		ratio(fmt.Sprintf("up with nothing to do on %d nodes: time", nodes), now.took.Seconds()/before.took.Seconds(), maxIdleUpShare,
+			fmt.Sprintf("%.1f s, %s %.1f s; medians of %d", now.took.Seconds(), upBaseline, before.took.Seconds(), upRounds)),
+		ratio("peak memory of that run", float64(now.peak.Resident)/float64(before.peak.Resident), maxIdleUpShare,
+			fmt.Sprintf("%d MB, %s %d MB", now.peak.Resident/1e6, upBaseline, before.peak.Resident/1e6)),
+		informational("the first run on that release's state", first.took.Seconds(), second, "it starts the management cluster"),
 	}, nil
+}
+
+func medianRun(runs []upRun) upRun {
+	slices.SortFunc(runs, func(a, b upRun) int { return cmp.Compare(a.took, b.took) })
+
+	return runs[len(runs)/2]
 }
 
 func initLab(ctx context.Context, user *workstation.Workstation, world *talossim.World, vip string, count int) (err error) {
@@ -120,7 +187,7 @@ func timeUp(ctx context.Context, user *workstation.Workstation, flags ...string)
 			if sum.Resident > measured.peak.Resident {
 				measured.peak = sum
 			}
-		}, 250*time.Millisecond, sampling.Done())
+		}, 100*time.Millisecond, sampling.Done())
 	})
 
 	begin := time.Now()

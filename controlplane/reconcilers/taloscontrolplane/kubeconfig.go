@@ -3,18 +3,13 @@
 package taloscontrolplane
 
 import (
-	"bytes"
 	"context"
-	"crypto/x509"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/client-go/tools/clientcmd/api"
-	"k8s.io/client-go/util/cert"
 	"k8s.io/utils/ptr"
 	kubeadmbootstrapv1 "sigs.k8s.io/cluster-api/api/bootstrap/kubeadm/v1beta2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -26,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -141,7 +137,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 	}
 
-	why := renewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, r.Clock.Now())
+	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, r.Clock.Now())
 	if why == "" && rotation.Asked(existing) {
 		why = rotation.Reason()
 	}
@@ -205,75 +201,4 @@ func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte
 
 func serverOf(cluster *clusterv1.Cluster) string {
 	return "https://" + cluster.Spec.ControlPlaneEndpoint.String()
-}
-
-// renewalReason returns the reason to renew a kubeconfig, or "".
-func renewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, now time.Time) string {
-	config, err := clientcmd.Load(content)
-	if err != nil {
-		return "it cannot be read"
-	}
-
-	found, ok := config.Clusters[cluster.Name]
-
-	switch {
-	case !ok:
-		return "it has no entry for the cluster"
-	case found.Server != serverOf(cluster):
-		return "the endpoint has changed"
-	case !sameCertificate(found.CertificateAuthorityData, authority.Data[secret.TLSCrtDataName]):
-		return "the certificate authority has changed"
-	case len(config.AuthInfos) == 0:
-		return "it has no user"
-	}
-
-	for _, user := range config.AuthInfos {
-		if why := userRenewalReason(user, authority, now); why != "" {
-			return why
-		}
-	}
-
-	return ""
-}
-
-func userRenewalReason(user *api.AuthInfo, authority *corev1.Secret, now time.Time) string {
-	certificate, err := firstCertificate(user.ClientCertificateData)
-	if err != nil {
-		return "its client certificate cannot be read"
-	}
-
-	parent, err := firstCertificate(authority.Data[secret.TLSCrtDataName])
-	if err != nil {
-		return "" // renewal cannot fix an invalid CA
-	}
-
-	// Cluster API copies NotBefore from the CA, so only NotAfter reveals the certificate's age.
-	switch {
-	case certificate.CheckSignatureFrom(parent) != nil:
-		return "the certificate authority has changed"
-	case now.After(certificate.NotAfter.Add(-certs.ClientCertificateRenewalDuration)):
-		return "its client certificate is past half its lifetime"
-	default:
-		return ""
-	}
-}
-
-func firstCertificate(content []byte) (*x509.Certificate, error) {
-	all, err := cert.ParseCertsPEM(content)
-	if err != nil {
-		return nil, err
-	}
-
-	return all[0], nil // ParseCertsPEM fails if there is none.
-}
-
-func sameCertificate(a, b []byte) bool {
-	one, err := firstCertificate(a)
-	if err != nil {
-		return false
-	}
-
-	other, err := firstCertificate(b)
-
-	return err == nil && bytes.Equal(one.Raw, other.Raw)
 }

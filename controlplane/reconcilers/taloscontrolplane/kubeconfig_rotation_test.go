@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 )
 
 // The rotation annotation triggers one rotation per value, and another if it is removed and set again.
@@ -31,7 +32,7 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 
 		after := w.content()
 		w.Expect(after).NotTo(Equal(before), value)
-		w.Expect(renewalReason([]byte(after), w.cluster, w.ca, time.Now())).To(BeEmpty(), value)
+		w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, time.Now())).To(BeEmpty(), value)
 
 		w.reports("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
 

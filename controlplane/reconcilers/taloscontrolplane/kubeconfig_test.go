@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -59,7 +60,7 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				check.EqualIn(t, "after "+after.String(), want, renewalReason(content, cluster, ca, time.Now().Add(after)))
+				check.EqualIn(t, "after "+after.String(), want, clustersecrets.KubeconfigRenewalReason(content, cluster, ca, time.Now().Add(after)))
 			}
 		})
 	}
@@ -119,7 +120,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			check.Equal(t, test.want, renewalReason(test.content, cluster, ca, time.Now().Add(test.after)))
+			check.Equal(t, test.want, clustersecrets.KubeconfigRenewalReason(test.content, cluster, ca, time.Now().Add(test.after)))
 		})
 	}
 }
@@ -222,7 +223,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			check.Equal(t, "", renewalReason(got.Data["value"], cluster, ca, time.Now()))
+			check.Equal(t, "", clustersecrets.KubeconfigRenewalReason(got.Data["value"], cluster, ca, time.Now()))
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
+	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -39,6 +41,8 @@ type Folder struct {
 	// Files hold no secret.
 	Files   []scaffold.File
 	Secrets []byte
+
+	KubernetesCA x509.PEMEncodedCertificateAndKey
 
 	// Incomplete are the sources of the nodes whose address is unknown.
 	Incomplete []string
@@ -107,8 +111,12 @@ func (model *Model) folder() (*Folder, error) {
 		errs = append(errs, folder.add(fmt.Sprintf("host-%s.yaml", m.Name), comment, objects...))
 	}
 
-	var err error
+	bundle, err := secrets.Decode([]byte(model.Bundle.StringData[secrets.BundleKey]), nil)
+	if err != nil {
+		return nil, err
+	}
 
+	folder.KubernetesCA = *bundle.Certs.K8s
 	folder.Secrets, err = yamlsyntax.MarshalReadable(append([]any{model.Bundle}, model.Secrets...)...)
 
 	return folder, errors.Join(append(errs, err)...)

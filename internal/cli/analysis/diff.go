@@ -28,6 +28,9 @@ type MachineDiff struct {
 	// NewTemplate is true if the machine template changes, which can replace the Machine.
 	NewTemplate bool `json:"-"`
 
+	// NotReady is true if Talos reports that the running node is not ready.
+	NotReady bool `json:"-"`
+
 	Current nodeops.System `json:"current,omitzero"`
 	Target  nodeops.System `json:"target,omitzero"`
 

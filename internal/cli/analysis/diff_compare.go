@@ -71,7 +71,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	forecast := assess.ForecastOf(running)
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
-		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), forecast.Remarks),
+		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), forecast.Remarks), NotReady: running.Node.NotReady != "",
 	}
 
 	if forecast.Effect != configchange.None {

@@ -5,6 +5,7 @@ package analysis
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/clock"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -37,6 +39,39 @@ func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluste
 	}
 
 	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, rotation, known)
+}
+
+// RunningConfigs returns the hash of the active config of each node that responds, by Machine.
+func RunningConfigs(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) map[string]string {
+	pool := talos.NewPool(talos.Options{})
+	defer pool.Close()
+
+	nodes, err := ConnectNodes(ctx, c, pool, cluster)
+	if err != nil {
+		return nil
+	}
+
+	var (
+		mu     sync.Mutex
+		probes sync.WaitGroup
+	)
+
+	hashes := map[string]string{}
+
+	for _, machine := range nodes.Machines() {
+		probes.Go(func() {
+			if node, err := nodes.Probe(ctx, machine); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+
+				hashes[machine] = nodeops.Hash(node.Active)
+			}
+		})
+	}
+
+	probes.Wait()
+
+	return hashes
 }
 
 // ListMachines returns the Machines of a Cluster.

@@ -18,7 +18,7 @@ import (
 // Kind is a kind of disruption, as the question words it.
 type Kind string
 
-// The kinds of disruptions. Shrinks and Unclear only warn, and permit nothing.
+// The kinds of disruptions. Shrinks and the kinds after it only warn, and permit nothing.
 const (
 	Installs Kind = "ERASES, to install Talos on"
 	Claims   Kind = "May FORMAT, for a volume on"
@@ -29,6 +29,8 @@ const (
 	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
 	Shrinks  Kind = "Asks again with the names of the Machines that it deletes from"
 	Unclear  Kind = "Has an effect that cannot be predicted on"
+	Undoes   Kind = "May undo an edit from another computer, unless the folder includes it, of"
+	Drifted  Kind = "May overwrite a config that was changed from elsewhere, on"
 )
 
 // Item is one disruption of one disk, host or cluster.
@@ -75,7 +77,7 @@ func (s Set) String() string {
 		}
 	}
 
-	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Unclear} {
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Unclear, Undoes, Drifted} {
 		if subjects := s.Subjects(kind); len(subjects) > 0 {
 			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
 		}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -52,6 +53,7 @@ type Server struct {
 
 	state      *State
 	components Components
+	etcd       *clientv3.Client
 
 	manifests     map[provider]management.Components
 	installations map[provider]management.Installation
@@ -64,7 +66,9 @@ func Start(ctx context.Context, state *State, components Components, namespace s
 	defer cancel()
 
 	s := &Server{state: state, components: components, manifests: map[provider]management.Components{}}
-	if err := errors.Join(s.resetDirectories(), state.Save()); err != nil {
+
+	imported, err := state.pendingImport()
+	if err := errors.Join(err, s.resetDirectories(), state.Save()); err != nil {
 		return nil, fmt.Errorf("prepare state %s: %w", state.Dir, err)
 	}
 
@@ -73,10 +77,13 @@ func Start(ctx context.Context, state *State, components Components, namespace s
 	reading.Go(s.readManifests)
 
 	cluster, err := management.Start(ctx, management.Options{
-		Dir: state.Path("run"), LogDir: state.Path(LogDirectory), DataDir: state.Path("etcd"), APIServerPort: port,
+		Dir: state.Path("run"), LogDir: state.Path(LogDirectory), DataDir: state.Path(etcdDirectory), APIServerPort: port,
 		Etcd: components.binary(management.Etcd, etcdFlags...), APIServer: components.binary(management.APIServer, apiServerFlags...),
+		EtcdStarted: func(cluster *management.Cluster) error { return s.openEtcd(ctx, cluster, imported) },
 	})
 	if err != nil {
+		s.closeEtcd()
+
 		return nil, err
 	}
 
@@ -189,5 +196,7 @@ func Digest(object any) string {
 
 // Stop stops all processes, and removes the credentials of this run.
 func (s *Server) Stop() error {
+	s.closeEtcd()
+
 	return errors.Join(os.RemoveAll(s.state.Path(ManagementKubeconfigFile)), s.Cluster.Stop(), os.RemoveAll(s.state.Path("run")))
 }

@@ -28,6 +28,7 @@ const (
 	KubeconfigFile           = "kubeconfig"
 	TalosconfigFile          = "talosconfig"
 	ManagementKubeconfigFile = "management.kubeconfig"
+	SecretsFile              = "secrets.yaml"
 	LogDirectory             = "logs"
 )
 
@@ -49,6 +50,12 @@ type Record struct {
 	// Starting is true from then until a run has found the system pods of the new cluster available.
 	Starting bool `json:"starting,omitempty"`
 
+	// Settled is the version of Ichor whose run left nothing to do. It is empty once a command may have changed anything.
+	Settled string `json:"settled,omitempty"`
+
+	// Foreign is true from when the state was read from the cluster until the user has accepted a run with it.
+	Foreign bool `json:"foreign,omitempty"`
+
 	// Objects are those that were applied, or were about to be.
 	Objects []Entry `json:"objects,omitempty"`
 }
@@ -65,6 +72,9 @@ type Entry struct {
 
 	// Keep is true for an object that is not expected to stay in the folder, and is never pruned.
 	Keep bool `json:"keep,omitempty"`
+
+	// Foreign is true if another computer has applied or deleted the object, and no folder here has agreed with that yet.
+	Foreign bool `json:"foreign,omitempty"`
 }
 
 // State is the state directory of one Cluster.
@@ -115,30 +125,47 @@ func (s *State) Siblings() []string {
 // Path returns the path of a file in the state directory.
 func (s *State) Path(name string) string { return filepath.Join(s.Dir, name) }
 
-func (s *State) read() error {
-	s.Record = Record{}
+func (s *State) read() (err error) {
+	s.Record, err = s.Saved()
 
+	return err
+}
+
+// Saved returns the Record as it was last saved. Any goroutine may call it.
+func (s *State) Saved() (Record, error) {
 	content, err := os.ReadFile(s.Path(recordFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return Record{}, nil
+	} else if err != nil {
+		return Record{}, err
 	}
 
+	return s.parse(content, "state "+s.Dir)
+}
+
+func (s *State) parse(content []byte, source string) (r Record, err error) {
 	// A newer format may have other types, but json.Unmarshal still fills in the rest.
-	if err == nil {
-		err = json.Unmarshal(content, &s.Record)
-	}
-
-	switch {
-	case s.Format > Format:
-		return fmt.Errorf("state %s has format %d, and this Ichor reads format %d: install Ichor %s or later", s.Dir, s.Format, Format, s.Version)
+	switch err := json.Unmarshal(content, &r); {
+	case r.Format > Format:
+		return r, fmt.Errorf("%s has format %d, and this Ichor reads format %d: install Ichor %s or later", source, r.Format, Format, r.Version)
 	case err != nil:
-		return fmt.Errorf("read %s: %w; restore the state directory from a backup", s.Path(recordFile), err)
-	case isNewerRelease(s.Version, s.version):
-		return fmt.Errorf("state %s was last used by Ichor %s, and %s could drop fields of its objects: install %[2]s or later", s.Dir, s.Version, s.version)
+		return r, fmt.Errorf("read %s of %s: %w; restore the state directory from a backup", recordFile, source, err)
+	case isNewerRelease(r.Version, s.version):
+		return r, fmt.Errorf("%s was last used by Ichor %s, and %s could drop fields of its objects: install %[2]s or later", source, r.Version, s.version)
 	default:
-		return nil
+		return r, nil
 	}
 }
+
+// Settle records that the controllers have nothing left to do.
+func (s *State) Settle() error {
+	s.Settled = s.version
+
+	return s.Save()
+}
+
+// IsSettled reports whether that still holds. Another version of Ichor may have work of its own.
+func (s *State) IsSettled() bool { return s.Settled != "" && s.Settled == s.version }
 
 // isNewerRelease compares minor versions. Patch releases add no fields, and builds between releases have no meaningful patch version.
 func isNewerRelease(stored, own string) bool {

@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package statekey defines the Secret whose key encrypts the copy of up's state. init and adopt write it to the secrets file.
+// Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach the cluster, and
+// the key of the copy. init and adopt write it to the secrets file. A rotation of the Talos CA changes neither.
 package statekey
 
 import (
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/rand"
+	"fmt"
+	"time"
 
+	"github.com/siderolabs/crypto/x509"
+	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -19,17 +27,91 @@ const (
 	Size = 32
 )
 
+// CA is the Kubernetes CA of a cluster.
+type CA = x509.PEMEncodedCertificateAndKey
+
+// Key is the content of the Secret.
+type Key struct {
+	CA CA
+
+	aes []byte
+}
+
 // Name returns the name of a cluster's Secret.
 func Name(cluster string) string { return cluster + "-state-key" }
 
-// New returns the Secret of a cluster with a random key.
-func New(namespace, cluster string) *corev1.Secret {
-	key := make([]byte, Size)
-	_, _ = rand.Read(key) // It never fails.
+// New returns a random key for the cluster with a CA.
+func New(ca CA) *Key {
+	key := &Key{CA: ca, aes: make([]byte, Size)}
+	_, _ = rand.Read(key.aes) // It never fails.
 
+	return key
+}
+
+// NewCA returns the CA for a cluster that does not exist yet, as Talos would generate it.
+func NewCA(now time.Time) (CA, error) {
+	ca, err := machinerysecrets.NewKubernetesCA(now, nil)
+	if err != nil {
+		return CA{}, fmt.Errorf("generate the Kubernetes CA: %w", err)
+	}
+
+	return CA{Crt: ca.CrtPEM, Key: ca.KeyPEM}, nil
+}
+
+// CAOf returns the CA in a Secret.
+func CAOf(secret *corev1.Secret) CA {
+	return CA{Crt: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
+}
+
+// FromSecret returns an error that quotes no value.
+func FromSecret(secret *corev1.Secret) (*Key, error) {
+	key := &Key{CA: CAOf(secret), aes: secret.Data[DataKey]}
+
+	_, certificateErr := key.CA.GetCert()
+	_, keyErr := key.CA.GetKey()
+
+	switch {
+	case len(key.aes) != Size:
+		return nil, fmt.Errorf("data.%s of Secret %s must have %d bytes: restore it, or set it to the output of 'openssl rand -base64 %[3]d'", DataKey, secret.Name, Size)
+	case certificateErr != nil || keyErr != nil:
+		return nil, fmt.Errorf("data.%s and data.%s of Secret %s are not a CA: restore them", corev1.TLSCertKey, corev1.TLSPrivateKeyKey, secret.Name)
+	default:
+		return key, nil
+	}
+}
+
+// Secret returns the Secret of a cluster.
+func (k *Key) Secret(namespace, cluster string) *corev1.Secret {
 	return &corev1.Secret{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: Name(cluster), Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}},
-		Data:       map[string][]byte{DataKey: key},
+		Data:       map[string][]byte{DataKey: k.aes, corev1.TLSCertKey: k.CA.Crt, corev1.TLSPrivateKeyKey: k.CA.Key},
 	}
+}
+
+// IsFor reports whether the key belongs to the cluster with a CA. A nil key belongs to none.
+func (k *Key) IsFor(ca CA) bool { return k != nil && bytes.Equal(k.CA.Crt, ca.Crt) }
+
+// With returns the same key for a cluster whose CA has been replaced.
+func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
+
+// Seal encrypts with AES-256-GCM. The result begins with the nonce.
+func (k *Key) Seal(plaintext []byte) []byte { return k.cipher().Seal(nil, nil, plaintext, nil) }
+
+// Open reports whether the ciphertext is intact and from this key. A nil key opens nothing.
+func (k *Key) Open(ciphertext []byte) (plaintext []byte, ok bool) {
+	if k == nil {
+		return nil, false
+	}
+
+	plaintext, err := k.cipher().Open(nil, nil, ciphertext, nil)
+
+	return plaintext, err == nil
+}
+
+func (k *Key) cipher() cipher.AEAD {
+	block, _ := aes.NewCipher(k.aes) // Every constructor checks the size.
+	aead, _ := cipher.NewGCMWithRandomNonce(block)
+
+	return aead
 }

@@ -22,7 +22,7 @@ func TestAnObjectOfAnUnservedKindIsForgottenOnceItLeavesTheFolder(t *testing.T) 
 	w.state.Objects = []local.Entry{entry}
 
 	r := &run{Options: Options{State: w.state, Folder: &Folder{manifests: []object{{Entry: entry}}}}}
-	r.client = interceptor.NewClient(w.api, interceptor.Funcs{
+	r.reader = interceptor.NewClient(w.api, interceptor.Funcs{
 		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
 			return &meta.NoKindMatchError{}
 		},

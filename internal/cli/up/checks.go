@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/cluster-api/util"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
@@ -52,8 +53,18 @@ func (o Options) checkNew(ctx context.Context) error {
 	}
 
 	return refusef("%s has no state for Cluster %s, and a new cluster needs all hosts in maintenance mode:%s\n"+
-		"If the cluster is running, restore that directory from your backup, or write a new folder with 'clusterctl-ichor adopt'",
-		o.State.Dir, o.Folder.Cluster.Name, problems.String())
+		"If the cluster is running, %s", o.State.Dir, o.Folder.Cluster.Name, problems.String(), o.lostStateRemedy())
+}
+
+func (o Options) lostStateRemedy() string {
+	const others = "restore that directory from a backup, or write a new folder with 'clusterctl-ichor adopt'"
+
+	if o.Folder.StateKey == nil {
+		return "pass its secrets file with --secrets-file, " + others
+	}
+
+	return "its copy of the state could not be read at " + o.Folder.Cluster.Spec.ControlPlaneEndpoint.String() +
+		": check the secrets file and the Kubernetes API, use the computer that ran the command last, " + others
 }
 
 // inspectAll queries the hosts in maintenance mode, all at once.
@@ -87,7 +98,7 @@ func (o Options) checkAdoption() error {
 
 	switch {
 	case !slices.ContainsFunc(o.Folder.Set.Machines, util.IsControlPlaneMachine):
-		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, "restore that directory from your backup, or write a new folder with 'clusterctl-ichor adopt'")
+		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, o.lostStateRemedy())
 	case !o.Folder.hasSecretsBundle():
 		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, "pass the file that adopt wrote with --secrets-file")
 	default:
@@ -111,7 +122,9 @@ func (o Options) checkOwnership(now snapshot) error {
 }
 
 func (o Options) pausedElsewhere(now snapshot) bool {
-	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil
+	_, pausedByIchor := now.cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
+
+	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil && !pausedByIchor
 }
 
 // isMovingOrDeleting reports whether applying the folder could bring back objects that a move or a deletion has removed.
@@ -119,8 +132,19 @@ func (o Options) isMovingOrDeleting(now snapshot) bool {
 	return now.cluster != nil && (o.pausedElsewhere(now) || now.deleting())
 }
 
-// compareWithNodes returns how the nodes that respond differ from the stored objects.
+// compareWithNodes is diffNodes with a note about the nodes that it leaves out.
 func (r *run) compareWithNodes(ctx context.Context, now snapshot) []analysis.MachineDiff {
+	diffs := r.diffNodes(ctx, now)
+
+	if unchecked := len(now.machines) - len(diffs); unchecked > 0 {
+		r.printf("Note: %d of %d nodes could not be checked for pending changes\n", unchecked, len(now.machines))
+	}
+
+	return diffs
+}
+
+// diffNodes returns how the nodes that respond differ from the stored objects.
+func (r *run) diffNodes(ctx context.Context, now snapshot) []analysis.MachineDiff {
 	if len(now.machines) == 0 {
 		return nil
 	}
@@ -128,18 +152,15 @@ func (r *run) compareWithNodes(ctx context.Context, now snapshot) []analysis.Mac
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 
-	var diffs []analysis.MachineDiff
-
 	ignore := func(string) {}
 
-	if set, err := manifest.LoadLive(ctx, r.client, now.cluster.Namespace, ignore); err == nil {
-		found := analysis.NewFindings(set)
-		diffs, _ = analysis.CompareWithNodes(ctx, r.client, found.Subjects(ignore), found) // The note below covers an error.
+	set, err := manifest.LoadLive(ctx, r.reader, now.cluster.Namespace, ignore)
+	if err != nil {
+		return nil
 	}
 
-	if unchecked := len(now.machines) - len(diffs); unchecked > 0 {
-		r.printf("Note: %d of %d nodes could not be checked for pending changes\n", unchecked, len(now.machines))
-	}
+	found := analysis.NewFindings(set)
+	diffs, _ := analysis.CompareWithNodes(ctx, r.reader, found.Subjects(ignore), found) // An error leaves none.
 
 	return diffs
 }

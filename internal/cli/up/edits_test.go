@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
@@ -25,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/share"
 )
 
 var (
@@ -92,21 +95,30 @@ func (w *world) up(c commit, prune, fickle bool) {
 		w.untilInterrupt = w.random.IntN(10)
 	}
 
-	r := &run{server: w, client: w.user(), gate: w.gate, Options: Options{
-		Folder: c.folder(w), State: w.state, Prune: prune, Timeout: 5 * time.Second, Out: &shown, Inspect: w.inspect, Confirm: confirm,
-		SystemPods: func(context.Context, client.Reader, client.ObjectKey) (string, error) { return "", nil },
-		Warn:       func() {}, Offer: func(context.Context, string) bool { return false },
-	}}
+	r := &run{server: w, client: w.user(), reader: w.api, gate: w.gate, Options: w.options(c, &shown)}
+	r.Prune, r.Confirm = prune, confirm
 
 	var err error
 
 	defer func() { w.t.Logf("%+v, prune %t:\n%s%v\n\n", c, prune, &shown, err) }()
 
-	switch err = r.run(ctx); {
+	switch err = r.runAsHolder(ctx); {
 	case ctx.Err() != nil:
 		w.seen["interrupted"]++
 	case err == nil:
 		w.seen["finished"]++
+	}
+}
+
+func (w *world) options(c commit, out io.Writer) Options {
+	folder := c.folder(w)
+
+	return Options{
+		Folder: folder, State: w.state, Timeout: 5 * time.Second, Out: out, Inspect: w.inspect,
+		Share:          &share.Session{State: w.state, Cluster: folder.Cluster, Scheme: w.api.Scheme(), Out: out},
+		SystemPods:     func(context.Context, client.Reader, client.ObjectKey) (string, error) { return "", nil },
+		RunningConfigs: func(context.Context, client.Reader, *clusterv1.Cluster) map[string]string { return nil },
+		Warn:           func() {}, Offer: func(context.Context, string) bool { return false },
 	}
 }
 

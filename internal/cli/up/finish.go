@@ -34,7 +34,7 @@ func (r *run) finish(ctx context.Context, before snapshot) error {
 	r.printf("\nTo use the cluster:\n\n  export KUBECONFIG=%s\n  export TALOSCONFIG=%s\n", r.State.Path(local.KubeconfigFile), r.State.Path(local.TalosconfigFile))
 
 	if r.latest.controlPlane.NodeOperationsEnabled() {
-		return nil
+		return r.State.Settle()
 	}
 
 	r.printf("\nIchor changes no node of an adopted cluster until you allow it.\n")

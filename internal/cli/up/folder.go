@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -19,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/statekey"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -35,6 +37,9 @@ type Folder struct {
 	Path    string
 	Set     *manifest.Set
 	Cluster *clusterv1.Cluster
+
+	// StateKey is nil unless a file has it.
+	StateKey *statekey.Key
 
 	controlPlane *controlplanev1.TalosControlPlane
 
@@ -86,7 +91,31 @@ func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
 
 	slices.SortStableFunc(f.manifests, func(a, b object) int { return cmp.Compare(applyOrder[a.Kind], applyOrder[b.Kind]) })
 
-	return f, nil
+	f.StateKey, err = StateKeyIn(set, cluster)
+
+	return f, err
+}
+
+// StateKeyIn returns nil if the manifests have no readable key for the Cluster.
+func StateKeyIn(set *manifest.Set, cluster *clusterv1.Cluster) (*statekey.Key, error) {
+	for _, each := range set.All() {
+		if each.Ref != (manifest.Ref{Kind: machineconfig.KindSecret, Namespace: cluster.Namespace, Name: statekey.Name(cluster.Name)}) || each.Encrypted() {
+			continue
+		}
+
+		content, secret := each.Unstructured(), &corev1.Secret{}
+		mergeStringData(content)
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(content.Object, secret) // FromSecret reports what is then missing.
+
+		key, err := statekey.FromSecret(secret)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", each.File, err)
+		}
+
+		return key, nil
+	}
+
+	return nil, nil
 }
 
 // applyOrder has the Cluster before the hosts, because local.Record.Created depends on that.

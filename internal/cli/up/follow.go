@@ -268,7 +268,7 @@ func (f *follower) writeCredentials(ctx context.Context) error {
 		{local.TalosconfigFile, secrets.TalosconfigName(cluster.Name), secrets.TalosconfigKey},
 	} {
 		stored := &corev1.Secret{}
-		if f.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: credentials.secret}, stored) != nil {
+		if f.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: credentials.secret}, stored) != nil {
 			continue
 		}
 

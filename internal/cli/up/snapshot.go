@@ -46,17 +46,17 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 	)
 
 	cluster := &clusterv1.Cluster{}
-	if err := r.client.Get(ctx, client.ObjectKeyFromObject(r.Folder.Cluster), cluster); err != nil {
+	if err := r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.Cluster), cluster); err != nil {
 		return s, client.IgnoreNotFound(err)
 	}
 
 	namespace := client.InNamespace(cluster.Namespace)
 	err := errors.Join(
-		client.IgnoreNotFound(r.client.Get(ctx, client.ObjectKeyFromObject(r.Folder.controlPlane), &s.controlPlane)),
-		r.client.List(ctx, &deployments, namespace), r.client.List(ctx, &machines, namespace), r.client.List(ctx, &hosts, namespace))
+		client.IgnoreNotFound(r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.controlPlane), &s.controlPlane)),
+		r.reader.List(ctx, &deployments, namespace), r.reader.List(ctx, &machines, namespace), r.reader.List(ctx, &hosts, namespace))
 
-	plan, planErr := disruption.ReadPlan(ctx, r.client, cluster)
-	lease, leaseErr := disruption.Read(ctx, r.client, cluster)
+	plan, planErr := disruption.ReadPlan(ctx, r.reader, cluster)
+	lease, leaseErr := disruption.Read(ctx, r.reader, cluster)
 
 	if err := cmp.Or(err, planErr, leaseErr); err != nil {
 		return s, fmt.Errorf("read Cluster %s: %w", cluster.Name, err)
@@ -120,3 +120,9 @@ func (s snapshot) adopted() bool {
 }
 
 func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }
+
+func (s snapshot) adoptionComplete() bool {
+	_, complete := s.controlPlane.Annotations[controlplanev1.AdoptedAnnotation]
+
+	return complete
+}

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/share"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -32,6 +33,9 @@ type Options struct {
 	State      *local.State
 	Components local.Components
 
+	// Share keeps the State's copy in the cluster.
+	Share *share.Session
+
 	// Scheme has the kinds of Kubernetes, Cluster API and Ichor.
 	Scheme *runtime.Scheme
 
@@ -45,6 +49,9 @@ type Options struct {
 
 	Flags   local.ManagerFlags
 	Inspect Inspector
+
+	// RunningConfigs returns the hash of the active config of each node that responds, by Machine.
+	RunningConfigs func(ctx context.Context, management client.Reader, cluster *clusterv1.Cluster) map[string]string
 
 	// SystemPods returns what a cluster's system pods wait for, or "".
 	SystemPods func(ctx context.Context, management client.Reader, cluster client.ObjectKey) (string, error)
@@ -75,6 +82,7 @@ type managers interface {
 	StartManagers(ctx context.Context, flags local.ManagerFlags) error
 	StopManagers() error
 	Failure() error
+	Export(ctx context.Context) (local.Objects, error)
 }
 
 // run is one invocation with its management cluster.
@@ -85,24 +93,23 @@ type run struct {
 	client client.Client
 	gate   *consent.Gate
 
+	// reader is the client, or the cluster's copy of the state while no management cluster runs.
+	reader client.Reader
+
+	// lose ends the run because something else changes the cluster.
+	lose func(error)
+
+	// unknown has, by host, the configs that nodes had from elsewhere when the run began. overwritten names those that need consent.
+	unknown     map[string]string
+	overwritten []string
+
 	// latest is the last snapshot of the cluster.
 	latest snapshot
 }
 
 // Run brings a cluster to the state of its folder.
 func Run(ctx context.Context, o Options) (err error) {
-	if !o.State.Created {
-		for _, sibling := range o.State.Siblings() {
-			_, _ = fmt.Fprintf(o.Out, "Note: %s holds the secrets of a Cluster %s with another endpoint. To use it, restore that endpoint\n",
-				sibling, o.Folder.Cluster.Name)
-		}
-
-		if err := o.checkNew(ctx); err != nil {
-			return err
-		}
-	}
-
-	if err := o.State.Lock(Command); err != nil {
+	if err := o.open(ctx); err != nil {
 		return err
 	}
 	defer o.State.Unlock()
@@ -112,6 +119,10 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 
 	r := &run{Options: o, gate: consent.NewGate(o.Folder.Cluster.Name)}
+	if finished, err := r.finishIfSettled(ctx); finished || err != nil {
+		return err
+	}
+
 	r.printf("Starting the management cluster in %s\n", o.State.Dir)
 
 	server, err := local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port)
@@ -121,25 +132,47 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	defer func() { err = errors.Join(err, server.Stop()) }()
 
-	r.server = server
-
 	if r.client, err = client.New(server.Config(), client.Options{Scheme: o.Scheme}); err != nil {
 		return err
 	}
 
+	r.server, r.reader = server, r.client
+
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
 
-	if err := r.gate.Serve(serving, server.Cluster, o.Scheme); err != nil {
+	if err := r.gate.Serve(serving, server.Cluster, o.Scheme, r.announce); err != nil {
 		return err
 	}
 
-	return r.run(ctx)
+	return r.runAsHolder(ctx)
+}
+
+// runAsHolder runs until the end, or until something else turns out to change the cluster. It then hands the cluster back.
+func (r *run) runAsHolder(interruptible context.Context) error {
+	ctx, lose := context.WithCancelCause(interruptible)
+	defer lose(nil)
+
+	r.lose = lose
+
+	err := r.run(ctx)
+	if ctx.Err() != nil && interruptible.Err() == nil {
+		err = context.Cause(ctx)
+	}
+
+	_ = r.server.StopManagers() // Server.Stop reports a manager that has failed.
+	r.Share.Release(ctx)
+
+	return err
 }
 
 func (r *run) run(ctx context.Context) error {
 	now, err := r.observe(ctx)
 	if err := cmp.Or(err, r.checkOwnership(now)); err != nil {
+		return err
+	}
+
+	if err := r.hold(ctx); err != nil {
 		return err
 	}
 
@@ -180,14 +213,12 @@ func (r *run) run(ctx context.Context) error {
 
 // applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
 func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
-	_, adoptionComplete := now.controlPlane.Annotations[controlplanev1.AdoptedAnnotation]
-
-	c, err := r.compare(ctx, adoptionComplete)
+	c, err := r.compare(ctx, now.adoptionComplete())
 	if err != nil {
 		return nil, err
 	}
 
-	if len(c.changed) > 0 || r.Prune && len(c.left) > 0 {
+	if c.pending(r.Prune) {
 		r.Warn()
 
 		if err := r.server.StartWebhooks(ctx); err != nil {
@@ -203,12 +234,11 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 		return nil, err
 	}
 
-	if !r.State.Created {
-		r.printf("\n%s holds the secrets of this cluster, and they exist nowhere else.\n"+
-			"Back that directory up whenever this command has finished, to a place as safe as a password store.\n\n", r.State.Dir)
+	if err := r.store(ctx, c); err != nil {
+		return nil, err
 	}
 
-	if err := r.store(ctx, c); err != nil || !r.Prune {
+	if err := r.supplyCA(ctx); err != nil || !r.Prune {
 		return nil, err
 	}
 
@@ -229,12 +259,9 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 		r.printf("\n%s\n\n", prose.Printable(strings.Join(p.lines, "\n")))
 	}
 
-	for _, entry := range c.left {
-		if !r.Prune {
-			r.printf("Note: %s is no longer in %s, but stays in effect: add --prune to delete it\n", entry.Ref, entry.File)
-		}
-	}
-
+	r.noteLeft(c)
+	p.disruptions.Add(consent.Undoes, c.undone(r.Prune)...)
+	p.disruptions.Add(consent.Drifted, r.overwritten...)
 	p.addInstalls(ctx, r.Inspect)
 	r.addVolumeDisks(ctx, p.disruptions, p.after)
 
@@ -245,10 +272,23 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 	return nil
 }
 
+func (r *run) noteLeft(c *changes) {
+	for _, entry := range c.left {
+		if !r.Prune {
+			r.printf("Note: %s is no longer in %s, but stays in effect: add --prune to delete it\n", entry.Ref, entry.File)
+		}
+	}
+}
+
 // converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.
 func (r *run) converge(ctx context.Context, forever bool) error {
 	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
 	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {
+		return err
+	}
+
+	// Another computer must find an accepted edit before any controller acts on it.
+	if err := share.IgnoreUnreachable(r.Share.Push(ctx)); err != nil {
 		return err
 	}
 

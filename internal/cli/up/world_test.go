@@ -18,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	clienttesting "k8s.io/client-go/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -76,13 +77,17 @@ func newWorld(t *testing.T, seed uint64, seen map[string]int) *world {
 
 	w.must(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), bootstrapv1.AddToScheme(scheme),
 		controlplanev1.AddToScheme(scheme), infrastructurev1.AddToScheme(scheme)))
-	w.api = fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(clienttesting.NewObjectTracker(scheme, unstructured.UnstructuredJSONScheme)).Build()
+	w.api = newAPI(scheme)
 
 	for _, host := range firstCommit().hosts {
 		w.servers[host.address] = &server{}
 	}
 
 	return w
+}
+
+func newAPI(scheme *runtime.Scheme) client.WithWatch {
+	return fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(clienttesting.NewObjectTracker(scheme, unstructured.UnstructuredJSONScheme)).Build()
 }
 
 func (w *world) must(err error) {
@@ -158,6 +163,8 @@ func (w *world) apply(ctx context.Context, content map[string]any) error {
 
 	stored := object.DeepCopy()
 	if w.api.Get(ctx, client.ObjectKeyFromObject(object), stored) != nil {
+		object.SetUID(types.UID("uid-" + object.GetName()))
+
 		return w.api.Create(ctx, object)
 	}
 
@@ -189,16 +196,20 @@ func diskOf(address, path string) infrastructurev1.HostDisk {
 func (*world) StartWebhooks(context.Context) error                     { return nil }
 func (*world) StartManagers(context.Context, local.ManagerFlags) error { return nil }
 func (*world) StopManagers() error                                     { return nil }
+func (*world) Export(context.Context) (local.Objects, error)           { return local.Objects{}, nil }
+
+func (w *world) observe(ctx context.Context) (snapshot, error) {
+	folder := &Folder{Cluster: &clusterv1.Cluster{ObjectMeta: inNamespace("lab")}, controlPlane: &controlplanev1.TalosControlPlane{ObjectMeta: inNamespace("cp")}}
+
+	return (&run{reader: w.api, Options: Options{Folder: folder}}).observe(ctx)
+}
 
 // Failure reconciles everything once, because a run calls it between two snapshots.
 func (w *world) Failure() error {
 	ctx := w.t.Context()
 	_ = w.tick(ctx)
 
-	observer := &run{client: w.api, Options: Options{Folder: &Folder{Cluster: &clusterv1.Cluster{ObjectMeta: inNamespace("lab")}}}}
-	observer.Folder.controlPlane = &controlplanev1.TalosControlPlane{ObjectMeta: inNamespace("cp")}
-
-	s, err := observer.observe(ctx)
+	s, err := w.observe(ctx)
 	config := &bootstrapv1.TalosClusterConfig{}
 	w.must(errors.Join(err, w.api.Get(ctx, client.ObjectKeyFromObject(s.cluster), config)))
 
@@ -305,6 +316,7 @@ func (w *world) addMachine(ctx context.Context, s snapshot, role, kubernetes, ta
 	m := &clusterv1.Machine{ObjectMeta: inNamespace(fmt.Sprint("machine-", w.machines))}
 	m.Finalizers, m.Annotations, m.Labels = []string{"test/machine"}, map[string]string{talosAnnotation: talos}, map[string]string{infrastructurev1.HostLabel: s.hosts[i].Name}
 	m.Labels[map[string]string{"cp": clusterv1.MachineControlPlaneLabel, "worker": clusterv1.MachineDeploymentNameLabel}[role]] = role
+	m.Labels[clusterv1.ClusterNameLabel] = "lab"
 	m.Spec.Version, m.Status = kubernetes, healthy().machines[worker].Status
 
 	claim := infrastructurev1.HostClaim{MachineName: m.Name, HostMachineName: m.Name}

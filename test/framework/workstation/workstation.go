@@ -56,6 +56,27 @@ func Install(ctx context.Context, into string) error {
 	return nil
 }
 
+// InstallRevision runs make install in an earlier revision, which must be in this clone.
+func InstallRevision(ctx context.Context, revision, into string) (err error) {
+	root, err := tools.RepositoryRoot()
+	if err != nil {
+		return err
+	}
+
+	// Go's build cache can be reused if the directory is always the same.
+	source := filepath.Join(root, "_artifacts", "up-from-"+revision)
+
+	defer func() { err = errors.Join(err, os.RemoveAll(source)) }()
+
+	const script = `mkdir -p "$3" && git -C "$1" archive "$2" | tar -x -C "$3" && make -C "$3" install VERSION=v0.1.0 INSTALL_DIR="$4"`
+
+	if output, err := exec.CommandContext(ctx, "sh", "-c", script, "sh", root, revision, source, into).CombinedOutput(); err != nil {
+		return fmt.Errorf("install revision %s, which must be in this clone: %w\n%s", revision, err, output)
+	}
+
+	return nil
+}
+
 // Workstation is a user's home directory, together with an installed CLI.
 type Workstation struct {
 	Home string

@@ -64,6 +64,13 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s.orphan()
 	s.DeleteCluster()
 
+	// Only a cluster with a Kubernetes API records its holder.
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	s.Settled(1)
+	s.loseCluster()
+	s.awaitPause()
+	s.takeOver()
+
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(unfit).To(BeEmpty())

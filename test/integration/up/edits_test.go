@@ -18,12 +18,19 @@ import (
 	"github.com/creack/pty"
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+const starting = "Starting the management cluster"
 
 const sysctlPatch = `apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
@@ -153,6 +160,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.rejectsBadInput()
 	l.up(0, "--yes")
 	l.removesTheHostOfADeletedFile()
+	l.hasNothingToDoOnAnyComputer()
 
 	before := l.changes()
 
@@ -171,6 +179,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.edit("cluster.yaml", `host: "lab.invalid`, `host: "`+l.endpoint)
 
 	l.Expect(os.Rename(l.state(), filepath.Join(l.Home, "lost"))).To(Succeed())
+	l.Expect(os.Remove(filepath.Join(l.Home, secretsFile))).To(Succeed())
 	l.Expect(l.up(1, "--yes")).To(And(ContainSubstring("lab-cp-1: already has a config"), ContainSubstring("clusterctl-ichor adopt")))
 	l.Expect(l.state()).NotTo(BeADirectory())
 
@@ -179,6 +188,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 		"--nodes", site.Addresses(l.nodes["lab-cp-1"], l.nodes["lab-worker-2"]))
 
 	l.Expect(l.up(1)).To(ContainSubstring("--secrets-file"))
+	l.Expect(l.up(2, "--secrets-file", "secrets.yaml")).To(And(ContainSubstring("is managed by up on"), ContainSubstring("--take-over")))
 	l.Expect(l.upWithPipedSecrets("n")).To(ContainSubstring("node-operations: Enabled"))
 
 	l.remove(adopt.ControlPlaneMachinesFile)
@@ -189,6 +199,36 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	// The printed remedy works although up has exited, and starts no controller.
 	l.Expect(l.follow(blocked, "enable-operations")).To(ContainSubstring("Enabled node operations"))
 	l.Expect(l.changes()).To(Equal(before))
+}
+
+// hasNothingToDoOnAnyComputer leaves the state of a second computer.
+func (l *lab) hasNothingToDoOnAnyComputer() {
+	quick := And(ContainSubstring("All nodes are up to date"), Not(ContainSubstring(starting)))
+
+	l.Expect(l.up(0)).To(quick)
+	l.Expect(os.RemoveAll(l.state())).To(Succeed())
+	l.Expect(l.up(0, "--dry-run")).To(quick)
+	l.Expect(l.kubernetesNodes()).To(HaveLen(2), "it has written the kubeconfig")
+
+	stored := &corev1.Secret{}
+	l.Expect(l.workload().Get(l.t.Context(), client.ObjectKey{Namespace: "kube-system", Name: "ichor-holder"}, stored)).To(Succeed())
+	l.Expect(new(local.State).Decode(stored.Data["state"])).Error().To(HaveOccurred(), "the copy is encrypted")
+
+	worker := l.nodes["lab-worker-2"]
+	good := worker.Config()
+	l.applyByHand(worker, bytes.Replace(good, []byte("\nmachine:\n"), []byte("\nmachine:\n    sysfs: {a.b: c}\n"), 1))
+
+	l.Expect(l.up(2)).To(ContainSubstring("May overwrite a config that was changed from elsewhere, on lab-worker-2"))
+	l.Expect(l.up(0, "--yes")).To(ContainSubstring("May overwrite"))
+	l.Expect(string(worker.Config())).NotTo(ContainSubstring("sysfs"))
+}
+
+func (l *lab) applyByHand(node *talossim.Node, config []byte) {
+	c, err := talosclient.New(l.t.Context(), talosclient.WithConfigFromFile(l.state("talosconfig")), talosclient.WithEndpoints(node.Address()))
+	l.Expect(err).NotTo(HaveOccurred())
+
+	_, err = c.ApplyConfiguration(l.t.Context(), &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
+	l.Expect(errors.Join(err, c.Close())).To(Succeed())
 }
 
 // upWithPipedSecrets adopts the cluster, and answers the offer at its end on a terminal, although standard input is a pipe.
@@ -203,7 +243,7 @@ func (l *lab) upWithPipedSecrets(answer string) string {
 
 	const firstExtraFile = 3
 
-	cmd := l.Command(l.t.Context(), upArguments("--secrets-file", "-")...)
+	cmd := l.Command(l.t.Context(), upArguments("--secrets-file", "-", "--take-over")...)
 	cmd.Stdin, cmd.ExtraFiles, cmd.SysProcAttr = bytes.NewReader(secrets), []*os.File{terminal}, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setctty, cmd.SysProcAttr.Ctty = true, true, firstExtraFile
 

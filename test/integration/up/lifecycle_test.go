@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -35,7 +36,7 @@ func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
 	l := newLab(t, unpacked, talossim.Options{Full: true}, 3, 1)
 
 	output := l.up(0, "--yes")
-	l.Expect(output).To(And(ContainSubstring("ERASES"), ContainSubstring("Back that directory up"), ContainSubstring("lab-worker-1: Up to date")))
+	l.Expect(output).To(And(ContainSubstring("ERASES"), ContainSubstring("lab-worker-1: Up to date")))
 	l.Expect(l.kubernetesNodes()).To(HaveLen(4))
 	l.Expect(os.Stat(l.state())).To(HaveField("Mode()", os.ModeDir|0o700))
 	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))
@@ -46,6 +47,7 @@ func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
 	l.Eventually(watch.output).Should(gbytes.Say("All nodes are up to date"))
 	l.listensOnlyOnLoopback()
 	l.Expect(l.exits(l.startUp(), 2)).To(ContainSubstring("is in use by 'up' in process %d", watch.Process.Pid))
+	l.refusesAnotherComputer()
 	l.Expect(l.succeeds("plan", "--dir", folder)).To(ContainSubstring("4 of 4 nodes are up to date"))
 	l.succeeds("etcd", "snapshot", "--dir", folder, "snapshot")
 
@@ -67,7 +69,9 @@ func (l *lab) upgradesAlthoughKilled() {
 		l.killAt("Reboot", "lab-worker-1")
 	}
 
-	l.Expect(l.up(0, "--yes")).NotTo(ContainSubstring("Back that directory up"))
+	// The computer is lost with its state, and another one has only the folder and the secrets file.
+	l.Expect(os.RemoveAll(l.state())).To(Succeed())
+	l.Expect(l.up(0, "--yes")).To(And(ContainSubstring("That run was killed"), ContainSubstring("Continuing from the state"), Not(ContainSubstring("elsewhere"))))
 
 	for name, node := range l.nodes {
 		l.Expect(node.Version()).To(Equal(nextTalos), name)
@@ -75,6 +79,13 @@ func (l *lab) upgradesAlthoughKilled() {
 	}
 
 	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Spec.Unschedulable", false)))
+}
+
+func (l *lab) refusesAnotherComputer() {
+	other := l.Command(l.t.Context(), upArguments("--yes")...)
+	other.Env = append(other.Env, "XDG_STATE_HOME="+filepath.Join(l.Home, "other"))
+
+	l.Expect(l.exits(l.launch(other), 2)).To(And(ContainSubstring("Cluster lab is in use by up on"), Not(ContainSubstring(starting))))
 }
 
 // killAt runs `clusterctl ichor up`, and kills it when one of the nodes receives the given call.
@@ -180,5 +191,9 @@ func (l *lab) movesIntoItself(watch *command) {
 		g.Expect(itself.Client.List(ctx, hosts)).To(Succeed())
 		g.Expect(hosts.Items).To(And(HaveLen(4), HaveEach(HaveField("Status.Phase", infrastructurev1.HostProvisioned))))
 	}).Should(Succeed())
+
+	// The new holder has recorded itself, and keeps a computer without a state out too.
+	l.Expect(os.RemoveAll(l.state())).To(Succeed())
+	l.Expect(l.up(2, "--yes")).To(And(ContainSubstring("is managed by TalosControlPlane default/lab"), ContainSubstring("--take-over")))
 	l.Expect(l.changes()).To(Equal(before))
 }

@@ -4,28 +4,32 @@ package up_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/framework/workstation"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
-	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// earlierRevision is the first release with the up command.
-const earlierRevision = "8af1c494"
-
-// The test must build the earlier release. Without -long, TestReleasedStateOpensWholeAndMatchesItsFolder reads that release's state file,
+// The test must build the earlier releases. Without -long, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's state file,
 // and TestUpFromAReleaseArchiveCreatesASelfHostedCluster resumes an upgrade after a kill.
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
-	t.Parallel()
 
-	earlier := installRevision(t, earlierRevision)
+	for _, revision := range []string{"8af1c494", "fbea7bf1"} {
+		t.Run(revision, func(t *testing.T) { resumesTheStateOf(t, revision) })
+	}
+}
+
+func resumesTheStateOf(t *testing.T, revision string) {
+	earlier := filepath.Join(filepath.Dir(installed), revision)
+	NewWithT(t).Expect(workstation.InstallRevision(t.Context(), revision, earlier)).To(Succeed())
+
 	l := newLab(t, earlier, talossim.Options{Kubernetes: true}, 3, 1)
 
 	// The earlier release names no disk and no host.
@@ -39,10 +43,15 @@ func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	l.unchecked.Store(false)
 
 	before := l.changes()
-	l.Expect(l.up(2)).To(MatchRegexp("Reboots .*lab-worker-1"))
+	l.Eventually(func() error { return l.workload().List(t.Context(), &corev1.NodeList{}) }).Should(Succeed())
+	l.Expect(l.up(2)).To(And(MatchRegexp("Reboots .*lab-worker-1"), ContainSubstring(l.state("secrets.yaml")+" is the secrets file")))
 	l.Expect(l.changes()).To(Equal(before))
 
-	l.up(0, "--yes")
+
+	// The state has been carried over, so another computer can finish with the secrets file that the run has written.
+	l.Expect(os.Rename(l.state("secrets.yaml"), filepath.Join(l.Home, secretsFile))).To(Succeed())
+	l.Expect(os.RemoveAll(l.state())).To(Succeed())
+	l.Expect(l.up(0, "--yes")).To(ContainSubstring("Continuing from the state"))
 
 	for name, node := range l.nodes {
 		l.Expect(node.Version()).To(Equal(nextTalos), name)
@@ -54,24 +63,4 @@ func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	l.Expect(l.up(0)).To(ContainSubstring("has no changes"))
 	l.Expect(l.changes()).To(Equal(before))
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
-}
-
-// installRevision builds in a directory that is always the same, so that Go's build cache can be reused.
-func installRevision(t *testing.T, revision string) string {
-	t.Helper()
-
-	g := NewWithT(t)
-	root, err := tools.RepositoryRoot()
-	g.Expect(err).NotTo(HaveOccurred())
-
-	source, bin := filepath.Join(root, "_artifacts", "up-from"), filepath.Join(filepath.Dir(installed), revision)
-	g.Expect(os.MkdirAll(source, 0o755)).To(Succeed())
-	t.Cleanup(func() { g.Expect(os.RemoveAll(source)).To(Succeed()) })
-
-	const script = `git -C "$1" archive "$2" | tar -x -C "$3" && make -C "$3" install VERSION=v0.1.0 INSTALL_DIR="$4"`
-
-	output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", root, revision, source, bin).CombinedOutput()
-	g.Expect(err).NotTo(HaveOccurred(), "install revision %s, which must be in this clone:\n%s", revision, output)
-
-	return bin
 }

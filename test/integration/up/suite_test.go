@@ -42,7 +42,8 @@ import (
 )
 
 const (
-	folder = "lab"
+	folder      = "lab"
+	secretsFile = "lab-secrets.yaml"
 
 	timeout = 5 * time.Minute
 )
@@ -339,12 +340,16 @@ func (l *lab) workloadConfig() *rest.Config {
 	return config
 }
 
-func (l *lab) kubernetesNodes() []corev1.Node {
-	workload, err := client.New(l.workloadConfig(), client.Options{})
+func (l *lab) workload() client.Client {
+	c, err := client.New(l.workloadConfig(), client.Options{})
 	l.Expect(err).NotTo(HaveOccurred())
 
+	return c
+}
+
+func (l *lab) kubernetesNodes() []corev1.Node {
 	list := &corev1.NodeList{}
-	l.Expect(workload.List(l.t.Context(), list)).To(Succeed())
+	l.Expect(l.workload().List(l.t.Context(), list)).To(Succeed())
 
 	return list.Items
 }

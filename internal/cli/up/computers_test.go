@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	. "github.com/onsi/gomega"
+)
+
+const actionsPerSeed = 10
+
+// Each run is that of the up command, with its state directory and its copy in the cluster. The model asserts at each change of a node.
+func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *testing.T) {
+	seen := map[string]int{}
+
+	for seed := range max(*editSeeds/2, *editSeed) {
+		if seed++; *editSeed != 0 && seed != *editSeed {
+			continue
+		}
+
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t, seed, seen)
+
+				var users sync.WaitGroup
+
+				for i, c := range s.computers {
+					users.Go(func() { c.work(s.computers[1-i]) })
+				}
+
+				users.Go(func() { s.haveOutages(rand.New(rand.NewPCG(seed, 9))) })
+				users.Wait()
+
+				s.convergesFrom(s.computers[seed%2])
+			})
+		})
+	}
+
+	if t.Log(seen); *editSeed == 0 {
+		NewWithT(t).Expect(slices.Collect(maps.Keys(seen))).To(ContainElements(
+			"changed a node", "changed a node alone", "killed", "restored", "is in use by", "was killed or cut off", "Continuing from the state",
+			"May undo an edit", "cannot confirm"))
+	}
+}
+
+// work is what one user does. The pauses are odd, so that no two goroutines wake together, and a seed fixes their order.
+func (c *computer) work(other *computer) {
+	c.lossy = true
+	defer func() { c.lossy = false }()
+
+	for range actionsPerSeed {
+		time.Sleep(time.Duration(c.random.Int64N(int64(20 * time.Second))))
+
+		switch c.random.IntN(10) {
+		case 0:
+			c.restore(pick(c.random, c.backups...))
+			c.site.count("restored")
+		case 1, 2, 3, 4:
+			c.pull(other)
+		}
+
+		if c.random.IntN(3) > 0 {
+			c.edit()
+		}
+
+		lifetime := time.Duration(c.random.Int64N(int64(8 * time.Second)))
+		_ = c.up(pick(c.random, lifetime, time.Minute), c.random.IntN(5) == 0) // The site counts the refusals.
+		c.backups = append(c.backups, c.backUp())
+	}
+}
+
+func (s *site) haveOutages(random *rand.Rand) {
+	for range 3 {
+		time.Sleep(time.Duration(random.Int64N(int64(70 * time.Second))))
+		s.down.Store(true)
+		time.Sleep(time.Duration(random.Int64N(int64(50 * time.Second))))
+		s.down.Store(false)
+	}
+}
+
+func (s *site) convergesFrom(c *computer) {
+	c.Expect(c.up(time.Hour, false)).To(Succeed())
+
+	for host, config := range s.configs {
+		c.Expect(config).To(Equal(c.configOf(host)), host)
+	}
+}
+
+func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		s.convergesFrom(b)
+		b.edit()
+		s.convergesFrom(b)
+		s.down.Store(true)
+
+		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("was changed from elsewhere: run the command on the computer that ran it last")))
+
+		b.edit()
+		s.convergesFrom(b)
+		b.Expect(b.output.String()).To(And(ContainSubstring("cannot confirm"), ContainSubstring("Only this computer has the latest state")))
+
+		// The copy lacks that repair.
+		s.down.Store(false)
+		s.convergesFrom(a)
+		a.Expect(a.output.String()).To(ContainSubstring("May overwrite a config that was changed from elsewhere"))
+	})
+}
+
+func TestSuspendedRunStopsOnceAnotherComputerHasTakenOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		ended := make(chan error)
+		go func() { ended <- a.up(time.Hour, true) }()
+
+		time.Sleep(time.Second)
+		b.Expect(b.up(time.Hour, false)).To(MatchError(ContainSubstring("is in use by up on A")))
+
+		a.suspended.Store(true)
+		b.edit()
+		s.convergesFrom(b)
+		a.suspended.Store(false)
+
+		a.Expect(<-ended).To(MatchError(ContainSubstring("up on B has taken Cluster lab over")))
+		a.Expect(s.lastChanger).To(Equal(b.current))
+	})
+}
+
+func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		// B has objects of its own for the same nodes, and another key.
+		b.restore(a.backUp())
+		b.becomeAnotherManager(context.Background())
+
+		b.Expect(b.up(time.Hour, false)).To(MatchError(And(ContainSubstring("is managed by up on A"), ContainSubstring("--take-over"))))
+
+		b.takeOver = true
+		s.convergesFrom(b)
+		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("is managed by up on B")))
+	})
+}

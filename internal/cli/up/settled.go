@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/secret"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// finishIfSettled ends a run that has nothing to do, without a management cluster. It reads the cluster's copy of the state. Any doubt,
+// including any error, leaves the decision to the controllers.
+func (r *run) finishIfSettled(ctx context.Context) (finished bool, err error) {
+	objects, cluster, current := r.Share.Current()
+	if !current || !r.State.IsSettled() || r.Watch {
+		return false, nil
+	}
+
+	r.reader = local.Reader{Objects: objects, Scheme: r.Scheme}
+
+	now, err := r.observe(ctx)
+	if err != nil || now.cluster == nil || !now.atRest(time.Now()) {
+		return false, nil //nolint:nilerr // The full run reports it.
+	}
+
+	c, err := r.compare(ctx, now.adoptionComplete())
+	if err != nil || c.pending(r.Prune) || r.credentialsDue(ctx, now.cluster) || !r.nodesAgree(ctx, now, cluster) {
+		return false, nil //nolint:nilerr // The full run reports it.
+	}
+
+	r.printf("%s has no changes to apply\n", r.Folder.Path)
+	r.noteLeft(c)
+
+	f := &follower{run: r, started: time.Now(), printed: map[string]string{}}
+	if err := f.writeCredentials(ctx); err != nil {
+		return false, err
+	}
+
+	f.print(now.cluster.Name, "All nodes are up to date")
+	r.latest, r.State.Objects = now, c.entries
+
+	return true, r.finish(ctx, now)
+}
+
+// atRest reports whether the last plan had nothing left to do, and no scheduled work has come due.
+func (s snapshot) atRest(now time.Time) bool {
+	snapshotDue := schedule.SnapshotRecordOf(&s.controlPlane).Due(s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule, now)
+
+	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue
+}
+
+// credentialsDue reports whether a controller may renew the kubeconfig or the talosconfig.
+func (r *run) credentialsDue(ctx context.Context, cluster *clusterv1.Cluster) bool {
+	read := func(name string) *corev1.Secret {
+		stored := &corev1.Secret{}
+		_ = r.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: name}, stored) // An empty one is due.
+
+		return stored
+	}
+
+	bundle, rotation, err := analysis.ReadBundle(ctx, r.reader, cluster)
+	if err != nil {
+		return true
+	}
+
+	kubeconfig, ca := read(secret.Name(cluster.Name, secret.Kubeconfig)), read(secret.Name(cluster.Name, secret.ClusterCA))
+
+	return clustersecrets.KubeconfigRenewalReason(kubeconfig.Data[secret.KubeconfigDataName], cluster, ca, time.Now()) != "" ||
+		rotation.ReviewTalosconfig(read(secrets.TalosconfigName(cluster.Name)), cluster.Name, bundle, time.Now()).Renew
+}
+
+// nodesAgree reports whether each node is healthy, and runs what its Machine specifies. Kubernetes goes first, because an unreachable
+// node would take long to fail.
+func (r *run) nodesAgree(ctx context.Context, now snapshot, cluster client.Reader) bool {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+
+	nodes := &corev1.NodeList{}
+	if cluster.List(ctx, nodes) != nil {
+		return false
+	}
+
+	for i := range now.machines {
+		serves := func(node corev1.Node) bool {
+			return node.Spec.ProviderID == now.machines[i].Spec.ProviderID && workload.NodeAvailable(&node)
+		}
+
+		if !slices.ContainsFunc(nodes.Items, serves) {
+			return false
+		}
+	}
+
+	diffs := r.diffNodes(ctx, now)
+	differs := func(diff analysis.MachineDiff) bool { return diff.Effect != analysis.EffectUnchanged || diff.Reboot || diff.NotReady }
+
+	return len(diffs) == len(now.machines) && !slices.ContainsFunc(diffs, differs)
+}
