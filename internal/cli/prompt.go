@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -35,6 +36,11 @@ func (p prompt) confirm(ctx context.Context) error {
 
 func (p prompt) offer(ctx context.Context, question string) bool {
 	if p.yes || !printers.IsTerminal(p.In) {
+		return false
+	}
+
+	// What was typed before the question was meant for another one.
+	if terminal, isFile := p.In.(*os.File); !isFile || discardInput(terminal.Fd()) != nil {
 		return false
 	}
 

@@ -206,7 +206,8 @@ func (s Snapshot) notIn(mode Mode) Status {
 		return s.status(infrastructurev1.AlreadyConfiguredReason, "already has a config, and may belong to another cluster; correct its "+
 			"address (%s), or reset the machine to maintenance mode", s.Spec.AddressInMaintenance())
 	default:
-		return s.status(infrastructurev1.IdentityMismatchReason, "does not respond as the node of Machine %s: %s", s.Record.Claim.MachineName, s.Node.Problem)
+		return s.status(infrastructurev1.IdentityMismatchReason, "does not respond as the node of Machine %s: %s. Check its address (%s) first",
+			s.Record.Claim.MachineName, s.Node.Problem, s.Spec.Address)
 	}
 }
 

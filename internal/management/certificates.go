@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"net"
@@ -67,14 +68,22 @@ func (a *certificateAuthority) sign(config certs.Config) (keyPair, error) {
 		return keyPair{}, err
 	}
 
-	certificate, err := config.NewSignedCert(key, a.certificate, a.key)
+	// It lasts as long as the CA, because nothing renews it while the cluster runs.
+	template := &x509.Certificate{
+		Subject:  pkix.Name{CommonName: config.CommonName, Organization: config.Organization},
+		DNSNames: config.AltNames.DNSNames, IPAddresses: config.AltNames.IPs,
+		NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: config.Usages,
+	}
+
+	certificate, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 	if err != nil {
 		return keyPair{}, fmt.Errorf("certificate %s: %w", config.CommonName, err)
 	}
 
 	keyPEM, err := keyutil.MarshalPrivateKeyToPEM(key)
 
-	return keyPair{certificate: certs.EncodeCertPEM(certificate), key: keyPEM}, err
+	return keyPair{certificate: certs.EncodeCertPEM(&x509.Certificate{Raw: certificate}), key: keyPEM}, err
 }
 
 func (c *Cluster) writeCredentials() error {

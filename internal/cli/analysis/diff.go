@@ -4,7 +4,6 @@ package analysis
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -39,6 +38,9 @@ type MachineDiff struct {
 
 	Changes []FieldDiff `json:"changes,omitempty"`
 	Notes   []string    `json:"notes,omitempty"`
+
+	// running has the node's value for each changed path, if the diff is from CompareWithNodes. It may hold secrets.
+	running map[string]any
 }
 
 // FieldDiff is the change of one field or document.
@@ -92,10 +94,8 @@ func (m MachineDiff) ChangeLines() []string {
 	for _, change := range m.Changes {
 		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
 
-		for i, value := range []any{change.From, change.To} {
-			if encoded, err := json.Marshal(value); value != nil && err == nil {
-				lines = append(lines, fmt.Sprintf("  %c %s", "-+"[i], prose.Shorten(string(encoded))))
-			}
+		for _, line := range change.valueLines() {
+			lines = append(lines, "  "+line)
 		}
 	}
 
@@ -103,11 +103,14 @@ func (m MachineDiff) ChangeLines() []string {
 }
 
 // Lines describes the machine's effect, changes and notes.
-func (m MachineDiff) Lines() []string {
+func (m MachineDiff) Lines() []string { return m.LinesFor(m.Object.String()) }
+
+// LinesFor is like Lines, under the names of the machines that share the diff.
+func (m MachineDiff) LinesFor(names string) []string {
 	changes := xslices.Map(m.ChangeLines(), func(line string) string { return "  " + line })
 	notes := xslices.Map(m.Notes, func(note string) string { return "  Note: " + note })
 
-	return slices.Concat([]string{fmt.Sprintf("%s: %s", m.Object, m.Effect)}, changes, notes)
+	return slices.Concat([]string{fmt.Sprintf("%s: %s", names, m.Effect)}, changes, notes)
 }
 
 // Summary formats the result of CountChanges.

@@ -68,13 +68,29 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 
 		desired.stops = paths.Stops(subject)
 
-		// Any value of a running node may be a secret, so none is printed.
-		diff := desired.diffFrom(subject.Ref, running, configchange.Config{})
+		diff := desired.diffFromNode(subject.Ref, running)
 		paths.describe(&diff, subject)
 		diffs = append(diffs, diff)
 	}
 
 	return diffs, nil
+}
+
+// diffFromNode does not export the old values, because any value of a running node may be a secret.
+func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) MachineDiff {
+	diff := s.diffFrom(object, running, configchange.Config{})
+	if len(diff.Changes) == 0 {
+		return diff
+	}
+
+	active, _ := configchange.Parse(running.Node.Active) // It has changes, so it is readable.
+	diff.running = map[string]any{}
+
+	for _, change := range s.diffFrom(object, running, active).Changes {
+		diff.running[change.Path] = change.From
+	}
+
+	return diff
 }
 
 // machineOf returns nil for a subject that stands for a template or a MachinePool.

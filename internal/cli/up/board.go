@@ -32,6 +32,9 @@ type board struct {
 
 	// logged holds the last line that the log has for each name.
 	logged map[string]line
+
+	// reported has the names and causes of the failures that were printed.
+	reported progress
 }
 
 // row is a line as it is shown.
@@ -83,6 +86,28 @@ func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 		return lasted >= blockedPeriod && !othersMove
 	default:
 		return lasted >= advicePeriod && (l.activity == working || !othersMove)
+	}
+}
+
+// newFailures returns a line with the cause of each failure that it has not returned before.
+func (b *board) newFailures() progress {
+	before := len(b.reported)
+
+	for _, r := range b.rows {
+		if failure := (line{name: r.name, step: "Error", detail: r.cause}); r.cause != "" && !slices.Contains(b.reported, failure) {
+			b.reported = append(b.reported, failure)
+		}
+	}
+
+	return b.reported[before:]
+}
+
+// omitDetails removes the details of lines from their rows, because the error that ends the run has them.
+func (b *board) omitDetails(lines progress) {
+	for i := range b.rows {
+		if r := &b.rows[i]; slices.ContainsFunc(lines, func(l line) bool { return l.name == r.name }) {
+			r.detail, r.factual = "", true
+		}
 	}
 }
 

@@ -99,7 +99,7 @@ func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
 
 	f := newFrame(c.rows, started, c.now.Add(time.Minute), c.now)
 	g.Expect(f.rows).To(HaveExactElements(HavePrefix("✓ cp"), "▸ worker      7s  Starting Talos"))
-	g.Expect(f.summary).To(Equal("1 of 2 done, 7s, watching the change for another 1m0s"))
+	g.Expect(f.summary).To(Equal("1 of 2 nodes done, 7s, watching the change for another 1m0s"))
 
 	// Closing returns, also after rows have gone.
 	s := newScreen(gbytes.NewBuffer())
@@ -122,4 +122,36 @@ func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
 	s.draw(frame{rows: []string{"cp", "worker"}})
 	s.close()
 	g.Expect(terminal.Close()).To(Succeed())
+}
+
+func TestAFailureIsPrintedOnceAndItsRemediesComeLast(t *testing.T) {
+	g, s := NewWithT(t), healthy()
+
+	state := nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindConfig, Goal: "goal", Message: "Machine on-worker has DiskPressure"}}
+	s.machines[worker].Annotations = map[string]string{}
+	g.Expect(state.Store(s.machines[worker].Annotations)).To(Succeed())
+
+	s.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Change the target", state.Failure.Message)
+	s.plan.Reason, s.plan.Message = controlplanev1.OperationFailedReason, s.plan.Nodes[worker].Sentence()+". Or insist"
+
+	for _, live := range []bool{false, true} {
+		out, now := gbytes.NewBuffer(), time.Now()
+		f := &follower{run: &run{Options: Options{Folder: &Folder{Cluster: s.cluster}, Out: out, Live: live}}, printed: map[string]string{}}
+		f.last, f.board.logged = assessProgress(s), map[string]line{}
+
+		for _, age := range []time.Duration{time.Hour, time.Minute} {
+			f.board.update(f.last, now.Add(-age))
+			f.show(now)
+		}
+
+		_, err := f.checkFinished(s)
+		f.closeScreen()
+
+		g.Expect(err).To(MatchError("Cluster lab is blocked:\n  worker: Failed: Change the target\n  Rollout: Stopped: Or insist"))
+		g.Expect(strings.Count(string(out.Contents()), "DiskPressure")).To(Equal(1))
+		g.Expect(string(out.Contents())).To(And(ContainSubstring("worker: Error: worker has DiskPressure\n"), Not(ContainSubstring("target"))))
+		g.Expect(newFrame(f.board.rows, now, now, now)).To(And(
+			WithTransform(func(f frame) string { return f.summary }, HavePrefix("1 of 2 nodes done")),
+			WithTransform(func(f frame) []string { return f.rows }, ContainElement(MatchRegexp(`^! worker .* Failed$`)))))
+	}
 }

@@ -12,7 +12,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
-	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -31,7 +30,7 @@ func (r *run) finish(ctx context.Context, before snapshot) error {
 		r.printf("\nChanged:\n  %s\n", strings.Join(changed, "\n  "))
 	}
 
-	r.printf("\nTo use the cluster:\n\n  export KUBECONFIG=%s\n  export TALOSCONFIG=%s\n", r.State.Path(local.KubeconfigFile), r.State.Path(local.TalosconfigFile))
+	r.printf("\n%s", r.usage())
 
 	if r.latest.controlPlane.NodeOperationsEnabled() {
 		return r.State.Settle()

@@ -152,7 +152,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	for i := range current {
-		current[i].detail = f.forFolder(current[i].detail)
+		current[i].detail, current[i].cause = f.forFolder(current[i].detail), f.forFolder(current[i].cause)
 	}
 
 	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
@@ -196,6 +196,11 @@ func (f *follower) checkFinished(s snapshot) (finished bool, err error) {
 
 		return true, nil
 	case isBlocked:
+		if f.screen != nil && !f.forever {
+			f.board.omitDetails(blockers)
+			f.show(watchEnds)
+		}
+
 		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(blockers))
 	default:
 		return false, f.checkStalled()
@@ -222,7 +227,15 @@ func (f *follower) explain(lines progress) string {
 
 // show draws the board on a terminal, and otherwise logs its changes.
 func (f *follower) show(watchEnds time.Time) {
+	for _, failure := range f.board.newFailures() {
+		f.print(failure.name, failure.text())
+	}
+
 	if !f.Live {
+		if !f.forever {
+			f.board.omitDetails(f.last.blockers())
+		}
+
 		for _, l := range f.board.unloggedLines(time.Now()) {
 			f.print(l.name, l.text())
 		}
@@ -281,7 +294,7 @@ func (f *follower) writeCredentials(ctx context.Context) error {
 			return err
 		}
 
-		f.print(credentials.file, "Wrote "+path)
+		f.print(credentials.file, "Wrote "+path+f.validity(credentials.file))
 	}
 
 	return nil

@@ -8,7 +8,9 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -69,14 +71,14 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	}
 
 	afterSide := sideOf(after)
-	if err := checkRemovals(occupied, afterSide, now); err != nil {
+	p.after = afterSide.Findings.Set()
+
+	if err := cmp.Or(checkRemovals(occupied, afterSide, now), checkAddresses(p.after, now, pending)); err != nil {
 		return nil, err
 	}
 
-	p.after = afterSide.Findings.Set()
-
 	if len(p.lines) > 0 {
-		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now)
+		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now, pending)
 	}
 
 	staying := now
@@ -105,7 +107,9 @@ func sideOf(objects map[manifest.Ref]*unstructured.Unstructured) analysis.Side {
 	return analysis.Side{Findings: found, Subjects: found.Subjects(func(string) {})}
 }
 
-func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot) {
+func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending []analysis.MachineDiff) {
+	var shown []analysis.MachineDiff
+
 	for _, diff := range diffs {
 		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
@@ -114,10 +118,10 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot) {
 			continue
 		}
 
-		p.lines = append(append(p.lines, ""), diff.Lines()...)
-
 		m := now.machineOf(diff.Object)
-		if m == nil {
+		node, _ := nodeDiff(pending, m)
+
+		if shown = append(shown, diff.WithoutApplied(node)); m == nil {
 			continue
 		}
 
@@ -134,6 +138,31 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot) {
 			p.retemplated = append(p.retemplated, consent.HostOf(m))
 		}
 	}
+
+	for _, group := range analysis.GroupDiffs(shown) {
+		names := strings.Join(xslices.Map(group, nameOf), ", ")
+		p.lines = append(append(p.lines, ""), group[0].LinesFor(names)...)
+	}
+}
+
+// nameOf adds the kind only to the name of a pool.
+func nameOf(diff analysis.MachineDiff) string {
+	if diff.Object.Kind == kindHost || diff.Object.Kind == machineconfig.KindMachine {
+		return diff.Object.Name
+	}
+
+	return diff.Object.String()
+}
+
+// nodeDiff returns how a Machine's node differs from the stored objects, if it has responded. m may be nil.
+func nodeDiff(pending []analysis.MachineDiff, m *clusterv1.Machine) (diff analysis.MachineDiff, responded bool) {
+	for _, diff := range pending {
+		if m != nil && diff.Object.Name == m.Name {
+			return diff, true
+		}
+	}
+
+	return diff, false
 }
 
 func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
@@ -140,6 +141,30 @@ func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
 	}
 
 	return nil
+}
+
+// checkAddresses rejects giving a host the address at which the node of another host has just responded.
+func checkAddresses(after *manifest.Set, now snapshot, pending []analysis.MachineDiff) error {
+	var errs []error
+
+	for i := range now.hosts {
+		owner := &now.hosts[i]
+		_, responded := nodeDiff(pending, now.machineOn(owner.Name))
+
+		// The node of a host that is not ready may have responded at an earlier address.
+		if !responded || !conditions.IsTrue(owner, infrastructurev1.ReadyCondition) {
+			continue
+		}
+
+		for _, host := range after.TalosHosts {
+			if host.Name != owner.Name && host.Spec.Address == owner.Spec.Address {
+				errs = append(errs, fmt.Errorf("TalosHost %s has the address %s, at which the node of %s responds: restore the address. "+
+					"To move an address, change it on the machine first", host.Name, host.Spec.Address, owner.Name))
+			}
+		}
+	}
+
+	return errors.Join(errs...)
 }
 
 // freeHosts returns the hosts that the pool can install.

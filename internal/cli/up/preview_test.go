@@ -11,6 +11,7 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
@@ -206,4 +207,54 @@ func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
 	first, later = pruneStages([]local.Entry{storage})
 	g.Expect(first).To(ConsistOf(storage))
 	g.Expect(later).To(BeEmpty())
+}
+
+// withTwoWorkers returns the changes of an edit, for a cluster in which the spare host has a Machine too.
+func withTwoWorkers(g Gomega, edits ...string) (*changes, snapshot) {
+	now := healthy()
+	now.hosts, now.machines = append(now.hosts, *now.hosts[worker].DeepCopy()), append(now.machines, *now.machines[worker].DeepCopy())
+	now.hosts[worker].Spec.Address = "192.0.2.21"
+
+	host, m := &now.hosts[worker+1], &now.machines[worker+1]
+	host.Name, host.Spec.Address, m.Name, m.Labels[infrastructurev1.HostLabel] = "spare", "192.0.2.22", "on-spare", "spare"
+
+	before := strings.Replace(stored, "replicas: 1", "replicas: 2", 1)
+	c := &changes{stored: objectsOf(g, before), accepted: objectsOf(g, strings.NewReplacer(edits...).Replace(before))}
+
+	for ref := range c.accepted {
+		c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+	}
+
+	return c, now
+}
+
+func TestNodesWithTheSameChangeShareOneYAMLDiff(t *testing.T) {
+	g := NewWithT(t)
+	c, now := withTwoWorkers(g, `"7"}`, `"8"}, kernel: {modules: [{name: a, parameters: [b=1]}]}`)
+
+	p, err := newPreview(c, false, now, nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(strings.Join(p.lines, "\n")).To(Equal(`Update TalosConfigPatch ns/tuning
+
+spare, worker: Immediate
+  Added Config:/machine/kernel/modules (Immediate)
+    + - name: a
+    +   parameters:
+    +   - b=1
+  Modified Config:/machine/sysctls/vm.swappiness (Immediate)
+    - "7"
+    + "8"`))
+}
+
+func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *testing.T) {
+	g := NewWithT(t)
+	c, now := withTwoWorkers(g, ".21", ".22", ".22", ".21")
+	responded := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}}}
+
+	g.Expect(newPreview(c, false, now, responded)).Error().
+		To(MatchError(HavePrefix("TalosHost spare has the address 192.0.2.21, at which the node of worker responds: restore")))
+	g.Expect(newPreview(c, false, now, nil)).NotTo(BeNil(), "the machines have swapped their addresses")
+
+	now.hosts[worker].Status.Conditions = nil
+	g.Expect(newPreview(c, false, now, responded)).NotTo(BeNil(), "the edit corrects a stored swap")
 }

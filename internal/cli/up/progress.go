@@ -51,6 +51,12 @@ type line struct {
 	// detail comes from a controller. It may give advice that is wrong while the state can still pass by itself.
 	detail string
 
+	// cause is why the node's operation has failed. It is printed once, and is not part of the text.
+	cause string
+
+	// pool is true unless the line is that of a node.
+	pool bool
+
 	// factual is true if the detail describes an operation or a failure, and can be shown at once.
 	factual bool
 
@@ -104,7 +110,7 @@ func assessProgress(s snapshot) progress {
 	var lines progress
 
 	add := func(name string, l line) {
-		l.name = name
+		l.name = cmp.Or(l.name, name)
 		lines = append(lines, l)
 	}
 
@@ -119,6 +125,7 @@ func assessProgress(s snapshot) progress {
 	}
 
 	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
+	nodes := len(lines)
 
 	for i := range s.deployments {
 		if status := s.deploymentStatus(&s.deployments[i]); status.activity != done {
@@ -128,6 +135,10 @@ func assessProgress(s snapshot) progress {
 
 	if status := s.controlPlaneStatus(); status.activity != done {
 		add(s.controlPlane.Name, status)
+	}
+
+	for i := range lines {
+		lines[i].pool = i >= nodes
 	}
 
 	return s.withHostNames(lines)
@@ -143,9 +154,14 @@ func (s snapshot) withHostNames(lines progress) progress {
 		names[m.Name], names["Machine "+m.Name] = consent.HostOf(m), consent.HostOf(m)
 	}
 
+	rename := func(message string) string {
+		oneLine := strings.Join(strings.Fields(message), " ")
+
+		return machineName.ReplaceAllStringFunc(oneLine, func(word string) string { return cmp.Or(names[word], word) })
+	}
+
 	for i := range lines {
-		detail := strings.Join(strings.Fields(lines[i].detail), " ")
-		lines[i].detail = machineName.ReplaceAllStringFunc(detail, func(word string) string { return cmp.Or(names[word], word) })
+		lines[i].detail, lines[i].cause = rename(lines[i].detail), rename(lines[i].cause)
 	}
 
 	return lines
@@ -164,7 +180,7 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 
 		return stuck
 	case leased:
-		return operationStatus(row)
+		return operationStatus(m, row)
 	case host == nil:
 		return claimStatus(m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
@@ -198,10 +214,22 @@ func deletionStatus(m *clusterv1.Machine) line {
 	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
 }
 
-func operationStatus(row schedule.Row) line {
+// failureStatus separates the cause of a failure from the rest of the plan's message, which has the progress or the remedy.
+func failureStatus(step string, activity activity, m *clusterv1.Machine, row schedule.Row) line {
+	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+	status := line{step: step, detail: row.Message, factual: true, activity: activity}
+
+	if rest, found := strings.CutPrefix(row.Message, state.Failure.Message+". "); found {
+		status.cause, status.detail = state.Failure.Message, rest
+	}
+
+	return status
+}
+
+func operationStatus(m *clusterv1.Machine, row schedule.Row) line {
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
-		return line{step: "Recovering", detail: row.Message, factual: true, activity: working}
+		return failureStatus("Recovering", working, m, row)
 	case row.Step == "" || row.Description == "":
 		return line{step: "Starting or finishing an operation", activity: working}
 	default:
@@ -249,7 +277,7 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
-		return line{step: "Failed", detail: row.Message, factual: true, activity: blocked}
+		return failureStatus("Failed", blocked, m, row)
 	case pending && (m.Status.NodeRef.IsDefined() || activityOf(row.Reason) == blocked):
 		return lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
 	case isAdopting(host, m):
@@ -290,15 +318,29 @@ func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	}
 }
 
+// rolloutName names the line about a failed change, which concerns all pools. No object can have that name.
+const rolloutName = "Rollout"
+
+// planRemarks returns what the plan's message adds to the line of a node.
+func (s snapshot) planRemarks() string {
+	for _, row := range s.plan.Nodes {
+		if rest, found := strings.CutPrefix(s.plan.Message, row.Sentence()); found && row.Message != "" {
+			return strings.TrimPrefix(rest, ". ")
+		}
+	}
+
+	return s.plan.Message
+}
+
 func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
 	own, repeatsNodes := tcp.Status.Plan, tcp.Status.Plan.Reason == s.plan.Reason || tcp.Status.Plan.Reason == controlplanev1.PlanOperationRunningReason
 
 	switch {
 	case s.plan.TakingBack:
-		return line{step: "Taking a change back", detail: s.plan.Message, factual: true, activity: working}
+		return line{name: rolloutName, step: "Taking a change back", detail: s.planRemarks(), factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:
-		return line{step: "Stopped", detail: s.plan.Message, activity: blocked}
+		return line{name: rolloutName, step: "Stopped", detail: s.planRemarks(), activity: blocked}
 	case tcp.Status.ObservedGeneration != tcp.Generation:
 		return line{activity: waiting}
 	case own.Reason != controlplanev1.PlanUpToDateReason && !repeatsNodes:

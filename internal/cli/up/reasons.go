@@ -62,9 +62,9 @@ func lineFor(step, reason, message string, m *clusterv1.Machine) line {
 	switch {
 	case !slices.Contains(replaceableReasons, reason):
 	case m == nil:
-		l.detail += ". To delete and replace a Machine, run " + prose.Command("replace", "HOST")
+		l.detail += ". As a last resort, to delete and replace a Machine, run " + prose.Command("replace", "HOST")
 	case metav1.GetControllerOf(m) != nil:
-		l.detail += ". To delete and replace the Machine, run " + prose.Command("replace", m.Name)
+		l.detail += ". As a last resort, to delete and replace the Machine, run " + prose.Command("replace", m.Name)
 	}
 
 	return l

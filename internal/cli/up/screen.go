@@ -41,13 +41,17 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 	for _, r := range rows {
 		elapsed := now.Sub(r.since).Round(time.Second).String()
 
-		if f.total++; r.activity == done {
+		if !r.pool {
+			f.total++
+		}
+
+		if r.activity == done {
 			f.done, elapsed = f.done+1, ""
 		}
 
 		// A blocker without its detail may still pass by itself.
 		mark := marks[r.activity]
-		if r.activity >= down && r.detail == "" {
+		if r.activity >= down && r.detail == "" && !r.factual {
 			mark = marks[waiting]
 		}
 
@@ -56,7 +60,7 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 		}
 	}
 
-	f.summary = fmt.Sprintf("%d of %d done, %s", f.done, f.total, now.Sub(started).Round(time.Second))
+	f.summary = fmt.Sprintf("%d of %d nodes done, %s", f.done, f.total, now.Sub(started).Round(time.Second))
 	if now.Before(watchEnds) {
 		f.summary += fmt.Sprintf(", watching the change for another %s", watchEnds.Sub(now).Round(time.Second))
 	}

@@ -247,12 +247,14 @@ func (l *lab) upWithPipedSecrets(answer string) string {
 	cmd.Stdin, cmd.ExtraFiles, cmd.SysProcAttr = bytes.NewReader(secrets), []*os.File{terminal}, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setctty, cmd.SysProcAttr.Ctty = true, true, firstExtraFile
 
+	// Only an answer after the question counts.
+	l.Expect(keyboard.WriteString("y\n")).Error().NotTo(HaveOccurred())
+
+	up := l.launch(cmd)
+	l.Eventually(up.output.Contents).Should(ContainSubstring("Enable node operations? No change is pending. [y/N]"))
 	l.Expect(keyboard.WriteString(answer + "\n")).Error().NotTo(HaveOccurred())
 
-	output := l.exits(l.launch(cmd), 0)
-	l.Expect(output).To(ContainSubstring("Enable node operations? No change is pending. [y/N]"))
-
-	return output
+	return l.exits(up, 0)
 }
 
 func (l *lab) rejectsBadInput() {

@@ -37,6 +37,7 @@ func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
 
 	output := l.up(0, "--yes")
 	l.Expect(output).To(And(ContainSubstring("ERASES"), ContainSubstring("lab-worker-1: Up to date")))
+	l.Expect(output).To(MatchRegexp(`KUBECONFIG=\S+ +# expires on 2.*\n.*TALOSCONFIG=\S+ +# expires on 2`))
 	l.Expect(l.kubernetesNodes()).To(HaveLen(4))
 	l.Expect(os.Stat(l.state())).To(HaveField("Mode()", os.ModeDir|0o700))
 	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))

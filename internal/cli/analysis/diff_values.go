@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/pmezard/go-difflib/difflib"
+	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+const (
+	// contextLines is the number of unchanged lines around a changed one.
+	contextLines = 3
+
+	// maxValueLines limits the diff of one field, which may hold a whole manifest.
+	maxValueLines = 100
+)
+
+// valueLines compares the two values as YAML, line by line.
+func (f FieldDiff) valueLines() []string {
+	var lines []string
+
+	add := func(mark string, texts []string) {
+		for _, text := range texts {
+			lines = append(lines, mark+" "+prose.Shorten(text))
+		}
+	}
+
+	from, to := yamlLines(f.From), yamlLines(f.To)
+
+	// The values are equal if only a masked secret changes.
+	if slices.Equal(from, to) {
+		add("-", from)
+		add("+", to)
+	}
+
+	for i, hunk := range difflib.NewMatcher(from, to).GetGroupedOpCodes(contextLines) {
+		if i > 0 {
+			lines = append(lines, "  ...")
+		}
+
+		for _, edit := range hunk {
+			if edit.Tag == 'e' {
+				add(" ", from[edit.I1:edit.I2])
+			} else {
+				add("-", from[edit.I1:edit.I2])
+				add("+", to[edit.J1:edit.J2])
+			}
+		}
+	}
+
+	if len(lines) > maxValueLines {
+		return append(lines[:maxValueLines], "  ... and "+prose.Plural(len(lines)-maxValueLines, "more line"))
+	}
+
+	return lines
+}
+
+func yamlLines(value any) []string {
+	encoded, err := yaml.Dump(value, yaml.WithIndent(2), yaml.WithLineWidth(-1), yaml.WithQuotePreference(yaml.QuoteDouble))
+	if value == nil || err != nil {
+		return nil
+	}
+
+	return strings.Split(strings.TrimSuffix(string(encoded), "\n"), "\n")
+}
+
+// WithoutApplied drops the changes whose result a node already runs, as after a take-back. node is its result of CompareWithNodes.
+func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
+	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
+		value, differs := node.running[change.Path]
+
+		return differs && reflect.DeepEqual(value, change.To)
+	})
+
+	onlyConfig := m.Current == m.Target && !m.NewTemplate
+	if onlyConfig && len(remaining) == 0 && len(m.Changes) > 0 {
+		return MachineDiff{Object: m.Object, Effect: EffectUnchanged, Notes: []string{"the edit restores the config that is already running"}}
+	}
+
+	m.Changes = remaining
+
+	return m
+}

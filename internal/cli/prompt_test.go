@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"errors"
+	"io"
+	"testing"
+
+	"github.com/creack/pty"
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+)
+
+func TestOnlyAnAnswerTypedAfterTheQuestionCounts(t *testing.T) {
+	for _, tc := range []struct {
+		early, answer string
+		want          bool
+	}{{"y", "n", false}, {"n", "y", true}} {
+		g, out := NewWithT(t), gbytes.NewBuffer()
+
+		keyboard, terminal, err := pty.Open()
+		g.Expect(err).NotTo(HaveOccurred())
+
+		// The echo shows that the terminal has the line.
+		g.Expect(keyboard.WriteString(tc.early + "\n")).Error().NotTo(HaveOccurred())
+		g.Expect(io.ReadFull(keyboard, make([]byte, len("y\r\n")))).Error().NotTo(HaveOccurred())
+
+		accepted := make(chan bool, 1)
+
+		go func() {
+			accepted <- prompt{IOStreams: genericiooptions.IOStreams{In: terminal, Out: out}}.offer(t.Context(), "Erase?")
+		}()
+
+		g.Eventually(out, "1m").Should(gbytes.Say("Erase"))
+		g.Expect(keyboard.WriteString(tc.answer + "\n")).Error().NotTo(HaveOccurred())
+		g.Expect(<-accepted).To(Equal(tc.want))
+		g.Expect(errors.Join(keyboard.Close(), terminal.Close())).To(Succeed())
+	}
+}
