@@ -299,8 +299,6 @@ func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.
 		"kube-proxy off":     {vary("cluster: {proxy: {image: a, %s}}", "", "disabled: true"), "kube-proxy DaemonSet stays"},
 		"CoreDNS off":        {vary("---{kind: KubeCoreDNSConfig, enabled: %s}", "true", "false"), "CoreDNS Deployment stays"},
 		"Talos API off":      {edit{from: "---{kind: KubeTalosAPIAccessConfig}"}, "service accounts"},
-		"edited manifest":    {vary(manifest, "a", "b"), "manifests stay as they are"},
-		"removed manifest":   {edit{from: "cluster: {extraManifests: [https://example.com]}"}, "manifests stay as they are"},
 		"KubePrism port":     {vary("---{kind: KubePrismConfig, port: %s}", "7445", "7446"), "keep their API server address"},
 		"node CIDR size":     {vary("---{kind: KubeNetworkConfig, nodeCIDRMaskSizeIPv4: %s}", "24", "25"), "keep their pod CIDRs"},
 		"kubelet's labels":   {edit{to: "machine: {kubelet: {extraArgs: {node-labels: a=b}}}"}, "registered with"},

@@ -116,7 +116,7 @@ func (c Changes) Images(desired Config) map[Component]string {
 }
 
 // manifests are the IDs of Talos' own bootstrap manifests, with the settings that they are rendered from. Inline and extra manifests
-// are left out, because tools such as Helm often take their objects over. Source: Talos' k8s.ManifestController.
+// are applied only when they change. Source: Talos' k8s.ManifestController.
 var manifests = []struct{ ids, settings []string }{
 	{ids: []string{
 		"01-csr-node-bootstrap", "01-csr-approver-role-binding", "01-csr-renewal-role-binding", "11-kube-config-in-cluster",
@@ -140,3 +140,6 @@ func (c Changes) Manifests() []string {
 
 	return ids
 }
+
+// OwnManifests returns the IDs of all of Talos' own manifests.
+func OwnManifests() []string { return Changes{{Component: Kubelet}}.Manifests() }

@@ -31,10 +31,6 @@ var notes = []struct {
 		"the existing Talos service accounts and their Secrets stay until you delete them",
 	},
 	{
-		extraManifests, func(c *comparison, change Change) bool { return c.onControlPlane(change) && change.Type != Added },
-		"the existing objects of inline and extra manifests stay as they are",
-	},
-	{
 		[]string{"/machine/features/kubePrism", "KubePrismConfig"},
 		(*comparison).movesKubePrism,
 		"the existing kube-proxy and Flannel objects keep their API server address until the next Kubernetes upgrade",

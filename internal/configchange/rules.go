@@ -152,7 +152,7 @@ var networkRules = []rule{
 	{effect: Restart, at: []string{"HTTPProbeConfig", "TCPProbeConfig", "/cluster/discovery", "DiscoveryServiceConfig"}},
 }
 
-// extraManifests are the locations of manifests whose objects Talos creates once, and that Ichor never applies.
+// extraManifests are the locations of inline and extra manifests. See ChangedManifests.
 var extraManifests = []string{
 	"/cluster/inlineManifests", "KubeInlineManifestConfig", "/cluster/extraManifests", "/cluster/extraManifestHeaders", "KubeExternalManifestConfig",
 	"/cluster/externalCloudProvider/manifests", "/cluster/network/cni/urls",

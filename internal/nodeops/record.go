@@ -170,6 +170,26 @@ type Before struct {
 
 	// DirectAPI is true if the manager could reach the API servers at their nodes' addresses.
 	DirectAPI bool `json:"directAPI,omitempty"`
+
+	// Manifests describes the work's ExtraManifests.
+	Manifests ManifestState `json:"manifests,omitzero"`
+}
+
+// ManifestState describes some inline and extra manifests of a node, without their content.
+type ManifestState struct {
+	// Objects are listed only if they may be pruned.
+	Objects []ObjectRef `json:"objects,omitempty"`
+
+	// Downloads holds a digest of what Talos has downloaded for each manifest that has a URL, by name.
+	Downloads map[string]string `json:"downloads,omitempty"`
+}
+
+// ObjectRef identifies an object of the workload cluster.
+type ObjectRef struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Namespace  string `json:"namespace,omitempty"`
+	Name       string `json:"name"`
 }
 
 // History is what later operations need to know about earlier ones.

@@ -132,10 +132,16 @@ type Work struct {
 
 	// Manifests are the IDs of the Talos manifests to apply afterwards.
 	Manifests []string `json:"manifests,omitempty"`
+
+	// ExtraManifests are the IDs of the inline and extra manifests that the config adds, changes or removes.
+	ExtraManifests []string `json:"extraManifests,omitempty"`
 }
 
 // Pending reports whether there is any work.
 func (w Work) Pending() bool { return w.Kind != "" }
+
+// SyncsManifests reports whether the work changes objects in the cluster.
+func (w Work) SyncsManifests() bool { return len(w.Manifests)+len(w.ExtraManifests) > 0 }
 
 // Light reports whether the work interrupts nothing.
 func (w Work) Light() bool { return w.Impact == ImpactLight }

@@ -103,7 +103,7 @@ func (a Availability) InManifests(ctx context.Context, objects []map[string]any)
 
 	for _, fields := range objects {
 		object := unstructured.Unstructured{Object: fields}
-		w := nodeops.Workload{Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName(), InManifests: true}
+		w := nodeops.Workload{Kind: object.GetKind(), Namespace: cmp.Or(object.GetNamespace(), metav1.NamespaceDefault), Name: object.GetName(), InManifests: true}
 
 		found, err := readController(ctx, a.Client, w)
 		if err != nil {

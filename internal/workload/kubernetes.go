@@ -11,12 +11,10 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -53,38 +51,6 @@ func Heartbeat(ctx context.Context, reader client.Reader, node string) string {
 	}
 
 	return lease.Spec.RenewTime.UTC().Format(metav1.RFC3339Micro)
-}
-
-// ApplyManifests applies objects of Talos' manifests as Talos' own field manager. It deletes nothing, and skips objects that Helm has
-// adopted.
-func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]any) error {
-	for _, fields := range objects {
-		object, existing := &unstructured.Unstructured{Object: fields}, &unstructured.Unstructured{}
-		existing.SetGroupVersionKind(object.GroupVersionKind())
-
-		err := client.IgnoreNotFound(c.Get(ctx, client.ObjectKeyFromObject(object), existing))
-		if err == nil && existing.GetLabels()["app.kubernetes.io/managed-by"] != "Helm" {
-			keepInventory(object, existing)
-			err = c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner(constants.KubernetesFieldManagerName), client.ForceOwnership)
-		}
-
-		if err != nil {
-			return fmt.Errorf("failed to apply %s %s from Talos' manifests: %w", object.GetKind(), object.GetName(), err)
-		}
-	}
-
-	return nil
-}
-
-// keepInventory keeps the annotation by which talosctl recognizes its objects.
-func keepInventory(object, existing *unstructured.Unstructured) {
-	const inventory = "config.k8s.io/owning-inventory"
-
-	if value, ok := existing.GetAnnotations()[inventory]; ok {
-		meta := metav1.ObjectMeta{Annotations: object.GetAnnotations()}
-		metav1.SetMetaDataAnnotation(&meta, inventory, value)
-		object.SetAnnotations(meta.Annotations)
-	}
 }
 
 // RemovedAPIs returns the APIs that a release such as "1.36" removes and that clients have requested since the API server started.

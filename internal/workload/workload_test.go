@@ -47,6 +47,7 @@ func TestWorkloadClientReadsNodesAndReadinessFromARealAPIServer(t *testing.T) {
 
 	t.Run("Nodes", func(t *testing.T) { nodes(t, mc.Client()) })
 	t.Run("Answers", func(t *testing.T) { answers(t, mc) })
+	t.Run("Manifests", func(t *testing.T) { manifests(t, mc.Client()) })
 }
 
 func nodes(t *testing.T, c client.Client) {

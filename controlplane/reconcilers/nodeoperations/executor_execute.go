@@ -260,15 +260,6 @@ func (o *operation) evictPods(ctx context.Context, live client.Client) error {
 	}
 }
 
-func (o *operation) syncManifests(ctx context.Context, live client.Client) error {
-	objects, err := o.nodes.Manifests(ctx, o.machine.Name, o.State.Record.Work.Manifests)
-	if err != nil {
-		return err
-	}
-
-	return workload.ApplyManifests(ctx, live, objects)
-}
-
 // restore undoes the cordon and the replica eviction, except where a deletion has taken them over.
 func (o *operation) restore(ctx context.Context, live client.Client) error {
 	node := o.nodeName(o.machine)

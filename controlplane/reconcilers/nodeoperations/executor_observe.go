@@ -57,6 +57,7 @@ func (o *operation) observe(ctx context.Context) error {
 
 	// These can take long, and the readings of etcd and Longhorn must be recent.
 	o.observeWorkloads(ctx, reads)
+	o.observeManifests(ctx)
 
 	if o.NeedsOnlyPoll(o.State.Record.Work) {
 		reads &= steps.ReadsHealth | steps.ReadsCanary

@@ -63,7 +63,12 @@ func (o *operation) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, 
 		return nil, err
 	}
 
-	return availability.InManifests(ctx, objects)
+	extra, err := o.readManifests(ctx, o.changedManifest)
+	if err != nil {
+		return nil, err
+	}
+
+	return availability.InManifests(ctx, append(objects, extra.objects...))
 }
 
 // outages does not let an unreachable endpoint delay an undo.

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
@@ -15,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // diffSide is the desired state of a machine in one set of manifests.
@@ -33,6 +36,9 @@ type diffSide struct {
 	// stops are the machine's versions after each hop of its upgrade path.
 	stops []upgradepath.Versions
 
+	// prunes is spec.nodeOperations.pruneManifests of the control plane.
+	prunes bool
+
 	result inventory.Result
 	notes  []string
 }
@@ -46,6 +52,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	masked, maskErr := rendered.Masked()
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
 	side := diffSide{input: rendered.Input, talos: settings, config: rendered.Bytes, result: rendered}
+	side.prunes = subject.ControlPlane != nil && ptr.Deref(subject.ControlPlane.Spec.NodeOperations.PruneManifests, false)
 
 	for _, missing := range rendered.Missing {
 		if missing.Ref.Kind != machineconfig.KindCluster {
@@ -71,7 +78,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	forecast := assess.ForecastOf(running)
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
-		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), forecast.Remarks), NotReady: running.Node.NotReady != "",
+		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), s.manifestNotes(running.Node), forecast.Remarks), NotReady: running.Node.NotReady != "",
 	}
 
 	if forecast.Effect != configchange.None {
@@ -104,6 +111,19 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	}
 
 	return diff
+}
+
+// manifestNotes names the objects that change with the inline and extra manifests.
+func (s diffSide) manifestNotes(node nodeops.Node) []string {
+	talos, versionErr := version.ParseTalos(node.Version)
+	running, runningErr := configchange.Parse(node.Active)
+	desired, desiredErr := configchange.Parse(s.config)
+
+	if errors.Join(s.renderErr, versionErr, runningErr, desiredErr) != nil {
+		return nil // The forecast reports these.
+	}
+
+	return configchange.ManifestNotes(running, desired, talos, s.prunes)
 }
 
 // neverInstalled reports whether the changes only set an installer image that no operation runs on the node.

@@ -29,8 +29,12 @@ const (
 // Set holds values by name, such as "host.address". None is secret.
 type Set map[string]string
 
-// Encode returns the set in the form of an annotation. Equal sets have equal encodings.
+// Encode returns the set in the form of an annotation. Equal sets have equal encodings, and an empty set has none.
 func (s Set) Encode() string {
+	if len(s) == 0 {
+		return ""
+	}
+
 	encoded, _ := json.Marshal(s) // Strings always encode.
 
 	return string(encoded)

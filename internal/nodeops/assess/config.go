@@ -172,10 +172,24 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 	}
 
 	if a.Input.Machine.ControlPlane {
-		work.Manifests = stage.Manifests()
+		work.Manifests, work.ExtraManifests = stage.Manifests(), a.changedManifests(config)
 	}
 
 	return work
+}
+
+// changedManifests compares with the running config, so that nothing is applied to the cluster unless a manifest changes.
+func (a *assessor) changedManifests(config []byte) []string {
+	// Both configs have been compared, so they parse.
+	running, _ := configchange.Parse(a.Node.Active)
+	next, _ := configchange.Parse(config)
+
+	var ids []string
+	for _, change := range configchange.ChangedManifests(running, next, a.running) {
+		ids = append(ids, change.ID)
+	}
+
+	return ids
 }
 
 func impactOf(effect configchange.Effect) nodeops.Impact {

@@ -86,6 +86,9 @@ type Operation struct {
 
 	// WorkloadsUnknown is true if Workloads could not be read.
 	WorkloadsUnknown bool
+
+	// Manifests describes the work's ExtraManifests as the node has them now.
+	Manifests nodeops.ManifestState
 }
 
 // Decision is the next step of an operation.

@@ -201,7 +201,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepSync, run: (*Operation).syncManifests,
-	Purpose:  "Update the objects of Talos' own manifests.",
+	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
 	Reads:    ReadsWorkloads,
 	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepEnd},

@@ -28,6 +28,7 @@ func (o *Operation) withBaseline() nodeops.State {
 	s.Record.Before.Failing = o.health().Failing()
 	s.Record.Before.DirectAPI = o.Disruption.APIServers.Direct()
 	s.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active)
+	s.Record.Before.Manifests = o.Manifests
 
 	return s
 }
@@ -111,7 +112,7 @@ func (o *Operation) passed(s nodeops.State) nodeops.State {
 	}
 
 	apiReachable := !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Severity == health.Unreadable })
-	if apiReachable && len(s.Record.Work.Manifests) > 0 {
+	if apiReachable && s.Record.Work.SyncsManifests() {
 		return s.At(nodeops.StepSync, o.Now)
 	}
 

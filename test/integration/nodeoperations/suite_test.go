@@ -61,6 +61,7 @@ type shape struct {
 	controlPlanes, workers int
 	talos                  string
 	full                   bool
+	network                bootstrapv1.NetworkSpec
 }
 
 // cluster is a running test cluster. Its workers are named w1, w2 and so on, and have the labels role=worker and name=NAME.
@@ -101,7 +102,7 @@ func create(created *scenario.Scenario, s shape) shape {
 	}
 
 	created.Create(builder.Cluster(scenario.Cluster).On(sim).
-		Config(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version = s.talos }).
+		Config(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Network = s.talos, s.network }).
 		ControlPlane(builder.ControlPlane(scenario.Cluster, "cp", int32(s.controlPlanes)).On(sim).With(func(tcp *controlplanev1.TalosControlPlane) {
 			tcp.Spec.Version, tcp.Spec.NodeOperations.ReadyTimeoutSeconds = kubernetesVersion, 60
 		})))

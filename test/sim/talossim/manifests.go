@@ -59,7 +59,7 @@ data: {net-conf.json: '{"Backend": {"Type": %q, "Port": %d}}'}
 )
 
 // manifests returns the bootstrap manifests of a control-plane node. Source: Talos, internal/app/machined/pkg/controllers/k8s/manifest.go.
-func (c *nodeConfig) manifests() []*k8s.Manifest {
+func (c *nodeConfig) manifests(w *World) []*k8s.Manifest {
 	if !c.controlPlane() {
 		return nil
 	}
@@ -90,11 +90,19 @@ func (c *nodeConfig) manifests() []*k8s.Manifest {
 	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
 		add("11-core-dns", fmt.Sprintf(workloadManifest, "Deployment", "coredns", "kube-dns", dns.Image(), ""))
 	}
+	for _, external := range c.K8sExternalManifestConfigs() {
+		if text, ok := w.published.Load(external.URL()); ok {
+			add("99-"+external.Name(), fmt.Sprint(text))
+		}
+	}
 	for _, inline := range c.K8sInlineManifestConfigs() {
 		add("99-"+inline.Name(), inline.Contents())
 	}
 	return all
 }
+
+// Publish lets the nodes download an extra manifest. Any other URL yields no Manifest resource. Source: Talos' k8s.ExtraManifestController.
+func (w *World) Publish(url, manifest string) { w.published.Store(url, manifest) }
 
 // runManifests applies the manifests of each config once, and schedules their pods, on the node that runs the controller manager.
 func (b *boot) runManifests() {
@@ -117,7 +125,7 @@ func (b *boot) runManifests() {
 				b.node.fail(err)
 				return
 			}
-			if createMissing(b.ctx, admin, config.manifests()) == nil {
+			if createMissing(b.ctx, admin, config.manifests(b.node.world)) == nil {
 				applied = config
 			}
 		}

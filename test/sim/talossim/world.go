@@ -84,6 +84,8 @@ type World struct {
 	tickets atomic.Int64
 	// vipEndpoint is set if the endpoint is the virtual IP.
 	vipEndpoint atomic.Bool
+	// published holds the extra manifests, by URL.
+	published sync.Map
 
 	mu    sync.Mutex
 	nodes []*Node

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package changes_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+)
+
+// configMaps returns a manifest with a ConfigMap for each NAME=VALUE.
+func configMaps(settings ...string) string {
+	var manifest strings.Builder
+
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		fmt.Fprintf(&manifest, "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: %s, namespace: default}, data: {value: %q}}\n", name, value)
+	}
+
+	return manifest.String()
+}
+
+func inlineManifest(name string, settings ...string) string {
+	return fmt.Sprintf("{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: %s, manifest: %q}}", name, configMaps(settings...))
+}
+
+func externalManifest(name, url string) string {
+	return fmt.Sprintf("{kind: KubeExternalManifestConfig, kubeExternalManifestConfig: {name: %s, url: %q}}", name, url)
+}
+
+func editManifests(c *bubble.Cluster, documents ...string) {
+	bubble.Edit(c, "manifests", &bootstrapv1.TalosConfigPatch{}, func(patch *bootstrapv1.TalosConfigPatch) {
+		patch.Spec = c.NewPatch("manifests", "cp", documents...).Spec
+	})
+}
+
+// convergesTo requires that the namespace default ends with exactly these settings.
+func convergesTo(c *bubble.Cluster, settings ...string) {
+	c.T.Helper()
+	c.Converge()
+
+	list := &corev1.ConfigMapList{}
+	bubble.Must(c.Kubernetes.List(c.Ctx, list, client.InNamespace(metav1.NamespaceDefault)))
+
+	var found []string
+
+	for _, item := range list.Items {
+		if value, ok := item.Data["value"]; ok {
+			found = append(found, item.Name+"="+value)
+		}
+	}
+
+	c.Expect(found).To(ConsistOf(settings))
+}
+
+func prune(spec *controlplanev1.NodeOperationsSpec) { spec.PruneManifests = new(true) }
+
+var manifestStories = map[string]bubble.Story{
+	"inline-manifest": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		c.Patch("manifests", "cp", inlineManifest("app", "a=1", "b=1", "c=1", "moved=1", "helm=1"))
+		convergesTo(c, "a=1", "b=1", "c=1", "moved=1", "helm=1")
+
+		adopted := client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"annotations":{"meta.helm.sh/release-name":"app"}}}`))
+		bubble.Must(c.Kubernetes.Patch(c.Ctx, &corev1.ConfigMap{ObjectMeta: bubble.InDefault("helm")}, adopted))
+
+		editManifests(c, inlineManifest("app", "a=2", "c=1", "moved=1", "helm=2"))
+		convergesTo(c, "a=2", "b=1", "c=1", "moved=1", "helm=1")
+		c.Expect(c.Events()).To(ContainElement(HaveSuffix("another tool has taken them over: ConfigMap helm (Helm)")))
+
+		c.Configure(prune)
+		editManifests(c, inlineManifest("app", "a=2"), inlineManifest("other", "moved=2"))
+		convergesTo(c, "a=2", "b=1", "moved=2", "helm=1")
+	}),
+	"extra-manifest": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		c.World.Publish("https://example.com/v1", configMaps("a=1", "b=1"))
+		c.World.Publish("https://example.com/v2", configMaps("a=2"))
+		c.World.Publish("https://mirror.example.com/v2", configMaps("a=2"))
+		c.Configure(prune)
+
+		c.Patch("manifests", "cp", externalManifest("app", "https://example.com/v1"))
+		convergesTo(c, "a=1", "b=1")
+
+		editManifests(c, externalManifest("app", "https://example.com/v2"))
+		convergesTo(c, "a=2")
+
+		// The transcript has the warning that the content may be old.
+		editManifests(c, externalManifest("app", "https://mirror.example.com/v2"))
+		convergesTo(c, "a=2")
+
+		// Nothing is pruned while the successor is missing.
+		editManifests(c, externalManifest("next", "https://example.com/typo"))
+		c.Reports(bubble.Stuck, "step SyncManifests", "has not downloaded manifest next")
+		bubble.Must(c.Kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "a"}, &corev1.ConfigMap{}))
+
+		editManifests(c, externalManifest("next", "https://example.com/v1"))
+		convergesTo(c, "a=1", "b=1")
+	}),
+}
+
+func TestManifestsStayCurrent(t *testing.T) { bubble.Tell(t, manifestStories) }
