@@ -127,7 +127,7 @@ func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
 			nodes = append(nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Addresses: []corev1.NodeAddress{{Address: "127.0.0.2"}}}})
 		}
 
-		return func(o *operation) { o.ClusterCache = holding(nodes...) }
+		return func(o *operation) { o.ClusterCache = workloadWith(nodes...) }
 	}
 
 	variants[string]{

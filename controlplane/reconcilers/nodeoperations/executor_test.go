@@ -348,7 +348,7 @@ func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
 		"deleted": {deleted, true},
 	}.check(t, nil, func(o *operation) bool {
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
-		api := holding(node)
+		api := workloadWith(node)
 		o.ClusterCache = api
 		must(errors.Join(workload.Cordon(t.Context(), api.live, "w1"), o.releaseNode(t.Context()), api.live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
 

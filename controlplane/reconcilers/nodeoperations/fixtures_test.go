@@ -123,7 +123,7 @@ type workloadAPI struct {
 	status int
 }
 
-func holding(objects ...client.Object) workloadAPI {
+func workloadWith(objects ...client.Object) workloadAPI {
 	return workloadAPI{live: fake.NewClientBuilder().WithObjects(objects...).Build()}
 }
 

@@ -351,7 +351,7 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 		"closed":   {gate("false"), time.Time{}},
 		"recorded": {all(gate("true"), recorded), earlier},
 	}.check(t, nil, func(o *operation) time.Time {
-		o.ClusterCache = holding(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
+		o.ClusterCache = workloadWith(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
 		must(o.Client.Create(t.Context(), o.tcp))
 
 		v := view(o)
