@@ -240,7 +240,7 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 
 	if err := held.Write(ctx, c); err != nil {

@@ -26,9 +26,10 @@ const (
 	interval = 5 * time.Second
 	silence  = 30 * time.Second
 
-	// readTimeout is how long an unreachable API server can delay a repair.
-	readTimeout  = 3 * time.Second
-	writeTimeout = 10 * time.Second
+	requestTimeout = 10 * time.Second
+
+	// retryTimeout is how long an API server that was just unreachable can delay each step of a repair.
+	retryTimeout = 3 * time.Second
 )
 
 // HeldError reports that another manager or another run holds the cluster.
@@ -101,7 +102,12 @@ func (s *Session) Find(ctx context.Context) (err error) {
 }
 
 func (s *Session) read(ctx context.Context, ca statekey.CA) (client.Client, *workload.Holding, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	timeout := requestTimeout
+	if s.failure != nil {
+		timeout = retryTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	c, err := s.Connect(s.Cluster, ca)

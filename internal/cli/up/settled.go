@@ -20,24 +20,32 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// finishIfSettled ends a run that has nothing to do, without a management cluster. It reads the cluster's copy of the state. Any doubt,
-// including any error, leaves the decision to the controllers.
-func (r *run) finishIfSettled(ctx context.Context) (finished bool, err error) {
+// finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why the run needs a
+// management cluster. Any doubt leaves the decision to the controllers, which also report any error.
+func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 	objects, cluster, current := r.Share.Current()
-	if !current || !r.State.IsSettled() || r.Watch {
-		return false, nil
+
+	switch {
+	case r.Watch:
+		return "to watch the cluster", nil
+	case !current || !r.State.IsSettled():
+		return "to check the cluster", nil
 	}
 
 	r.reader = local.Reader{Objects: objects, Scheme: r.Scheme}
 
-	now, err := r.observe(ctx)
-	if err != nil || now.cluster == nil || !now.atRest(time.Now()) {
-		return false, nil //nolint:nilerr // The full run reports it.
-	}
+	now, observeErr := r.observe(ctx)
+	c, compareErr := r.compare(ctx, now.adoptionComplete())
 
-	c, err := r.compare(ctx, now.adoptionComplete())
-	if err != nil || c.pending(r.Prune) || r.credentialsDue(ctx, now.cluster) || !r.nodesAgree(ctx, now, cluster) {
-		return false, nil //nolint:nilerr // The full run reports it.
+	switch {
+	case compareErr != nil || c.pending(r.Prune):
+		return "for the changes in the folder", nil
+	case observeErr != nil || now.cluster == nil || !now.atRest(time.Now()):
+		return "for pending work", nil
+	case r.credentialsDue(ctx, now.cluster):
+		return "to renew credentials", nil
+	case !r.nodesAgree(ctx, now, cluster):
+		return "for a node that has changed or is unhealthy", nil
 	}
 
 	r.printf("%s has no changes to apply\n", r.Folder.Path)
@@ -45,13 +53,13 @@ func (r *run) finishIfSettled(ctx context.Context) (finished bool, err error) {
 
 	f := &follower{run: r, started: time.Now(), printed: map[string]string{}}
 	if err := f.writeCredentials(ctx); err != nil {
-		return false, err
+		return "", err
 	}
 
 	f.print(now.cluster.Name, "All nodes are up to date")
 	r.latest, r.State.Objects = now, c.entries
 
-	return true, r.finish(ctx, now)
+	return "", r.finish(ctx, now)
 }
 
 // atRest reports whether the last plan had nothing left to do, and no scheduled work has come due.

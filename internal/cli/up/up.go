@@ -119,11 +119,13 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 
 	r := &run{Options: o, gate: consent.NewGate(o.Folder.Cluster.Name)}
-	if finished, err := r.finishIfSettled(ctx); finished || err != nil {
+
+	work, err := r.finishIfSettled(ctx)
+	if work == "" || err != nil {
 		return err
 	}
 
-	r.printf("Starting the management cluster in %s\n", o.State.Dir)
+	r.printf("Starting the management cluster in %s, %s\n", o.State.Dir, work)
 
 	server, err := local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port)
 	if err != nil {
