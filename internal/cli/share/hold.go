@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -204,12 +205,14 @@ func (s *Session) push(ctx context.Context, active bool) error {
 }
 
 func (s *Session) write(ctx context.Context, active bool) error {
-	archive, self, err := s.snapshot(ctx)
-	if err != nil || !archive.Record.Created || !s.keyChosen {
+	archive, tcp, err := s.snapshot(ctx)
+	if err != nil || !s.keyChosen || s.awaitsFirstAPIServer(tcp) {
 		return err
 	}
 
-	c, held, err := s.read(ctx, s.key.CA)
+	self := holder.ManagerOf(tcp, s.Name)
+
+	c, held, err := s.read(ctx, s.key.CA, contactTimeout)
 	if err != nil {
 		return &UnreachableError{err}
 	}
@@ -220,7 +223,7 @@ func (s *Session) write(ctx context.Context, active bool) error {
 
 	if err := s.admit(held, self); err != nil {
 		// A move may have ended since the snapshot.
-		if _, self, _ = s.snapshot(ctx); self.ID == "" {
+		if _, tcp, failure := s.snapshot(ctx); failure == nil && tcp.UID == "" {
 			return nil
 		}
 
@@ -250,6 +253,13 @@ func (s *Session) write(ctx context.Context, active bool) error {
 	s.position, s.attempt, s.claimed = position{Manager: held.ID, Version: held.Run.Version, Held: true, Ahead: active}, "", true
 
 	return s.position.save(s.State)
+}
+
+// awaitsFirstAPIServer spares a new cluster the timeout of each write.
+func (s *Session) awaitsFirstAPIServer(tcp *controlplanev1.TalosControlPlane) bool {
+	running := tcp.Spec.Origin == controlplanev1.OriginAdopted || conditions.IsTrue(tcp, controlplanev1.InitializedCondition)
+
+	return !running && s.position.Version.Number == 0
 }
 
 // admit makes this state the holder in a record, unless that has another manager or a newer state.
@@ -287,14 +297,14 @@ func (s *Session) opens(held *workload.Holding) bool {
 	return opens
 }
 
-// snapshot returns the state with the announced writes. The manager has no ID if its TalosControlPlane does not exist.
-func (s *Session) snapshot(ctx context.Context) (*local.Archive, holder.Manager, error) {
+// snapshot returns the state with the announced writes. The TalosControlPlane is empty if it does not exist.
+func (s *Session) snapshot(ctx context.Context) (*local.Archive, *controlplanev1.TalosControlPlane, error) {
 	// The record comes first, so that it never describes a manifest as applied that the objects lack.
 	record, recordErr := s.State.Saved()
 	objects, err := s.export(ctx)
 
 	if err := cmp.Or(recordErr, err); err != nil {
-		return nil, holder.Manager{}, err
+		return nil, nil, err
 	}
 
 	maps.Copy(objects, s.announced(objects))
@@ -307,7 +317,7 @@ func (s *Session) snapshot(ctx context.Context) (*local.Archive, holder.Manager,
 		err = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
 	}
 
-	return &local.Archive{Record: record, Objects: objects}, holder.ManagerOf(tcp, s.Name), cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
+	return &local.Archive{Record: record, Objects: objects}, tcp, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
 }
 
 // announced returns the announced writes that have not reached etcd yet.

@@ -49,28 +49,36 @@ func writeKey(state *local.State, key *statekey.Key, cluster *clusterv1.Cluster)
 
 // chooseKey settles on a key for the CA that the cluster really has. It leaves none while the cluster has no CA yet.
 func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
-	stored := &corev1.Secret{}
+	read := func(name string) (*corev1.Secret, error) {
+		stored := &corev1.Secret{}
 
-	err := objects.Get(ctx, client.ObjectKey{Namespace: s.Cluster.Namespace, Name: secret.Name(s.Cluster.Name, secret.ClusterCA)}, stored)
+		return stored, objects.Get(ctx, client.ObjectKey{Namespace: s.Cluster.Namespace, Name: name}, stored)
+	}
+
+	stored, err := read(secret.Name(s.Cluster.Name, secret.ClusterCA))
 	if err != nil || s.keyChosen && s.key.IsFor(statekey.CAOf(stored)) {
 		return client.IgnoreNotFound(err)
 	}
 
-	ca, path := statekey.CAOf(stored), s.State.Path(local.SecretsFile)
+	ca, given, path := statekey.CAOf(stored), s.Given, s.State.Path(local.SecretsFile)
+
+	// An earlier run has applied the secrets file, and ended before the cluster had a CA.
+	if applied, err := read(statekey.Name(s.Cluster.Name)); err == nil && given == nil && s.key == nil {
+		given, _ = statekey.FromSecret(applied) // That run has checked it.
+	}
 
 	switch {
-	case s.Given.IsFor(ca):
-		s.key = s.Given
+	case given.IsFor(ca):
+		s.key = given
 	case s.key == nil:
 		s.key = statekey.New(ca)
+		s.deferNotef("%s is the secrets file with which other computers can manage this cluster. Encrypt it, and keep it with the folder", path)
 	default:
 		s.key = s.key.With(ca)
 	}
 
-	if s.Given != nil && !s.Given.IsFor(ca) {
+	if given != nil && !given.IsFor(ca) {
 		s.deferNotef("Secret %s in your secrets file is for another Kubernetes CA, and is ignored: replace it with the one in %s", statekey.Name(s.Cluster.Name), path)
-	} else if s.Given == nil && s.position.Version.Number == 0 {
-		s.deferNotef("%s is the secrets file with which other computers can manage this cluster. Encrypt it, and keep it with the folder", path)
 	}
 
 	s.keyChosen = true

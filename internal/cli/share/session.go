@@ -28,8 +28,8 @@ const (
 
 	requestTimeout = 10 * time.Second
 
-	// retryTimeout is how long an API server that was just unreachable can delay each step of a repair.
-	retryTimeout = 3 * time.Second
+	// contactTimeout is how long an unreachable API server can delay each step of a repair.
+	contactTimeout = 3 * time.Second
 )
 
 // HeldError reports that another manager or another run holds the cluster.
@@ -85,7 +85,7 @@ func (s *Session) Find(ctx context.Context) (err error) {
 		return nil
 	}
 
-	if _, s.found, err = s.read(ctx, key.CA); err != nil {
+	if _, s.found, err = s.read(ctx, key.CA, requestTimeout); err != nil {
 		return nil //nolint:nilerr // Hold reports an unreachable cluster.
 	}
 
@@ -101,12 +101,7 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *Session) read(ctx context.Context, ca statekey.CA) (client.Client, *workload.Holding, error) {
-	timeout := requestTimeout
-	if s.failure != nil {
-		timeout = retryTimeout
-	}
-
+func (s *Session) read(ctx context.Context, ca statekey.CA, timeout time.Duration) (client.Client, *workload.Holding, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 

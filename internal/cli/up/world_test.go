@@ -245,6 +245,7 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 	}
 
 	s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = upToDate, s.controlPlane.Spec.Replicas
+	s.controlPlane.Status.Conditions = []metav1.Condition{{Type: controlplanev1.InitializedCondition, Status: metav1.ConditionTrue}}
 	w.must(errors.Join(disruption.WritePlan(ctx, w.api, s.cluster, plan), w.api.Update(ctx, &s.controlPlane)))
 }
 
