@@ -22,6 +22,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
+// resourceVersion marks an object as stored. etcd's values have none.
+const resourceVersion = "1"
+
 // Reader serves Objects without an API server. Lists can select by namespace and by label.
 type Reader struct {
 	Objects Objects
@@ -45,7 +48,10 @@ func (r Reader) Get(_ context.Context, key client.ObjectKey, object client.Objec
 		return err
 	}
 
-	return kjson.Unmarshal(content, object)
+	err = kjson.Unmarshal(content, object)
+	object.SetResourceVersion(resourceVersion)
+
+	return err
 }
 
 // List implements client.Reader.
@@ -79,6 +85,10 @@ func (r Reader) List(_ context.Context, list client.ObjectList, options ...clien
 	all, err := meta.ExtractList(list)
 	if err != nil {
 		return err
+	}
+
+	for _, item := range all {
+		item.(client.Object).SetResourceVersion(resourceVersion)
 	}
 
 	return meta.SetList(list, slices.DeleteFunc(all, func(item runtime.Object) bool {

@@ -420,4 +420,3 @@ func (c *computer) becomeAnotherManager(ctx context.Context) {
 	tcp.UID, tcp.ResourceVersion, c.key = "another", "", statekey.New(c.key.CA)
 	c.must(errors.Join(c.api.Create(ctx, &tcp), os.Remove(c.state.Path("copy.json")), os.Remove(c.state.Path(local.SecretsFile))))
 }
-

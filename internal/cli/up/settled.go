@@ -111,7 +111,9 @@ func (r *run) nodesAgree(ctx context.Context, now snapshot, cluster client.Reade
 	}
 
 	diffs := r.diffNodes(ctx, now)
-	differs := func(diff analysis.MachineDiff) bool { return diff.Effect != analysis.EffectUnchanged || diff.Reboot || diff.NotReady }
+	differs := func(diff analysis.MachineDiff) bool {
+		return diff.Effect != analysis.EffectUnchanged || diff.Reboot || diff.NotReady
+	}
 
 	return len(diffs) == len(now.machines) && !slices.ContainsFunc(diffs, differs)
 }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package local
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
+	g, state := NewWithT(t), &State{version: "v0.2.0"}
+
+	secret, err := runtime.Encode(protobuf.NewSerializer(scheme.Scheme, scheme.Scheme), &corev1.Secret{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a", Labels: map[string]string{"cluster": "lab"}},
+	})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	archive := &Archive{Record: Record{Format: Format, Version: "v0.2.1", Created: true}, Objects: Objects{
+		"/registry/secrets/ns/a":                                      secret,
+		"/registry/secrets/ns/b":                                      []byte(`{"apiVersion":"v1","kind":"Secret","metadata":{"name":"b"}}`),
+		"/registry/secrets/ns-2/c":                                    []byte(`{"apiVersion":"v1","kind":"Secret","metadata":{"name":"c"}}`),
+		"/registry/bootstrap.ichor.maesh.dev/talosconfigpatches/ns/d": []byte(`{"apiVersion":"bootstrap.ichor.maesh.dev/v1alpha1","kind":"TalosConfigPatch"}`),
+	}}
+
+	encoded, err := archive.Encode()
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(state.Decode(encoded)).To(Equal(archive))
+	g.Expect(state.Decode(encoded[:len(encoded)/2])).Error().To(HaveOccurred())
+	g.Expect((&State{version: "v0.1.0"}).Decode(encoded)).Error().To(MatchError(ContainSubstring("install v0.2.1 or later")))
+
+	reader, secrets := Reader{Objects: archive.Objects, Scheme: scheme.Scheme}, &corev1.SecretList{}
+
+	g.Expect(reader.List(t.Context(), secrets, client.InNamespace("ns"))).To(Succeed())
+	g.Expect(secrets.Items).To(HaveExactElements(HaveField("Name", "a"), HaveField("Name", "b")))
+	g.Expect(reader.List(t.Context(), secrets, client.MatchingLabels{"cluster": "lab"})).To(Succeed())
+	g.Expect(secrets.Items).To(HaveExactElements(HaveField("Name", "a")))
+
+	patch := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "bootstrap.ichor.maesh.dev/v1alpha1", "kind": "TalosConfigPatch"}}
+	g.Expect(reader.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "d"}, patch)).To(Succeed())
+	g.Expect(patch.GetResourceVersion()).NotTo(BeEmpty())
+	g.Expect(reader.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "a"}, patch)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
+}
