@@ -47,7 +47,7 @@ func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]a
 		object := &unstructured.Unstructured{Object: fields}
 
 		existing, err := readExisting(ctx, c, object)
-		if err == nil && takenOverBy(existing) == "" {
+		if err == nil && takenOverBy(existing, object) == "" {
 			err = applyAsTalos(ctx, c, object, existing)
 		}
 
@@ -97,7 +97,7 @@ func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstr
 	}
 
 	existing, err := readExisting(ctx, c, object)
-	if tool := takenOverBy(existing); tool != "" || err != nil {
+	if tool := takenOverBy(existing, object); tool != "" || err != nil {
 		return tool, err
 	}
 
@@ -147,11 +147,11 @@ func applyAsTalos(ctx context.Context, c client.Client, object, existing *unstru
 }
 
 // takenOverBy names the tool that manages an object in Talos' place, or returns "".
-func takenOverBy(object *unstructured.Unstructured) string {
+func takenOverBy(object, inManifest *unstructured.Unstructured) string {
 	labels, annotations := object.GetLabels(), object.GetAnnotations()
 
 	// The output of helm template has Helm's label too.
-	labeledByTalos := hasManager(object, func(entry metav1.ManagedFieldsEntry) bool {
+	labeledByTalos := inManifest.GetLabels()[managedByLabel] != "" || hasManager(object, func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager == talosManager && entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(managedByLabel))
 	})
 	writtenByArgo := hasManager(object, func(entry metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(entry.Manager, "argocd") })
@@ -224,7 +224,7 @@ func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current 
 	existing, err := readExisting(ctx, c, object)
 	writtenByTalos := hasManager(existing, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == talosManager })
 
-	if err != nil || !writtenByTalos || takenOverBy(existing) != "" {
+	if err != nil || !writtenByTalos || takenOverBy(existing, object) != "" {
 		return false, err
 	}
 

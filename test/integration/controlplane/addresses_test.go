@@ -10,6 +10,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -22,7 +23,7 @@ import (
 )
 
 func (s *scenario) addressPatch() *builder.PatchBuilder {
-	return builder.Patch("c", "addresses").Role(bootstrapv1.MachineRoleWorker).With(func(patch *bootstrapv1.TalosConfigPatch) {
+	return builder.Patch("c", "addresses").Pool(clusterv1.MachineDeploymentNameLabel, "workers").With(func(patch *bootstrapv1.TalosConfigPatch) {
 		s.Expect(yaml.UnmarshalStrict([]byte(`
 values: Enabled
 documents:
