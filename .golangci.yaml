@@ -466,7 +466,7 @@ linters:
         text: "^nobools: field (InstallSpec.Wipe|Registry.SkipFallback|RegistryEndpoint.OverridePath|RegistryTLS.InsecureSkipVerify|TalosConfigInitializationStatus.DataSecretCreated) "
       - path: ^api/controlplane/
         linters: [kubeapilinter]
-        text: "^nobools: field (TalosControlPlaneInitializationStatus.ControlPlaneInitialized|NodeOperationsSpec.AllowDowntime) "
+        text: "^nobools: field (TalosControlPlaneInitializationStatus.ControlPlaneInitialized|NodeOperationsSpec.(AllowDowntime|PruneManifests)) "
       # Cluster API's contract defines the boolean. A host has a life cycle, which its phase names.
       - path: ^api/infrastructure/
         linters: [kubeapilinter]

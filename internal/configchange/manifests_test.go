@@ -29,13 +29,22 @@ func TestChangedManifestsAndTheirNotes(t *testing.T) {
 		talos, from, to string
 		ids, notes      []string
 	}{
-		"edited": {"v1.14.1", inline("m", a, b), inline("m", editedA, b),
-			[]string{"99-m"}, []string{"manifest m is applied to the cluster, with changes to ConfigMap apps/a"}},
-		"removed": {"v1.14.1", inline("m", a, b) + inline("other", b), inline("other", b),
-			[]string{"99-m"}, []string{"objects that leave manifest m" + stay + ": ConfigMap apps/a"}},
+		"edited": {
+			"v1.14.1", inline("m", a, b), inline("m", editedA, b),
+			[]string{"99-m"},
+			[]string{"manifest m is applied to the cluster, with changes to ConfigMap apps/a"},
+		},
+		"removed": {
+			"v1.14.1", inline("m", a, b) + inline("other", b), inline("other", b),
+			[]string{"99-m"},
+			[]string{"objects that leave manifest m" + stay + ": ConfigMap apps/a"},
+		},
 		"added": {"v1.14.1", "", inline("m", b), []string{"99-m"}, []string{"manifest m is applied to the cluster, with changes to Service b"}},
-		"new URL": {"v1.14.1", legacy("extraManifests: [u1]"), legacy("extraManifests: [u2]"),
-			[]string{"99-u2", "99-u1"}, []string{"manifest u2 is applied to the cluster", "objects that only u1 has" + stay}},
+		"new URL": {
+			"v1.14.1", legacy("extraManifests: [u1]"), legacy("extraManifests: [u2]"),
+			[]string{"99-u2", "99-u1"},
+			[]string{"manifest u2 is applied to the cluster", "objects that only u1 has" + stay},
+		},
 		"CNI of Talos 1.13": {"v1.13.9", "", legacy("network: {cni: {urls: [u]}}"), []string{"05-u"}, []string{"manifest u is applied to the cluster"}},
 		"CNI of Talos 1.14": {"v1.14.1", "", legacy("network: {cni: {urls: [u]}}"), []string{"99-u"}, []string{"manifest u is applied to the cluster"}},
 		"moved to a document": {

@@ -39,8 +39,9 @@ func clean(object *unstructured.Unstructured) *unstructured.Unstructured {
 	annotations := object.GetAnnotations()
 	maps.DeleteFunc(annotations, func(key, _ string) bool {
 		ofIchor := strings.Contains(key, ".ichor.maesh.dev/") || strings.Contains(key, ".hook.machine.cluster.x-k8s.io/ichor-")
+		byUser := slices.Contains(lastingChoices, key) || strings.HasPrefix(key, bootstrapv1.ValueAnnotationPrefix)
 
-		return slices.Contains(bookkeeping, key) || ofIchor && !slices.Contains(lastingChoices, key)
+		return slices.Contains(bookkeeping, key) || ofIchor && !byUser
 	})
 
 	out.SetName(object.GetName())

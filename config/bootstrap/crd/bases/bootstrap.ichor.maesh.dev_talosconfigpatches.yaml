@@ -11446,7 +11446,7 @@ spec:
                 - Worker
                 type: string
               values:
-                description: values, if Enabled, replaces placeholders such as $(host.address)
+                description: values is Enabled to replace placeholders such as $(host.address)
                   in the documents' strings for each machine. Defaults to Disabled.
                 enum:
                 - Enabled
