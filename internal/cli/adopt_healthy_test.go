@@ -118,7 +118,7 @@ func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 			a.Contract.Minor = 6
 			a.add("worker2")
 		}},
-		"an own PodSecurity block": {minor: 11, rendered: `kind: PodSecurityConfiguration`, inGit: "- storage", prepare: func(a *adoption) {
+		"an own PodSecurity block": {minor: 11, rendered: `kind: PodSecurityConfiguration`, inGit: "namespaces: [storage]", prepare: func(a *adoption) {
 			a.add("cp1", "[{op: replace, path: /cluster/apiServer/admissionControl, value: [{name: PodSecurity, configuration: "+
 				"{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration, exemptions: {namespaces: [storage]}}}]}]")
 		}},

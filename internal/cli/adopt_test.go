@@ -103,7 +103,7 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 			a.Expect(cluster).To(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "registry.example.com")))
 			a.Expect(cluster).To(MatchRegexp(inObject("TalosStorage", "lab-longhorn", "DoesNotExist", "type: Existing")))
 			a.Expect(cluster).To(MatchRegexp(inPatch("lab-workers", "role: Worker", "longhorn")))
-			a.Expect(cluster).NotTo(Or(ContainSubstring("198.18.0.5"), ContainSubstring("hostname"), ContainSubstring("deletions")))
+			a.Expect(cluster).NotTo(Or(ContainSubstring("198.18.0.5"), MatchRegexp(`hostname: [^$]`), ContainSubstring("deletions")))
 			a.Expect(worker).To(And(ContainSubstring("address: 198.18.0.5\n"), ContainSubstring("hostname: worker2"), ContainSubstring("mode: Adopt")))
 			a.Expect(worker).NotTo(Or(ContainSubstring("registry"), ContainSubstring("luks2"), ContainSubstring("longhorn")))
 
@@ -181,7 +181,7 @@ func TestAdoptKeepsStaticHostnamesOutOfTheSharedClusterFile(t *testing.T) {
 
 	a.Expect(a.succeeds()).NotTo(ContainSubstring("gets no config"))
 	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("hostname: worker"))
-	a.Expect(a.file("cluster.yaml")).NotTo(ContainSubstring("HostnameConfig"))
+	a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("hostname: $(host.values.hostname)"), Not(MatchRegexp(`hostname: [^$]|deletions`))))
 }
 
 func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -97,9 +98,24 @@ func (r *run) installMachine() {
 	r.T.Log(output)
 
 	r.runMachineOn(talos.InspectMaintenance(r.Ctx, m.address).Version)
+	r.applyHostsPatch(folder)
 	r.applyReplacing(filepath.Join(folder, "host-c-cp-1.yaml"), "c-cp-1", machineName, "role: control-plane", "role: machine")
 	r.applyReplacing(filepath.Join("testdata", "machine.yaml"), "KUBERNETES_VERSION", r.ControlPlane().Spec.Version)
 	r.machineIsUpToDate()
+}
+
+// applyHostsPatch applies the patch that selects the install disk in a folder of init, to the machine only.
+func (r *run) applyHostsPatch(folder string) {
+	file := filepath.Join(folder, "cluster.yaml")
+
+	content, err := os.ReadFile(file)
+	r.Expect(err).NotTo(HaveOccurred())
+
+	patch := regexp.MustCompile(`apiVersion: .*\nkind: TalosConfigPatch\nmetadata:\n  name: c-hosts\n([ a-z].*\n)+`).Find(content)
+	r.Expect(os.WriteFile(file, patch, 0o600)).To(Succeed())
+
+	selector := "machineSelector: {matchLabels: {infrastructure.ichor.maesh.dev/host: " + machineName + "}}"
+	r.applyReplacing(file, "c-hosts", machineName, "layer: Cluster", "layer: Machine\n  "+selector)
 }
 
 // undoReboot checks that a change that breaks the boot is undone. It adds a file that Talos accepts in a config but fails to write at boot.

@@ -209,7 +209,7 @@ func (model *Model) hostTemplate(name string, example *Member) *infrastructurev1
 
 func (model *Model) host(m *Member) *infrastructurev1.TalosHost {
 	host := &infrastructurev1.TalosHost{TypeMeta: TypeOf(infrastructurev1.GroupVersion, infrastructurev1.TalosHostKind), ObjectMeta: model.Meta(m.Name)}
-	host.Labels, host.Spec.Address = model.hostLabels(m), m.Address
+	host.Labels, host.Spec.Address, host.Spec.Values = model.hostLabels(m), m.Address, m.values
 
 	if id := m.Reported.SystemUUID; uuid.Validate(id) == nil && !hosts.IsPlaceholderUUID(id) {
 		host.Spec.SystemUUID = id

@@ -65,12 +65,24 @@ func (model *Model) assignLayers() error {
 		}
 	}
 
-	everywhere := take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(roleIndependent...) })
+	var everywhere, ofControlPlanes, ofWorkers []setting
+
+	takeWidest := func() {
+		everywhere = append(everywhere, take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(roleIndependent...) })...)
+		ofControlPlanes = append(ofControlPlanes, model.takeShared(controlPlanes)...)
+		ofWorkers = append(ofWorkers, model.takeShared(workers)...)
+	}
+
+	// What a whole role has in common needs no values. Machines from templates have no TalosHost.
+	if takeWidest(); !model.FromTemplates {
+		model.useValues()
+		takeWidest()
+	}
 
 	errs := []error{
 		model.share(model.Name+clusterSuffix, model.Members, everywhere, bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster}),
-		model.share(model.Name+controlPlaneSuffix, controlPlanes, model.takeShared(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
-		model.share(model.Name+workersSuffix, workers, model.takeShared(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
+		model.share(model.Name+controlPlaneSuffix, controlPlanes, ofControlPlanes, roleLayer(bootstrapv1.MachineRoleControlPlane)),
+		model.share(model.Name+workersSuffix, workers, ofWorkers, roleLayer(bootstrapv1.MachineRoleWorker)),
 	}
 
 	pools := map[string][]*Member{}
@@ -233,6 +245,10 @@ func (model *Model) patch(name string, nodes []*Member, settings []setting, spec
 
 	if err != nil {
 		return nil, fmt.Errorf("build TalosConfigPatch %s: %w", name, err)
+	}
+
+	if slices.ContainsFunc(settings, func(s setting) bool { return s.usesValues }) {
+		spec.Values = bootstrapv1.Enabled
 	}
 
 	spec.ClusterName, spec.Deletions = model.Name, content.deletions

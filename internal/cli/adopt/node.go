@@ -73,6 +73,9 @@ type Member struct {
 	// patches are the TalosConfigPatches that select the node, the widest first.
 	patches []*bootstrapv1.TalosConfigPatch
 
+	// values are those of the node's TalosHost.
+	values map[string]string
+
 	// settings are those that no shared patch has taken yet.
 	settings []setting
 }
@@ -83,7 +86,7 @@ func (m *Member) errorf(format string, args ...any) error {
 
 // load parses a node's config, and determines its Talos version.
 func load(node Node, options Options) (*Member, error) {
-	m := &Member{Node: node}
+	m := &Member{Node: node, values: map[string]string{}}
 
 	provider, err := configloader.NewFromBytes(node.Config)
 	if err != nil || provider.RawV1Alpha1() == nil || provider.Machine().Security().IssuingCA() == nil {

@@ -32,6 +32,9 @@ type setting struct {
 
 	// secrets and public are the JSON of the values that the documents refer to, by key.
 	secrets, public string
+
+	// usesValues is set if the documents have placeholders.
+	usesValues bool
 }
 
 // splitDepth is how deep the fields of an unnamed document can be in different layers. Other kinds stay whole.

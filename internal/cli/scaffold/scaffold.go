@@ -94,6 +94,12 @@ type cluster struct {
 	// ProxyTalosAPI is true if the endpoint is the address of the only control-plane host.
 	ProxyTalosAPI bool
 
+	// DiskKey is the key of the hosts' value that selects the install disk. It is empty if they need different fields, or no disk.
+	DiskKey string
+
+	// SharedStorage is true if all storage nodes keep Longhorn's data on the system disk. A TalosStorage takes no values.
+	SharedStorage bool
+
 	erased []Erasure
 }
 
@@ -135,6 +141,8 @@ func Files(options Options, found []Host) ([]File, []Erasure, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
+	c.chooseShared(planned)
 
 	rendered, err := c.render(planned)
 

@@ -4,6 +4,8 @@ package scaffold_test
 
 import (
 	"net/netip"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +75,7 @@ func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 		flag  map[string]string
 		want  string
 	}{
-		"the only disk":            {disks{nvme, stick}, nil, `match: 'disk.serial == "N1"'`},
+		"the only disk":            {disks{nvme, stick}, nil, `disk: 'disk.serial == "N1"'`},
 		"two disks":                {disks{nvme, sata}, nil, "error: choose the install disk of host 192.0.2.11 with --install-disk 192.0.2.11=VALUE, where VALUE is one of /dev/nvme0n1, /dev/sda"},
 		"an empty and a used disk": {disks{nvme, with(sata, infrastructurev1.DiskData)}, nil, "error: choose the install disk"},
 		"a chosen disk":            {disks{nvme, sata}, choice("/dev/sda"), `disk.wwid == "naa.1"`},
@@ -261,4 +263,33 @@ func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing
 
 	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(ContainSubstring("192.0.2.11, 192.0.2.21"))
 	g.Expect(outcome(scaffold.Options{}, first, second)).NotTo(ContainSubstring("systemUUID"))
+}
+
+func TestHostHasOwnObjectsOnlyForWhatValuesCannotExpress(t *testing.T) {
+	for name, test := range map[string]struct {
+		version string
+		worker  disks
+		own     []string
+		shared  string
+	}{
+		"any disk on Talos 1.14": {"v1.14.1", disks{sata}, nil, "match: $(host.values.disk)"},
+		"serial numbers":         {"v1.13.9", disks{nvme}, nil, "serial: $(host.values.serial)"},
+		"different fields":       {"v1.13.9", disks{sata}, []string{"TalosConfigPatch"}, "name: lab-longhorn"},
+		"a disk for Longhorn":    {"v1.14.1", disks{with(nvme, infrastructurev1.DiskSystem), sata}, []string{"TalosStorage"}, "hostname: $(host.name)"},
+	} {
+		g, controlPlane, worker := NewWithT(t), host(nvme), host(test.worker...)
+		controlPlane.Version, worker.Version, worker.Address, worker.ControlPlane = test.version, test.version, "192.0.2.21", false
+
+		files, _, err := scaffold.Files(scaffold.Options{Name: "lab", Longhorn: true}, []scaffold.Host{controlPlane, worker})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		var kinds []string
+		for _, match := range regexp.MustCompile(`(?m)^kind: (.*)`).FindAllStringSubmatch(string(files[2].Content), -1) {
+			kinds = append(kinds, match[1])
+		}
+
+		g.Expect(kinds).To(Equal(append(test.own, "TalosHost")), name)
+		g.Expect(string(files[0].Content)).To(ContainSubstring(test.shared), name)
+		g.Expect(strings.Contains(string(files[0].Content), "TalosStorage")).To(Equal(!slices.Contains(kinds, "TalosStorage")), name)
+	}
 }

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// MarshalReadable is MarshalAll for files that people edit. Each map starts with what identifies it, references take one line, and the
+// MarshalReadable is MarshalAll for files that people edit. Each map starts with what identifies it, references and short lists take one line, and the
 // lines of a text stay lines.
 func MarshalReadable(objects ...any) ([]byte, error) {
 	documents := make([][]byte, len(objects))
@@ -45,7 +45,7 @@ var (
 	trailingKeys = []string{"documents", "deletions"}
 
 	// oneLineKey matches the keys of values that are read as a unit.
-	oneLineKey = regexp.MustCompile(`^(metadata|labels|matchLabels|matchExpressions|cidrBlocks|.*Ref)$`)
+	oneLineKey = regexp.MustCompile(`^(metadata|labels|matchLabels|matchExpressions|values|cidrBlocks|.*Ref)$`)
 )
 
 // maxOneLine is the number of characters in the keys and values of a map or list that is written on one line.
@@ -67,11 +67,13 @@ func arrange(node *yaml.Node) {
 
 	for _, pair := range pairs {
 		key, value := pair[0], pair[1]
+		isOneItem := value.Kind == yaml.SequenceNode && len(value.Content) == 1 && isLine(value.Content[0])
+		isUnit := value.Kind != yaml.ScalarNode && oneLineKey.MatchString(key.Value) || isOneItem
 
 		switch {
 		case isText(value):
 			value.Style = yaml.LiteralStyle
-		case value.Kind != yaml.ScalarNode && oneLineKey.MatchString(key.Value) && width(value) <= maxOneLine:
+		case isUnit && width(value) <= maxOneLine:
 			value.Style = yaml.FlowStyle
 		}
 	}
@@ -86,7 +88,7 @@ func rank(key, value *yaml.Node) int {
 		return leading - len(leadingKeys)
 	case trailing >= 0:
 		return 2 + trailing
-	case value.Kind == yaml.ScalarNode && !isText(value):
+	case isLine(value):
 		return 0
 	default:
 		return 1
@@ -101,6 +103,8 @@ func width(node *yaml.Node) int {
 
 	return sum
 }
+
+func isLine(node *yaml.Node) bool { return node.Kind == yaml.ScalarNode && !isText(node) }
 
 func isText(node *yaml.Node) bool { return strings.Contains(node.Value, "\n") }
 

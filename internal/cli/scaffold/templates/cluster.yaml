@@ -1,4 +1,27 @@
 {{- define "platform"}}{{if .Container}}Container{{else}}Metal{{end}}{{end -}}
+
+{{- /* Its argument is a list of the field and its value. */ -}}
+{{- define "legacy install"}}
+  - kind: Config
+    config:
+      machine:
+        install:
+{{- if eq (index . 0) "disk"}}
+          disk: {{index . 1}}
+{{- else}}
+          diskSelector:
+            {{index . 0}}: {{index . 1}}
+{{- end}}
+{{- end -}}
+
+{{- define "delete strategy"}}
+{{- if not .HasSpareStorage}}
+  # With so few storage nodes, replicas have nowhere to move. A Machine is deleted once its volumes have healthy replicas elsewhere.
+  delete:
+    strategy: WaitHealthy
+{{- end}}
+{{- end -}}
+
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -68,6 +91,68 @@ spec:
   # Ichor does not dial the control-plane endpoint unless it is listed here.
   talosAPI:
     endpoints: [{{quote .Endpoint}}]
+{{- end}}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
+  name: {{.Name}}-hosts
+  namespace: {{quote .Namespace}}
+spec:
+  layer: Cluster
+  clusterName: {{quote .Name}}
+  # Each machine gets the values of its TalosHost.
+  values: Enabled
+  documents:
+  - kind: HostnameConfig
+    hostnameConfig:
+      hostname: $(host.name)
+{{- if and .DiskKey (.Contract.AtLeast 14)}}
+  - kind: UnattendedInstallConfig
+    unattendedInstallConfig:
+      provisioning:
+        diskSelector:
+          match: $(host.values.{{.DiskKey}})
+{{- else if .DiskKey}}
+{{- template "legacy install" (list .DiskKey (printf "$(host.values.%s)" .DiskKey))}}
+{{- end}}
+{{- if .VIP.IsValid}}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
+  name: {{.Name}}-vip
+  namespace: {{quote .Namespace}}
+spec:
+  layer: Role
+  role: ControlPlane
+  clusterName: {{quote .Name}}
+  values: Enabled
+  documents:
+  - kind: Layer2VIPConfig
+    layer2VIPConfig:
+      name: {{quote .Endpoint}}
+      link: $(host.values.link)
+{{- end}}
+{{- if .SharedStorage}}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosStorage
+metadata:
+  name: {{.Name}}-longhorn
+  namespace: {{quote .Namespace}}
+spec:
+  clusterName: {{quote .Name}}
+{{- if .Workers}}
+  machineSelector:
+    matchExpressions:
+    - key: cluster.x-k8s.io/control-plane
+      operator: DoesNotExist
+{{- end}}
+  preset: longhorn-v1
+  volume:
+    type: Directory
+{{- template "delete strategy" .}}
 {{- end}}
 {{- if .Encryption}}
 ---

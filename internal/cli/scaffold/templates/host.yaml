@@ -1,5 +1,8 @@
-# To add a host, copy this file and change its names, address, UUID and disks. The TalosHost comes last, so that it is never claimed
+# To add a host, copy this file and change its names, address, UUID and values.
+{{- if or .HasDiskPatch .HasOwnStorage}} The TalosHost comes last, so that it is never claimed
 # before its settings exist.
+{{- end}}
+{{- if .HasDiskPatch}}
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:
@@ -12,40 +15,10 @@ spec:
     matchLabels:
       {{.HostLabel}}: {{.Name}}
   documents:
-  - kind: HostnameConfig
-    hostnameConfig:
-      hostname: {{.Name}}
-{{- with .InstallDisk}}
-{{- if $.Cluster.Contract.AtLeast 14}}
-  - kind: UnattendedInstallConfig
-    unattendedInstallConfig:
-      provisioning:
-        diskSelector:
-          match: {{quote .Expression}}
-{{- else}}
-  - kind: Config
-    config:
-      machine:
-        install:
-{{- if eq .Field "dev_path"}}
-          disk: {{quote .Value}}
-{{- else if eq .Field "bus_path"}}
-          diskSelector:
-            busPath: {{quote .Value}}
-{{- else}}
-          diskSelector:
-            {{.Field}}: {{quote .Value}}
-{{- end}}
-{{- end}}
-{{- end}}
-{{- if .VIPLink}}
-  - kind: Layer2VIPConfig
-    layer2VIPConfig:
-      name: {{quote .Cluster.Endpoint}}
-      link: {{quote .VIPLink}}
-{{- end}}
-{{- if .Longhorn}}
+{{- template "legacy install" (list .InstallDisk.LegacyField (quote .InstallDisk.Value))}}
 ---
+{{- end}}
+{{- if .HasOwnStorage}}
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosStorage
 metadata:
@@ -71,13 +44,9 @@ spec:
 {{- else}}
     type: Directory
 {{- end}}
-{{- if not .Cluster.HasSpareStorage}}
-  # With so few storage nodes, replicas have nowhere to move. A Machine is deleted once its volumes have healthy replicas elsewhere.
-  delete:
-    strategy: WaitHealthy
-{{- end}}
-{{- end}}
+{{- template "delete strategy" .Cluster}}
 ---
+{{- end}}
 apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
 kind: TalosHost
 metadata:
@@ -90,4 +59,10 @@ spec:
   address: {{quote .Address}}
 {{- if .HasUUID}}
   systemUUID: {{quote .SystemUUID}}
+{{- end}}
+{{- with .Values}}
+  values:
+{{- range $key, $value := .}}
+    {{$key}}: {{quote $value}}
+{{- end}}
 {{- end}}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+)
+
+// valueKeys are the fields of host-specific settings that can take a value of the TalosHost, each with the key of that value.
+var valueKeys = map[string]string{
+	"hostname": "hostname", "certSANs": "san", "address": "address", "addresses": "address", "cidr": "address", "gateway": "gateway",
+	"interface": "link", "interfaces": "link", "link": "link", "links": "link", "parent": "link",
+	"hardwareAddr": "mac", "permanentAddr": "mac", "busPath": "busPath", "match": "selector",
+	"disk": "disk", "device": "disk", "serial": "serial", "wwid": "wwid", "model": "model",
+}
+
+var (
+	// namedAfterLink are the kinds whose name is that of a physical link.
+	namedAfterLink = []string{"LinkConfig", "VLANConfig", "EthernetConfig", "DHCPv4Config", "DHCPv6Config"}
+
+	// nodeMetadata are the maps whose entries give their name to a value.
+	nodeMetadata = []string{"Config/machine/nodeLabels", "Config/machine/nodeAnnotations", "KubeNodeConfig/labels", "KubeNodeConfig/annotations"}
+
+	// keyInName matches the end of a label's name that is a valid key, and leaves room for a number.
+	keyInName = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9]{0,40}$`)
+
+	// firstQuoted splits an expression around its first string.
+	firstQuoted = regexp.MustCompile(`^([^"]*")([^"]+)(".*)$`)
+)
+
+// maxValues is the limit of a TalosHost's spec.values.
+const maxValues = 64
+
+// variant is one node's form of a setting that several nodes have with other strings.
+type variant struct {
+	member  *Member
+	setting *setting
+	texts   []string
+}
+
+// useValues moves the strings in which the nodes' settings differ to their TalosHosts, so that patches can share those settings.
+func (model *Model) useValues() {
+	// A patch with values would replace the config's own text too.
+	if slices.ContainsFunc(model.Members, func(m *Member) bool { return len(values.In(string(m.Config))) > 0 }) {
+		return
+	}
+
+	for _, group := range model.variants() {
+		hasRoom := !slices.ContainsFunc(group, func(v variant) bool { return len(v.member.values)+len(v.texts) > maxValues })
+		if len(group) == 1 || !hasRoom {
+			continue
+		}
+
+		position := -1
+
+		shared := group[0].setting.rewrite(func(key, _ string) string {
+			position++
+
+			return sharedText(group, position, key)
+		})
+		shared.usesValues = len(values.In(shared.documents)) > 0
+
+		for _, each := range group {
+			*each.setting = shared
+		}
+	}
+}
+
+// variants groups the host-specific settings that are equal except for strings that can take a value. A group has one for each node.
+func (model *Model) variants() [][]variant {
+	var groups [][]variant
+
+	byShape := map[setting][]int{}
+
+	for _, m := range model.Members {
+		seen := map[setting]int{}
+
+		for i, each := range m.settings {
+			if each.documents == "" || !each.under(hostSpecific...) {
+				continue
+			}
+
+			own := variant{member: m, setting: &m.settings[i]}
+			shape := each.rewrite(func(key, text string) string {
+				own.texts = append(own.texts, text)
+
+				return "\n" + key
+			})
+
+			if seen[shape] == len(byShape[shape]) {
+				byShape[shape], groups = append(byShape[shape], len(groups)), append(groups, nil)
+			}
+
+			group := byShape[shape][seen[shape]]
+			groups[group] = append(groups[group], own)
+			seen[shape]++
+		}
+	}
+
+	return groups
+}
+
+// rewrite returns the setting with each string that can take a value replaced, in a fixed order.
+func (s setting) rewrite(replace func(key, text string) string) setting {
+	var visit func(field string, value any) any
+
+	visit = func(field string, value any) any {
+		switch typed := value.(type) {
+		case []any:
+			for i, item := range typed {
+				typed[i] = visit(field, item)
+			}
+		case map[string]any:
+			for _, name := range slices.Sorted(maps.Keys(typed)) {
+				typed[name] = visit(name, typed[name])
+			}
+		case string:
+			if key := s.keyFor(field); key != "" && typed != unnamedValues && (values.Field{}).Accepts(typed) == nil {
+				return replace(key, typed)
+			}
+		}
+
+		return value
+	}
+
+	var documents any
+
+	_ = decode(s.documents, &documents) // asJSON has encoded them.
+	s.documents = asJSON(visit("", documents))
+
+	return s
+}
+
+// keyFor returns the key of the value that a field of the setting can take, or "".
+func (s setting) keyFor(field string) string {
+	switch {
+	case field == "name" && s.under(namedAfterLink...):
+		return "link"
+	case field != "kind" && s.under(nodeMetadata...):
+		return keyInName.FindString(path.Base(field))
+	default:
+		return valueKeys[field]
+	}
+}
+
+// sharedText returns the text that stands for one string of each variant, and gives their hosts the value that it needs.
+func sharedText(group []variant, position int, key string) string {
+	for _, generalize := range []func(m *Member, text string) string{keepText, byHostName, byHostAddress} {
+		if shared, ok := commonForm(group, position, generalize); ok {
+			return shared
+		}
+	}
+
+	frame, framed := commonForm(group, position, func(_ *Member, text string) string { return firstQuoted.ReplaceAllString(text, "$1\n$3") })
+	if !framed {
+		frame = "\n"
+	}
+
+	before, after, _ := strings.Cut(frame, "\n")
+	own := map[*Member]string{}
+
+	for _, each := range group {
+		own[each.member] = strings.TrimSuffix(strings.TrimPrefix(each.texts[position], before), after)
+	}
+
+	if _, err := net.ParseMAC(own[group[0].member]); err == nil {
+		key = "mac"
+	}
+
+	return before + placeholder(values.HostKey+storeValues(key, own)) + after
+}
+
+// commonForm returns the form of a string if it is the same for all variants.
+func commonForm(group []variant, position int, form func(m *Member, text string) string) (string, bool) {
+	first := form(group[0].member, group[0].texts[position])
+
+	return first, !slices.ContainsFunc(group, func(each variant) bool { return form(each.member, each.texts[position]) != first })
+}
+
+func keepText(_ *Member, text string) string { return text }
+
+func byHostName(m *Member, text string) string {
+	if text == m.Name {
+		return placeholder(values.HostName)
+	}
+
+	return text
+}
+
+func byHostAddress(m *Member, text string) string {
+	if address, _, _ := strings.Cut(text, "/"); address == m.Address && address != "" {
+		return placeholder(values.HostAddress) + strings.TrimPrefix(text, address)
+	}
+
+	return text
+}
+
+func placeholder(name string) string { return "$(" + name + ")" }
+
+// storeValues gives each host its value, and returns the key. That gets a number if a host has another value under it.
+func storeValues(name string, own map[*Member]string) string {
+	isTaken := func(key string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(own)), func(m *Member) bool { return m.values[key] != "" && m.values[key] != own[m] })
+	}
+
+	key := name
+	for number := 2; isTaken(key); number++ {
+		key = fmt.Sprint(name, number)
+	}
+
+	for m, value := range own {
+		m.values[key] = value
+	}
+
+	return key
+}

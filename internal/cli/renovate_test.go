@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// renovateFinds returns what the preset extracts from a file. Renovate uses RE2, as Go does, and searches each match of the first
+// expression with the second.
+func renovateFinds(t *testing.T, content string) (found []string) {
+	t.Helper()
+
+	var preset struct {
+		CustomManagers []struct {
+			MatchStringsStrategy, DepNameTemplate string
+			MatchStrings                          [2]string
+		}
+	}
+
+	g := NewWithT(t)
+	g.Expect(json.Unmarshal([]byte(textOf(t, "../../docs/gitops/renovate.json")), &preset)).To(Succeed())
+
+	for _, manager := range preset.CustomManagers {
+		g.Expect(manager.MatchStringsStrategy).To(Equal("recursive"))
+
+		field := regexp.MustCompile(manager.MatchStrings[1])
+
+		for _, object := range regexp.MustCompile(manager.MatchStrings[0]).FindAllString(content, -1) {
+			for _, match := range field.FindAllStringSubmatch(object, -1) {
+				found = append(found, manager.DepNameTemplate+" "+match[field.SubexpIndex("currentValue")])
+			}
+		}
+	}
+
+	return found
+}
+
+func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	node := hosts.Node{Version: "v1.13.6", Platform: "container"}
+
+	files, _, err := scaffold.Files(scaffold.Options{Name: "lab", TalosVersion: "v1.13.9", KubernetesVersion: "v1.35.4"},
+		[]scaffold.Host{{Node: node, Address: "192.0.2.11", ControlPlane: true}, {Node: node, Address: "192.0.2.21"}})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	cluster := string(files[0].Content)
+	g.Expect(cluster).To(ContainSubstring("bootVersion: v1.13.6"))
+
+	for _, content := range []string{cluster, strings.ReplaceAll(cluster, "\n", "\r\n"), strings.ReplaceAll(cluster, "v1.35.4", `"v1.35.4"`)} {
+		g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4", "kubernetes v1.35.4"))
+	}
+}
+
+func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 12)
+	a.add("cp1", `machine: {nodeLabels: {version: v9.9.9}}`)
+	a.Installer = "ghcr.io/siderolabs/installer:v1.13.4"
+	a.add("worker1")
+	a.succeeds()
+
+	a.Expect(a.allFiles()).To(ContainSubstring("version: v1.13.4"))
+	a.Expect(renovateFinds(t, a.allFiles())).To(ConsistOf("talos v1.12.1", "kubernetes v1.34.3", "kubernetes v1.34.3"))
+}
