@@ -52,13 +52,18 @@ func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *tes
 	}
 }
 
-// work is what one user does. The pauses are odd, so that no two goroutines wake together, and a seed fixes their order.
+// pause has an odd length, so that no two goroutines wake together, and a seed fixes their order.
+func pause(random *rand.Rand, longest time.Duration) {
+	time.Sleep(time.Duration(random.Int64N(int64(longest)))) //nolint:forbidigo // The moment of the next event is part of the sequence.
+}
+
+// work is what one user does.
 func (c *computer) work(other *computer) {
 	c.lossy = true
 	defer func() { c.lossy = false }()
 
 	for range actionsPerSeed {
-		time.Sleep(time.Duration(c.random.Int64N(int64(20 * time.Second))))
+		pause(c.random, 20*time.Second)
 
 		switch c.random.IntN(10) {
 		case 0:
@@ -80,9 +85,9 @@ func (c *computer) work(other *computer) {
 
 func (s *site) haveOutages(random *rand.Rand) {
 	for range 3 {
-		time.Sleep(time.Duration(random.Int64N(int64(70 * time.Second))))
+		pause(random, 70*time.Second)
 		s.down.Store(true)
-		time.Sleep(time.Duration(random.Int64N(int64(50 * time.Second))))
+		pause(random, 50*time.Second)
 		s.down.Store(false)
 	}
 }
@@ -126,7 +131,7 @@ func TestSuspendedRunStopsOnceAnotherComputerHasTakenOver(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- a.up(time.Hour, true) }()
 
-		time.Sleep(time.Second)
+		synctest.Wait()
 		b.Expect(b.up(time.Hour, false)).To(MatchError(ContainSubstring("is in use by up on A")))
 
 		a.suspended.Store(true)

@@ -47,7 +47,6 @@ func resumesTheStateOf(t *testing.T, revision string) {
 	l.Expect(l.up(2)).To(And(MatchRegexp("Reboots .*lab-worker-1"), ContainSubstring(l.state("secrets.yaml")+" is the secrets file")))
 	l.Expect(l.changes()).To(Equal(before))
 
-
 	// The state has been carried over, so another computer can finish with the secrets file that the run has written.
 	l.Expect(os.Rename(l.state("secrets.yaml"), filepath.Join(l.Home, secretsFile))).To(Succeed())
 	l.Expect(os.RemoveAll(l.state())).To(Succeed())
