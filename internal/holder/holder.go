@@ -69,7 +69,12 @@ func (r Record) Admits(m Manager, takeOver string) bool {
 	vacant := r.ID == "" || r.Released
 	succeeds := m.Lineage == r.Lineage && !slices.Contains(r.Earlier, m.ID)
 
-	return vacant || r.ID == m.ID || succeeds || takeOver == r.Term()
+	return vacant || succeeds || r.Readmits(m, takeOver)
+}
+
+// Readmits is Admits for a manager that has been refused. Its objects may be out of date by now, so only the user brings it back.
+func (r Record) Readmits(m Manager, takeOver string) bool {
+	return r.ID == m.ID || takeOver == r.Term()
 }
 
 // HeldBy returns the Record with a manager as its holder.
@@ -87,5 +92,6 @@ func (r Record) HeldBy(m Manager) Record {
 // Refusal tells the user of a management cluster who the holder is, and how to take over.
 func (r Record) Refusal(tcp *controlplanev1.TalosControlPlane) string {
 	return fmt.Sprintf("The cluster is managed by %s, so this Cluster is paused. To manage it here instead, run: "+
-		"kubectl annotate --overwrite -n %s taloscontrolplane %s %s=%s", r.Name, tcp.Namespace, tcp.Name, controlplanev1.TakeOverAnnotation, r.Term())
+		"kubectl annotate --overwrite -n %s taloscontrolplane %s %s=%s",
+		cmp.Or(r.Name, "another manager"), tcp.Namespace, tcp.Name, controlplanev1.TakeOverAnnotation, r.Term())
 }

@@ -48,6 +48,17 @@ func TestAdmits(t *testing.T) {
 	}
 }
 
+func TestRefusedManagerReturnsOnlyByATakeOver(t *testing.T) {
+	released := heldInTurn(first, adopter)
+	released.Released = true
+
+	for _, record := range []Record{{}, released, heldInTurn(moved)} {
+		if record.Readmits(first, "") || !record.Readmits(first, record.Term()) {
+			t.Errorf("%+v must readmit only with its term", record)
+		}
+	}
+}
+
 func TestOnlyANewHolderDropsTheRunOfUp(t *testing.T) {
 	record := Record{Manager: first, Run: Run{Version: Version{Number: 7}}}
 

@@ -72,7 +72,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	// The source and the target of a move are both paused while it lasts.
-	if annotations.IsPaused(cluster, tcp) && !PausedByIchor(cluster) {
+	if annotations.IsPaused(cluster, tcp) && !pausedByIchor(cluster) {
 		return ctrl.Result{}, nil
 	}
 
@@ -117,7 +117,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 		return "", err
 	}
 
-	if !admitted(held, tcp) {
+	if !admitted(held, cluster, tcp) {
 		return held.Refusal(tcp), nil
 	}
 
@@ -160,8 +160,8 @@ func (r *Reconciler) setPause(ctx context.Context, cluster *clusterv1.Cluster, r
 	return r.Client.Patch(ctx, changed, objects.IfUnchanged(cluster))
 }
 
-// PausedByIchor reports whether a Cluster is paused because another manager holds it.
-func PausedByIchor(cluster *clusterv1.Cluster) bool {
+// pausedByIchor reports whether a Cluster is paused because another manager holds it.
+func pausedByIchor(cluster *clusterv1.Cluster) bool {
 	return metav1.HasAnnotation(cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation)
 }
 
@@ -170,11 +170,16 @@ func PausedByIchor(cluster *clusterv1.Cluster) bool {
 func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
 	_, held, err := read(ctx, management, clients, cluster)
 
-	return err == nil && !admitted(held, tcp)
+	return err == nil && !admitted(held, cluster, tcp)
 }
 
-func admitted(held *workload.Holding, tcp *controlplanev1.TalosControlPlane) bool {
-	return held.Admits(holder.ManagerOf(tcp, ""), tcp.Annotations[controlplanev1.TakeOverAnnotation])
+func admitted(held *workload.Holding, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
+	self, takeOver := holder.ManagerOf(tcp, ""), tcp.Annotations[controlplanev1.TakeOverAnnotation]
+	if pausedByIchor(cluster) {
+		return held.Readmits(self, takeOver)
+	}
+
+	return held.Admits(self, takeOver)
 }
 
 func read(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) (client.Client, *workload.Holding, error) {

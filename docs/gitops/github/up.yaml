@@ -18,7 +18,7 @@ defaults:
 jobs:
   preview:
     if: github.event.pull_request.head.repo.full_name == github.repository
-    runs-on: self-hosted
+    runs-on: [self-hosted, lab]
     permissions: {contents: read, pull-requests: write}
     steps:
       - uses: actions/checkout@v5
@@ -31,7 +31,7 @@ jobs:
 
   apply:
     if: github.event_name == 'push'
-    runs-on: self-hosted
+    runs-on: [self-hosted, lab]
     permissions: {contents: read}
     concurrency: lab
     timeout-minutes: 360

@@ -76,7 +76,11 @@ func (s *State) Decode(encoded []byte) (*Archive, error) {
 	}
 
 	record, err := s.parse(objects[recordFile], "the cluster's copy of the state")
+	if err != nil {
+		return nil, err
+	}
+
 	delete(objects, recordFile)
 
-	return &Archive{Record: record, Objects: objects}, err
+	return &Archive{Record: record, Objects: objects}, nil
 }

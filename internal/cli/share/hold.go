@@ -61,7 +61,7 @@ type holding struct {
 	// attempt is the ID of this run's write whose result is unknown.
 	attempt string
 
-	keyChosen, claimed bool
+	keyChosen, claimed, wasAhead bool
 
 	notes []string
 
@@ -81,7 +81,8 @@ type announcement struct {
 // Hold begins a run that may change the state. It writes the copy, and keeps doing so until Release. If another holder appears, it calls
 // lose. An UnreachableError leaves the run active, so the caller decides whether it may continue alone.
 func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.Objects, error), lose func(error)) error {
-	s.export, s.lose, s.position.Ahead, s.State.Settled = export, lose, true, ""
+	s.export, s.lose, s.wasAhead = export, lose, s.position.Ahead
+	s.position.Ahead, s.State.Settled = true, ""
 
 	if err := errors.Join(s.State.Save(), s.position.save(s.State)); err != nil {
 		return err
@@ -106,6 +107,24 @@ func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.
 	s.stop = func() { cancel(); renewal.Wait() }
 
 	return err
+}
+
+// Abandon ends a run that has changed nothing, instead of Release.
+func (s *Session) Abandon() error {
+	s.stop()
+	s.stop, s.position.Ahead = nil, s.wasAhead
+
+	return s.position.save(s.State)
+}
+
+// Prevail records that the run installs or resets a host although it cannot write the copy.
+func (s *Session) Prevail() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.position.Prevails = true
+
+	return s.position.save(s.State)
 }
 
 // Standing is what a state directory knew about the cluster when a command began.
@@ -212,7 +231,15 @@ func (s *Session) write(ctx context.Context, active bool) error {
 
 	self := holder.ManagerOf(tcp, s.Name)
 
-	c, held, err := s.read(ctx, s.key.CA, contactTimeout)
+	if s.position.Manager == "" {
+		s.position.Manager = self.ID
+
+		if err := s.position.save(s.State); err != nil {
+			return err
+		}
+	}
+
+	c, held, err := s.read(ctx, s.key.CA, max(contactTimeout, 2*s.latency))
 	if err != nil {
 		return &UnreachableError{err}
 	}
@@ -234,8 +261,13 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		return err
 	}
 
+	return s.store(ctx, c, held, active)
+}
+
+// store writes the next version. It saves its ID first, so that this directory recognizes the write if the reply is lost.
+func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Holding, active bool) error {
 	s.attempt = cmp.Or(s.attempt, rand.Text())
-	s.position.Manager, s.position.Pending = held.ID, s.attempt
+	s.position.Pending = s.attempt
 	held.Name = s.Name
 	held.Run = holder.Run{Version: holder.Version{Number: max(held.Run.Number, s.position.Version.Number) + 1, ID: s.attempt}, Active: active, Time: time.Now()}
 
@@ -250,7 +282,8 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		return &UnreachableError{err}
 	}
 
-	s.position, s.attempt, s.claimed = position{Manager: held.ID, Version: held.Run.Version, Held: true, Ahead: active}, "", true
+	s.position = position{Manager: held.ID, Version: held.Run.Version, Held: true, Ahead: active, Ended: s.position.Ended}
+	s.attempt, s.claimed = "", true
 
 	return s.position.save(s.State)
 }
@@ -279,7 +312,11 @@ func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 		}
 
 		s.position.Version = held.Run.Version
-	case neverShared, vacant, takesOver, held.ID == self.ID && s.position.covers(held.Record):
+	case neverShared, vacant, s.position.covers(held.Record):
+	case takesOver:
+		if held.ID != self.ID {
+			s.position.Ended = termOf(held.Record)
+		}
 	case held.ID != self.ID || !s.opens(held):
 		return s.otherManager(held)
 	default:

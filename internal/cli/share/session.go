@@ -28,7 +28,7 @@ const (
 
 	requestTimeout = 10 * time.Second
 
-	// contactTimeout is how long an unreachable API server can delay each step of a repair.
+	// contactTimeout is how long an unreachable API server can delay each step of a repair, unless the link is slow.
 	contactTimeout = 3 * time.Second
 )
 
@@ -68,6 +68,9 @@ type Session struct {
 	// archive is the content of found, if a key opens it.
 	archive *local.Archive
 
+	// latency is how long it took to read found.
+	latency time.Duration
+
 	mu sync.Mutex
 	holding
 }
@@ -80,13 +83,17 @@ func (s *Session) Find(ctx context.Context) (err error) {
 
 	s.found, s.archive = nil, nil
 
-	key := cmp.Or(s.key, s.Given)
-	if key == nil {
-		return nil
+	if first := cmp.Or(s.key, s.Given); first != nil {
+		s.readFirst(ctx, first.CA)
+
+		// The cluster may have been created again.
+		if s.found == nil && s.Given != nil && !s.Given.IsFor(first.CA) {
+			s.readFirst(ctx, s.Given.CA)
+		}
 	}
 
-	if _, s.found, err = s.read(ctx, key.CA, requestTimeout); err != nil {
-		return nil //nolint:nilerr // Hold reports an unreachable cluster.
+	if s.found == nil {
+		return nil
 	}
 
 	for _, key := range []*statekey.Key{s.Given, s.key} {
@@ -99,6 +106,15 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	}
 
 	return nil
+}
+
+// readFirst leaves it to Hold to report an unreachable cluster.
+func (s *Session) readFirst(ctx context.Context, ca statekey.CA) {
+	begin := time.Now()
+
+	if _, s.found, _ = s.read(ctx, ca, requestTimeout); s.found != nil {
+		s.latency = time.Since(begin)
+	}
 }
 
 func (s *Session) read(ctx context.Context, ca statekey.CA, timeout time.Duration) (client.Client, *workload.Holding, error) {
@@ -118,6 +134,9 @@ func (s *Session) read(ctx context.Context, ca statekey.CA, timeout time.Duratio
 // HasCopy reports whether Find has found a copy that this computer can continue from.
 func (s *Session) HasCopy() bool { return s.archive != nil }
 
+// IgnoreCopy lets a new state replace the one that Find has found.
+func (s *Session) IgnoreCopy() { s.archive = nil }
+
 // CheckVacant returns an error if Find has found a holder, and the user does not want to take over.
 func (s *Session) CheckVacant() error {
 	if s.found == nil || s.found.ID == "" || s.found.Released || s.TakeOver {
@@ -133,6 +152,10 @@ func (s *Session) otherManager(held *workload.Holding) error {
 		takeOver = ". To manage it from here instead, add --take-over"
 	)
 
+	if s.HasCopy() {
+		return heldf(managed+"to continue from its state, move %s away"+takeOver, s.Cluster.Name, held.Name, s.State.Dir)
+	}
+
 	if held.Run.Number == 0 {
 		return heldf(managed+"apply the folder there with kubectl"+takeOver, s.Cluster.Name, held.Name)
 	}
@@ -145,6 +168,15 @@ func (s *Session) otherManager(held *workload.Holding) error {
 func (s *Session) Join(ctx context.Context, writes bool) error {
 	if err := s.position.load(s.State); err != nil {
 		return err
+	}
+
+	// The same key can serve two adoptions of a cluster.
+	if s.HasCopy() && s.State.Created && cmp.Or(s.position.Manager, s.found.ID) != s.found.ID {
+		if s.TakeOver || s.position.covers(s.found.Record) {
+			return nil
+		}
+
+		return s.otherManager(s.found)
 	}
 
 	switch otherRun := s.HasCopy() && s.found.Run.Active && !s.Standing().Confirmed; {

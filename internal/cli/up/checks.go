@@ -5,14 +5,12 @@ package up
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -97,7 +95,7 @@ func (o Options) checkAdoption() error {
 	const noState = "Cluster %s is adopted, and %s has no state for it: %s"
 
 	switch {
-	case !slices.ContainsFunc(o.Folder.Set.Machines, util.IsControlPlaneMachine):
+	case !o.Folder.hasControlPlaneMachines():
 		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, o.lostStateRemedy())
 	case !o.Folder.hasSecretsBundle():
 		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, "pass the file that adopt wrote with --secrets-file")

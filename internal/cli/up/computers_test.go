@@ -3,17 +3,19 @@
 package up
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 const actionsPerSeed = 10
@@ -111,6 +113,7 @@ func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 		s.down.Store(true)
 
 		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("was changed from elsewhere: run the command on the computer that ran it last")))
+		a.Expect(a.output.String()).NotTo(ContainSubstring("Only this computer"))
 
 		b.edit()
 		s.convergesFrom(b)
@@ -144,19 +147,60 @@ func TestSuspendedRunStopsOnceAnotherComputerHasTakenOver(t *testing.T) {
 	})
 }
 
+func TestStateThatHasReinstalledAHostAloneReplacesANewerCopy(t *testing.T) {
+	for _, reinstalls := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, 1, map[string]int{})
+			a, b := s.computers[0], s.computers[1]
+
+			s.convergesFrom(b)
+			s.down.Store(true)
+
+			ended := make(chan error)
+			go func() { ended <- a.up(time.Minute, true) }()
+
+			if synctest.Wait(); reinstalls {
+				key := "/registry/infrastructure.ichor.maesh.dev/taloshosts/ns/host-0"
+				a.must(a.current.announce(t.Context(), key, a.backUp().objects[key]))
+			}
+
+			<-ended
+			s.down.Store(false)
+			s.convergesFrom(a)
+			a.Expect(strings.Contains(a.output.String(), "Continuing from the state")).To(Equal(!reinstalls))
+		})
+	}
+}
+
 func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t, 1, map[string]int{})
-		a, b := s.computers[0], s.computers[1]
+	for _, sameKey := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, 1, map[string]int{})
+			a, b := s.computers[0], s.computers[1]
+			snapshot, err := workload.ReadHolding(t.Context(), s.workload)
+			a.must(err)
 
-		// B has objects of its own for the same nodes, and another key.
-		b.restore(a.backUp())
-		b.becomeAnotherManager(context.Background())
+			// B has objects of its own for the same nodes, and has run while the API was down.
+			b.restore(a.backUp())
+			b.becomeAnotherManager(t.Context(), sameKey)
+			s.down.Store(true)
+			s.convergesFrom(b)
+			s.down.Store(false)
 
-		b.Expect(b.up(time.Hour, false)).To(MatchError(And(ContainSubstring("is managed by up on A"), ContainSubstring("--take-over"))))
+			b.Expect(b.up(time.Hour, false)).To(MatchError(And(ContainSubstring("is managed by up on A"), ContainSubstring("--take-over"))))
 
-		b.takeOver = true
-		s.convergesFrom(b)
-		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("is managed by up on B")))
-	})
+			b.takeOver = true
+			s.convergesFrom(b)
+			a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("is managed by up on B")))
+
+			// The restore of an etcd snapshot does not undo that.
+			restored, err := workload.ReadHolding(t.Context(), s.workload)
+			a.must(err)
+
+			restored.Record, restored.State, b.takeOver = snapshot.Record, snapshot.State, false
+			a.must(restored.Write(t.Context(), s.workload))
+			s.convergesFrom(b)
+			b.Expect(b.snapshot().controlPlane.UID).To(BeEquivalentTo("another"))
+		})
+	}
 }

@@ -413,10 +413,13 @@ func (c *computer) restore(b backup) {
 	c.load(b.objects)
 }
 
-func (c *computer) becomeAnotherManager(ctx context.Context) {
+func (c *computer) becomeAnotherManager(ctx context.Context, sameKey bool) {
 	tcp := c.snapshot().controlPlane
 	c.must(c.api.Delete(ctx, &tcp))
 
-	tcp.UID, tcp.ResourceVersion, c.key = "another", "", statekey.New(c.key.CA)
+	if tcp.UID, tcp.ResourceVersion = "another", ""; !sameKey {
+		c.key = statekey.New(c.key.CA)
+	}
+
 	c.must(errors.Join(c.api.Create(ctx, &tcp), os.Remove(c.state.Path("copy.json")), os.Remove(c.state.Path(local.SecretsFile))))
 }

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -122,6 +123,11 @@ func StateKeyIn(set *manifest.Set, cluster *clusterv1.Cluster) (*statekey.Key, e
 var applyOrder = map[string]int{kindNamespace: -2, machineconfig.KindCluster: -1}
 
 func (f *Folder) adopted() bool { return f.controlPlane.Spec.Origin == controlplanev1.OriginAdopted }
+
+// hasControlPlaneMachines is true until the user deletes the file that an adoption applies once.
+func (f *Folder) hasControlPlaneMachines() bool {
+	return slices.ContainsFunc(f.Set.Machines, util.IsControlPlaneMachine)
+}
 
 func (f *Folder) hasSecretsBundle() bool {
 	name := secrets.BundleName(f.Cluster.Name)

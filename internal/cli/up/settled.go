@@ -8,12 +8,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -66,7 +68,24 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 func (s snapshot) atRest(now time.Time) bool {
 	snapshotDue := schedule.SnapshotRecordOf(&s.controlPlane).Due(s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule, now)
 
-	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue
+	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue && !s.rolloutDue(now)
+}
+
+// rolloutDue reports whether the time in a pool's spec.rollout.after has come for one of its Machines.
+func (s snapshot) rolloutDue(now time.Time) bool {
+	after := map[manifest.Ref]metav1.Time{{Kind: kindControlPlane}: s.controlPlane.Spec.Rollout.After}
+	for _, d := range s.deployments {
+		after[manifest.Ref{Kind: kindDeployment, Name: d.Name}] = d.Spec.Rollout.After
+	}
+
+	for pool, due := range after {
+		isOlder := func(m *clusterv1.Machine) bool { return m.CreationTimestamp.Time.Before(due.Time) }
+		if now.After(due.Time) && slices.ContainsFunc(s.machinesOf(pool), isOlder) {
+			return true
+		}
+	}
+
+	return false
 }
 
 // credentialsDue reports whether a controller may renew the kubeconfig or the talosconfig.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
@@ -21,6 +22,8 @@ func TestOnlyAClusterWithoutWorkIsAtRest(t *testing.T) {
 		"a Machine holds the lease": {func(s *snapshot) { s.lease = map[string]disruption.Entry{"gone": {}} }, false},
 		"a node is not assessed":    {func(s *snapshot) { s.plan.Nodes = nil }, false},
 		"operations can be offered": {func(s *snapshot) { s.controlPlane.Annotations = nil }, false},
+		"a rollout is due":          {func(s *snapshot) { s.controlPlane.Spec.Rollout.After = metav1.NewTime(time.Now().Add(-time.Hour)) }, false},
+		"a rollout is planned":      {func(s *snapshot) { s.controlPlane.Spec.Rollout.After = metav1.NewTime(time.Now().Add(time.Hour)) }, true},
 		"a snapshot is due":         {func(s *snapshot) { s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule = "0 * * * *" }, false},
 	} {
 		s := healthy()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,8 +18,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/share"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -35,6 +38,10 @@ const (
 func (o Options) open(ctx context.Context) error {
 	if err := o.Share.Find(ctx); err != nil {
 		return err
+	}
+
+	if adoptsAgain := o.Share.TakeOver && !o.State.Created && o.Folder.hasControlPlaneMachines(); adoptsAgain {
+		o.Share.IgnoreCopy()
 	}
 
 	if !o.State.Created && !o.Share.HasCopy() {
@@ -93,9 +100,9 @@ func (r *run) hold(ctx context.Context) error {
 
 	switch name := r.Folder.Cluster.Name; {
 	case alone && !standing.LastHolder && !r.Share.TakeOver:
-		return refusef(cannotKnow+"another computer has used it after this one"+remedy, name, unreachable)
+		return errors.Join(refusef(cannotKnow+"another computer has used it after this one"+remedy, name, unreachable), r.Share.Abandon())
 	case alone && len(changed) > 0 && !r.Share.TakeOver:
-		return refusef(cannotKnow+"the config of %s was changed from elsewhere"+remedy, name, unreachable, prose.Names(changed))
+		return errors.Join(refusef(cannotKnow+"the config of %s was changed from elsewhere"+remedy, name, unreachable, prose.Names(changed)), r.Share.Abandon())
 	case alone && standing.Shared:
 		r.printf("Note: "+cannotKnow+"another computer may have used it since. This run stops if one changes a node\n", name, unreachable)
 	}
@@ -150,17 +157,22 @@ func (r *run) announce(ctx context.Context, key string, content []byte) error {
 	}
 
 	// A single survey could overlap with an operation of this run.
-	if len(r.changedElsewhere(ctx)) == 0 {
-		return nil
+	changed := r.changedElsewhere(ctx)
+	if len(changed) > 0 {
+		changed = r.changedElsewhere(ctx)
 	}
 
-	if changed := r.changedElsewhere(ctx); len(changed) > 0 {
+	if len(changed) > 0 {
 		err = refusef("the config of %s was changed from elsewhere while the Kubernetes API was unreachable, so this run has stopped: "+
 			"make sure that only one run is active, and repeat it with --take-over", prose.Names(changed))
 		r.Share.Retract(key)
 		r.lose(err)
 
 		return err
+	}
+
+	if strings.HasPrefix(key, local.KeyOf(infrastructurev1.GroupVersion.WithResource("taloshosts").GroupResource(), "", "")) {
+		return r.Share.Prevail()
 	}
 
 	return nil
