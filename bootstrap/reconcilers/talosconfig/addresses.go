@@ -9,6 +9,7 @@ import (
 	"maps"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -41,6 +42,10 @@ func (r *Reconciler) claimAddresses(ctx context.Context, seen observation) (allo
 
 	for _, wanted := range seen.config.Spec.AddressClaims {
 		claim, err := r.ensureClaim(ctx, seen, wanted)
+		if apierrors.IsInvalid(err) {
+			return nil, fmt.Sprintf("Correct spec.addressClaims[%s] and replace the Machine: %s", wanted.Name, err), nil
+		}
+
 		if err != nil {
 			return nil, "", fmt.Errorf("IPAddressClaim %s: %w", values.ClaimName(seen.owner.machine.Name, wanted.Name), err)
 		}

@@ -15,6 +15,9 @@ import (
 	"k8s.io/client-go/rest"
 	clusterv1beta1 "sigs.k8s.io/cluster-api/api/core/v1beta1" //nolint:depguard,staticcheck // The webhooks need each convertible version.
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ipamv1alpha1 "sigs.k8s.io/cluster-api/api/ipam/v1alpha1" //nolint:staticcheck // As above.
+	ipamv1beta1 "sigs.k8s.io/cluster-api/api/ipam/v1beta1"   //nolint:staticcheck // As above.
+	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 	runtimev1alpha1 "sigs.k8s.io/cluster-api/api/runtime/v1alpha1" //nolint:staticcheck // As above.
 	runtimev1 "sigs.k8s.io/cluster-api/api/runtime/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
@@ -59,6 +62,7 @@ const (
 func NewManager(ctx context.Context, restConfig *rest.Config, webhooks management.WebhookServer, gates map[string]bool) (ctrl.Manager, error) {
 	scheme := management.NewScheme()
 	versions := runtime.NewSchemeBuilder(runtimev1.AddToScheme, runtimev1alpha1.AddToScheme, clusterv1beta1.AddToScheme)
+	versions.Register(ipamv1.AddToScheme, ipamv1beta1.AddToScheme, ipamv1alpha1.AddToScheme)
 
 	if err := errors.Join(versions.AddToScheme(scheme), feature.MutableGates.SetFromMap(gates)); err != nil {
 		return nil, err
@@ -140,6 +144,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, clusters clustercache
 
 func addWebhooks(mgr ctrl.Manager, clusters clustercache.ClusterCache) error {
 	webhooks := []interface{ SetupWebhookWithManager(mgr ctrl.Manager) error }{
+		&admission.IPAddress{Client: mgr.GetAPIReader()}, &admission.IPAddressClaim{},
 		&admission.ClusterClass{Client: mgr.GetClient()}, &admission.Cluster{Client: mgr.GetClient(), ClusterCacheReader: clusters},
 		&admission.Machine{}, &admission.MachineSet{}, &admission.MachineDeployment{}, &admission.MachineDrainRule{},
 		&admission.MachinePool{}, &admission.MachineHealthCheck{}, &admission.ExtensionConfig{},
