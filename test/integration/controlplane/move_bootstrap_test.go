@@ -187,8 +187,8 @@ func preservedParts(object *unstructured.Unstructured) []any {
 		unstructured.RemoveNestedField(object.Object, "status", "conditions")
 		unstructured.RemoveNestedField(object.Object, "status", "observedGeneration")
 
-		return []any{object.Object["spec"], object.Object["status"]}
-	case strings.HasPrefix(kind, "Talos"):
+		return []any{object.Object["spec"], object.Object["status"], object.GetAnnotations()[bootstrapv1.AddressesAnnotation]}
+	case strings.HasPrefix(kind, "Talos"), strings.HasPrefix(kind, "IPAddress"):
 		return []any{object.Object["spec"]}
 	case referenced, kind == "Secret" && ofCluster:
 		controller := ptr.Deref(metav1.GetControllerOf(object), metav1.OwnerReference{})
