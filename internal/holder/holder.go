@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"time"
 
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
@@ -30,7 +32,7 @@ type Record struct {
 
 // Manager is a set of objects that describes a cluster, in a management cluster or in the state of up.
 type Manager struct {
-	// ID is the UID of the TalosControlPlane, and Lineage the UID that it had before any move or restore.
+	// ID is the UID of the Cluster, and Lineage the UID that it had before any move or restore.
 	ID      string `json:"id"`
 	Lineage string `json:"lineage"`
 
@@ -56,9 +58,9 @@ type Version struct {
 	ID     string `json:"id"`
 }
 
-// ManagerOf returns the Manager that a TalosControlPlane belongs to.
-func ManagerOf(tcp *controlplanev1.TalosControlPlane, name string) Manager {
-	return Manager{ID: string(tcp.UID), Lineage: cmp.Or(tcp.Annotations[controlplanev1.LineageAnnotation], string(tcp.UID)), Name: name}
+// ManagerOf returns the Manager that a Cluster belongs to.
+func ManagerOf(cluster *clusterv1.Cluster, name string) Manager {
+	return Manager{ID: string(cluster.UID), Lineage: cmp.Or(cluster.Annotations[controlplanev1.LineageAnnotation], string(cluster.UID)), Name: name}
 }
 
 // Term identifies the time for which the current holder has the cluster.
@@ -90,8 +92,8 @@ func (r Record) HeldBy(m Manager) Record {
 }
 
 // Refusal tells the user of a management cluster who the holder is, and how to take over.
-func (r Record) Refusal(tcp *controlplanev1.TalosControlPlane) string {
+func (r Record) Refusal(cluster *clusterv1.Cluster) string {
 	return fmt.Sprintf("The cluster is managed by %s, so this Cluster is paused. To manage it here instead, run: "+
-		"kubectl annotate --overwrite -n %s taloscontrolplane %s %s=%s",
-		cmp.Or(r.Name, "another manager"), tcp.Namespace, tcp.Name, controlplanev1.TakeOverAnnotation, r.Term())
+		"kubectl annotate --overwrite -n %s clusters.cluster.x-k8s.io %s %s=%s",
+		cmp.Or(r.Name, "another manager"), cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, r.Term())
 }

@@ -76,16 +76,16 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil
 	}
 
-	if !metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.LineageAnnotation) {
-		before := tcp.DeepCopy()
-		metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.LineageAnnotation, string(tcp.UID))
+	if !metav1.HasAnnotation(cluster.ObjectMeta, controlplanev1.LineageAnnotation) {
+		before := cluster.DeepCopy()
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.LineageAnnotation, string(cluster.UID))
 
-		if err := r.Client.Patch(ctx, tcp, objects.IfUnchanged(before)); err != nil {
+		if err := r.Client.Patch(ctx, cluster, objects.IfUnchanged(before)); err != nil {
 			return retry.OnConflict(ctrl.Result{}, client.IgnoreNotFound(err))
 		}
 	}
 
-	refusal, err := r.hold(ctx, cluster, tcp)
+	refusal, err := r.hold(ctx, cluster)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)
 
@@ -111,17 +111,17 @@ func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*cluste
 }
 
 // hold brings the record up to date. If another manager holds the cluster, it returns the message for the user instead.
-func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (refusal string, err error) {
+func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) (refusal string, err error) {
 	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
 	if err != nil {
 		return "", err
 	}
 
-	if !admitted(held, cluster, tcp) {
-		return held.Refusal(tcp), nil
+	if !admitted(held, cluster) {
+		return held.Refusal(cluster), nil
 	}
 
-	self := holder.ManagerOf(tcp, fmt.Sprintf("TalosControlPlane %s/%s with UID %s in %s", tcp.Namespace, tcp.Name, tcp.UID, r.Name))
+	self := holder.ManagerOf(cluster, fmt.Sprintf("%s, as Cluster %s/%s with UID %s", r.Name, cluster.Namespace, cluster.Name, cluster.UID))
 	isHolder, deleting := held.ID == self.ID, !cluster.DeletionTimestamp.IsZero()
 
 	if isHolder && held.Released == deleting {
@@ -167,14 +167,14 @@ func pausedByIchor(cluster *clusterv1.Cluster) bool {
 
 // Lost reports whether the record names another holder. A reconciler calls it before it changes a node, because the pause follows only
 // with the next periodic check.
-func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
+func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) bool {
 	_, held, err := read(ctx, management, clients, cluster)
 
-	return err == nil && !admitted(held, cluster, tcp)
+	return err == nil && !admitted(held, cluster)
 }
 
-func admitted(held *workload.Holding, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
-	self, takeOver := holder.ManagerOf(tcp, ""), tcp.Annotations[controlplanev1.TakeOverAnnotation]
+func admitted(held *workload.Holding, cluster *clusterv1.Cluster) bool {
+	self, takeOver := holder.ManagerOf(cluster, ""), cluster.Annotations[controlplanev1.TakeOverAnnotation]
 	if pausedByIchor(cluster) {
 		return held.Readmits(self, takeOver)
 	}

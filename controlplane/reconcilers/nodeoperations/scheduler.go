@@ -85,7 +85,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	// An urgent revert undoes this manager's own change, and must not wait for the API server.
 	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
-	if startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster, s.tcp) {
+	if startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster) {
 		return poll, nil
 	}
 

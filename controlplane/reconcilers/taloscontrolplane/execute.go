@@ -50,7 +50,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action rollout.Action) bool {
 	switch any(action).(type) {
 	case rollout.CreateMachine, rollout.DeleteMachine, rollout.ForwardLeadership, rollout.LeaveEtcd, rollout.RemoveEtcdMember, rollout.ShutDownNode:
-		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster, seen.controlPlane)
+		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster)
 	default:
 		return false
 	}

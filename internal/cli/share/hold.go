@@ -224,12 +224,12 @@ func (s *Session) push(ctx context.Context, active bool) error {
 }
 
 func (s *Session) write(ctx context.Context, active bool) error {
-	archive, tcp, err := s.snapshot(ctx)
-	if err != nil || !s.keyChosen || s.awaitsFirstAPIServer(tcp) {
+	archive, cluster, err := s.snapshot(ctx)
+	if err != nil || !s.keyChosen || s.awaitsFirstAPIServer(ctx, archive, cluster) {
 		return err
 	}
 
-	self := holder.ManagerOf(tcp, s.Name)
+	self := holder.ManagerOf(cluster, s.Name)
 
 	if s.position.Manager == "" {
 		s.position.Manager = self.ID
@@ -250,7 +250,7 @@ func (s *Session) write(ctx context.Context, active bool) error {
 
 	if err := s.admit(held, self); err != nil {
 		// A move may have ended since the snapshot.
-		if _, tcp, failure := s.snapshot(ctx); failure == nil && tcp.UID == "" {
+		if _, cluster, failure := s.snapshot(ctx); failure == nil && cluster.UID == "" {
 			return nil
 		}
 
@@ -289,7 +289,10 @@ func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Hol
 }
 
 // awaitsFirstAPIServer spares a new cluster the timeout of each write.
-func (s *Session) awaitsFirstAPIServer(tcp *controlplanev1.TalosControlPlane) bool {
+func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archive, cluster *clusterv1.Cluster) bool {
+	reader, tcp := local.Reader{Objects: archive.Objects, Scheme: s.Scheme}, &controlplanev1.TalosControlPlane{}
+	_ = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp) // A missing one does not run.
+
 	running := tcp.Spec.Origin == controlplanev1.OriginAdopted || conditions.IsTrue(tcp, controlplanev1.InitializedCondition)
 
 	return !running && s.position.Version.Number == 0
@@ -334,8 +337,8 @@ func (s *Session) opens(held *workload.Holding) bool {
 	return opens
 }
 
-// snapshot returns the state with the announced writes. The TalosControlPlane is empty if it does not exist.
-func (s *Session) snapshot(ctx context.Context) (*local.Archive, *controlplanev1.TalosControlPlane, error) {
+// snapshot returns the state with the announced writes. The Cluster is empty if it does not exist.
+func (s *Session) snapshot(ctx context.Context) (*local.Archive, *clusterv1.Cluster, error) {
 	// The record comes first, so that it never describes a manifest as applied that the objects lack.
 	record, recordErr := s.State.Saved()
 	objects, err := s.export(ctx)
@@ -346,15 +349,10 @@ func (s *Session) snapshot(ctx context.Context) (*local.Archive, *controlplanev1
 
 	maps.Copy(objects, s.announced(objects))
 
-	reader, tcp := local.Reader{Objects: objects, Scheme: s.Scheme}, &controlplanev1.TalosControlPlane{}
-	cluster := &clusterv1.Cluster{}
-
+	reader, cluster := local.Reader{Objects: objects, Scheme: s.Scheme}, &clusterv1.Cluster{}
 	err = reader.Get(ctx, client.ObjectKeyFromObject(s.Cluster), cluster)
-	if err == nil {
-		err = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
-	}
 
-	return &local.Archive{Record: record, Objects: objects}, tcp, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
+	return &local.Archive{Record: record, Objects: objects}, cluster, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
 }
 
 // announced returns the announced writes that have not reached etcd yet.

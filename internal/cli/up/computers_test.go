@@ -200,7 +200,7 @@ func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
 			restored.Record, restored.State, b.takeOver = snapshot.Record, snapshot.State, false
 			a.must(restored.Write(t.Context(), s.workload))
 			s.convergesFrom(b)
-			b.Expect(b.snapshot().controlPlane.UID).To(BeEquivalentTo("another"))
+			b.Expect(b.snapshot().cluster.UID).To(BeEquivalentTo("another"))
 		})
 	}
 }

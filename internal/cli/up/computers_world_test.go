@@ -414,12 +414,12 @@ func (c *computer) restore(b backup) {
 }
 
 func (c *computer) becomeAnotherManager(ctx context.Context, sameKey bool) {
-	tcp := c.snapshot().controlPlane
-	c.must(c.api.Delete(ctx, &tcp))
+	cluster := c.snapshot().cluster
+	c.must(c.api.Delete(ctx, cluster))
 
-	if tcp.UID, tcp.ResourceVersion = "another", ""; !sameKey {
+	if cluster.UID, cluster.ResourceVersion = "another", ""; !sameKey {
 		c.key = statekey.New(c.key.CA)
 	}
 
-	c.must(errors.Join(c.api.Create(ctx, &tcp), os.Remove(c.state.Path("copy.json")), os.Remove(c.state.Path(local.SecretsFile))))
+	c.must(errors.Join(c.api.Create(ctx, cluster), os.Remove(c.state.Path("copy.json")), os.Remove(c.state.Path(local.SecretsFile))))
 }

@@ -30,7 +30,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "NodeOperationsAnnotation", "TalosControlPlane"},
 	{"controlplane", "InsistAnnotation", "TalosControlPlane"},
 	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},
-	{"controlplane", "TakeOverAnnotation", "TalosControlPlane"},
+	{"controlplane", "TakeOverAnnotation", "Cluster"},
 	{"controlplane", "EtcdLostAnnotation", "TalosControlPlane"},
 	{"controlplane", "ServedElsewhereAnnotation", "TalosControlPlane"},
 	{"controlplane", "LockLabel", "Machine, as a label"},

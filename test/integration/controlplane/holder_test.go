@@ -49,7 +49,7 @@ func (s *scenario) holding(g Gomega) *workload.Holding {
 
 // loseCluster does what the manager of a restored backup does.
 func (s *scenario) loseCluster() {
-	s.Eventually(s.holding).Should(HaveField("ID", string(s.ControlPlane().UID)))
+	s.Eventually(s.holding).Should(HaveField("ID", string(play.Get(s, play.Cluster, &clusterv1.Cluster{}).UID)))
 
 	held := s.holding(s)
 	held.Record = held.HeldBy(holder.Manager{ID: "restored", Lineage: held.Lineage, Name: "the restored copy"})
@@ -62,8 +62,8 @@ func (s *scenario) awaitPause() {
 }
 
 func (s *scenario) takeOver() {
-	tcp := s.ControlPlane()
-	s.Annotate(tcp, tcp.Name, controlplanev1.TakeOverAnnotation, "term-2")
+	cluster := &clusterv1.Cluster{}
+	s.Annotate(cluster, play.Cluster, controlplanev1.TakeOverAnnotation, "term-2")
 	s.AwaitCondition(&clusterv1.Cluster{}, play.Cluster, clusterv1.PausedCondition, metav1.ConditionFalse)
-	s.Expect(s.holding(s).ID).To(BeEquivalentTo(tcp.UID))
+	s.Expect(s.holding(s).ID).To(BeEquivalentTo(cluster.UID))
 }
