@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -154,7 +153,7 @@ func takenOverBy(object, inManifest *unstructured.Unstructured) string {
 	labeledByTalos := inManifest.GetLabels()[managedByLabel] != "" || hasManager(object, func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager == talosManager && entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(managedByLabel))
 	})
-	writtenByArgo := hasManager(object, func(entry metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(entry.Manager, "argocd") })
+	writtenByArgo := hasManager(object, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == "argocd-controller" })
 	inventory := cmp.Or(annotations[inventoryAnnotation], constants.KubernetesBootstrapManifestsInventoryName)
 
 	switch {
@@ -187,6 +186,13 @@ func ObjectRefs(objects []map[string]any) []nodeops.ObjectRef {
 	return refs
 }
 
+// SameObject reports whether two references from manifests name one object, by any version of its API.
+func SameObject(a, b nodeops.ObjectRef) bool {
+	sameKind := objectOf(a).GroupVersionKind().GroupKind() == objectOf(b).GroupVersionKind().GroupKind()
+
+	return a.Name == b.Name && sameKind && cmp.Or(a.Namespace, metav1.NamespaceDefault) == cmp.Or(b.Namespace, metav1.NamespaceDefault)
+}
+
 // PruneManifests deletes the former objects of manifests that are not among the current ones, and names them. It deletes only what Talos'
 // field manager has written, and no other tool has taken over.
 func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
@@ -212,10 +218,11 @@ func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current 
 
 	// A manifest may name the same object by another API version, or with a namespace that does not count.
 	remains := slices.ContainsFunc(current, func(other nodeops.ObjectRef) bool {
-		sameKind := objectOf(other).GroupVersionKind().GroupKind() == object.GroupVersionKind().GroupKind()
-		sameNamespace := object.GetNamespace() == "" || object.GetNamespace() == cmp.Or(other.Namespace, metav1.NamespaceDefault)
+		if object.GetNamespace() == "" {
+			other.Namespace = ref.Namespace
+		}
 
-		return other.Name == ref.Name && sameKind && sameNamespace
+		return SameObject(ref, other)
 	})
 	if remains {
 		return false, nil

@@ -95,6 +95,11 @@ func (m manifestCluster) respectsOtherTools() {
 		m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(ours), nil)).To(BeEmpty())
 		m.Expect(m.data(name)).To(HaveKeyWithValue("value", "theirs"))
 	}
+
+	// Argo CD also writes to objects that it does not sync, such as a root Application.
+	m.createAs("argocd-application-controller", configMap("observed", "", "value: theirs"))
+	m.Expect(workload.ApplyExtraManifests(m.t.Context(), m.client, m.objects(configMap("observed", "", "value: ours")))).To(BeEmpty())
+	m.Expect(m.data("observed")).To(HaveKeyWithValue("value", "ours"))
 }
 
 func (m manifestCluster) hidesContent() {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -30,17 +31,24 @@ const (
 type manifestContent struct {
 	objects []map[string]any
 
-	// downloads holds a digest for each manifest that Talos has downloaded, and missing names the others.
+	// sources has the manifest of each object.
+	sources []configchange.Manifest
+
+	// downloads holds a digest for each manifest that Talos has downloaded, and missing has the others.
 	downloads map[string]string
-	missing   []string
+	missing   []configchange.Manifest
 }
 
-func (m manifestContent) incomplete() error {
-	if len(m.missing) == 0 {
+func anyManifest(configchange.Manifest) bool { return true }
+
+// incomplete returns an error if a selected manifest is missing.
+func (m manifestContent) incomplete(selects func(configchange.Manifest) bool) error {
+	names := xslices.Map(xslices.Filter(m.missing, selects), func(manifest configchange.Manifest) string { return manifest.Name })
+	if len(names) == 0 {
 		return nil
 	}
 
-	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; talosctl logs controller-runtime has the cause", prose.Names(m.missing))
+	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; talosctl logs controller-runtime has the cause", prose.Names(names))
 }
 
 // readManifests reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos updates
@@ -58,7 +66,9 @@ func (o *operation) readManifests(ctx context.Context, selects func(configchange
 		return content, errors.New(cmp.Or(o.Unreachable, "failed to read the node's version or config"))
 	}
 
-	for _, manifest := range active.ExtraManifests(talos) {
+	byID := func(a, b configchange.Manifest) int { return cmp.Compare(a.ID, b.ID) }
+
+	for _, manifest := range slices.SortedFunc(slices.Values(active.ExtraManifests(talos)), byID) {
 		if !selects(manifest) {
 			continue
 		}
@@ -70,12 +80,13 @@ func (o *operation) readManifests(ctx context.Context, selects func(configchange
 			return content, err
 		case manifest.URL == "":
 		case len(objects) == 0:
-			content.missing = append(content.missing, manifest.Name)
+			content.missing = append(content.missing, manifest)
 		default:
 			content.downloads[manifest.Name] = nodeops.Digest(fmt.Sprint(objects))
 		}
 
 		content.objects = append(content.objects, objects...)
+		content.sources = append(content.sources, slices.Repeat([]configchange.Manifest{manifest}, len(objects))...)
 	}
 
 	return content, nil
@@ -126,32 +137,63 @@ func (o *operation) syncManifests(ctx context.Context, live client.Client) error
 		return err
 	}
 
-	changed, err := o.readManifests(ctx, o.changedManifest)
-	if err = cmp.Or(err, changed.incomplete()); err != nil {
+	if len(o.State.Record.Work.ExtraManifests) == 0 {
+		return nil
+	}
+
+	allOwn, ownErr := o.nodes.Manifests(ctx, o.machine.Name, configchange.OwnManifests())
+	extra, extraErr := o.readManifests(ctx, anyManifest)
+
+	if err := cmp.Or(ownErr, extraErr); err != nil {
 		return err
 	}
 
-	skipped, err := workload.ApplyExtraManifests(ctx, live, changed.objects)
-	if err != nil {
+	changed, shadowed := o.changedObjects(allOwn, extra)
+
+	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
+	if err = cmp.Or(err, extra.incomplete(o.changedManifest)); err != nil {
 		return err
 	}
 
 	o.reportObjects(eventObjectsSkipped, "Left alone, because another tool has taken them over", skipped)
+	o.reportObjects(eventObjectsSkipped, "Left alone, because an earlier manifest has them too", shadowed)
 
-	return o.pruneManifests(ctx, live)
+	return o.pruneManifests(ctx, live, allOwn, extra)
 }
 
-// pruneManifests needs all manifests of the node, because an object may have moved to any of them.
-func (o *operation) pruneManifests(ctx context.Context, live client.Client) error {
+// changedObjects returns the objects to apply. As in Talos, an object belongs to the first manifest that has it. shadowed names the others.
+func (o *operation) changedObjects(own []map[string]any, extra manifestContent) (changed []map[string]any, shadowed []string) {
+	earlier := workload.ObjectRefs(own)
+
+	for i, ref := range workload.ObjectRefs(extra.objects) {
+		source := extra.sources[i]
+
+		// If the download has failed, that content is older than what another node has applied.
+		sameDownload := source.URL != "" && extra.downloads[source.Name] == o.State.Record.Before.Manifests.Downloads[source.Name]
+
+		switch {
+		case !o.changedManifest(source) || sameDownload:
+		case slices.ContainsFunc(earlier, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
+			shadowed = append(shadowed, ref.Kind+" "+ref.Name)
+		default:
+			changed = append(changed, extra.objects[i])
+		}
+
+		earlier = append(earlier, ref)
+	}
+
+	return changed, shadowed
+}
+
+// pruneManifests needs all manifests of the node, because an object may have moved to any of them. A take-back deletes nothing, because
+// the objects of the failed change may have existed before it.
+func (o *operation) pruneManifests(ctx context.Context, live client.Client, own []map[string]any, extra manifestContent) error {
 	former := o.State.Record.Before.Manifests.Objects
-	if !o.prunes() || len(former) == 0 {
+	if !o.prunes() || len(former) == 0 || o.State.Record.Work.TakesBack() {
 		return nil
 	}
 
-	own, ownErr := o.nodes.Manifests(ctx, o.machine.Name, configchange.OwnManifests())
-	extra, extraErr := o.readManifests(ctx, func(configchange.Manifest) bool { return true })
-
-	if err := cmp.Or(ownErr, extraErr, extra.incomplete()); err != nil {
+	if err := extra.incomplete(anyManifest); err != nil {
 		return err
 	}
 

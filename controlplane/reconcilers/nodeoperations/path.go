@@ -4,10 +4,13 @@ package nodeoperations
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -34,4 +37,25 @@ func (c *connection) basis(machine *clusterv1.Machine) string {
 // controlPlaneVersion returns the Kubernetes version that the control plane is to have now.
 func (s *scope) controlPlaneVersion() string {
 	return s.path.ControlPlaneSpec(&s.tcp.Spec, "").Version
+}
+
+// withValues makes an edit of a value a new change, which no node has proved and nobody has insisted on. Without values, it changes nothing.
+func withValues(revision string, machines []clusterv1.Machine) string {
+	var edited []string
+
+	for i := range machines {
+		for name, value := range values.OfMachine(machines[i].Annotations) {
+			if strings.Contains(name, ".values.") {
+				edited = append(edited, machines[i].Name+" "+name+" "+value)
+			}
+		}
+	}
+
+	if len(edited) == 0 {
+		return revision
+	}
+
+	slices.Sort(edited)
+
+	return nodeops.Digest(append(edited, revision)...)
 }

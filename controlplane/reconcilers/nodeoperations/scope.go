@@ -152,7 +152,7 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		return nil, err
 	}
 
-	c.revision = c.path.Revise(c.revision)
+	c.revision = withValues(c.path.Revise(c.revision), machines)
 
 	if s.connection != nil && s.revision == c.revision {
 		c.bundle = s.bundle

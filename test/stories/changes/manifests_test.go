@@ -80,6 +80,17 @@ var manifestStories = map[string]bubble.Story{
 		editManifests(c, inlineManifest("app", "a=2"), inlineManifest("other", "moved=2"))
 		convergesTo(c, "a=2", "b=1", "moved=2", "helm=1")
 	}),
+	"shared-object": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+		c.Patch("manifests", "cp", inlineManifest("first", "a=1"), inlineManifest("second", "a=2", "b=1"))
+		convergesTo(c, "a=1", "b=1")
+
+		// A manifest that cannot be downloaded does not hold up the others.
+		editManifests(c, inlineManifest("first", "a=1"), inlineManifest("second", "a=3", "b=2"), externalManifest("third", "https://example.com/typo"))
+		c.Reports(bubble.Stuck, "step SyncManifests", "has not downloaded manifest third")
+
+		editManifests(c, inlineManifest("first", "a=1"), inlineManifest("second", "a=3", "b=2"))
+		convergesTo(c, "a=1", "b=2")
+	}),
 	"extra-manifest": bubble.Shape{}.Story(func(c *bubble.Cluster) {
 		c.World.Publish("https://example.com/v1", configMaps("a=1", "b=1"))
 		c.World.Publish("https://example.com/v2", configMaps("a=2"))

@@ -30,6 +30,8 @@ func TestEditedValueChangesOnlyItsNode(t *testing.T) {
 
 		setRack("w2", "rack-b")
 		c.Converge()
+
+		// The transcript shows that the new value is tested like any new change.
 		setRack("w2", "rack-c")
 		c.Converge()
 
