@@ -12,7 +12,6 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/utils/clock"
 
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -29,12 +28,13 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	}{
 		{"validate", "wrong-patch-blamed", 1, `bond.yaml.*TalosConfigPatch default/uplink.*bond mode`},
 		{"validate --strict", "default-dhcp-off/before.yaml", 0, `0 errors, 0 warnings`},
-		{"validate", "default-dhcp-off/after.yaml", 1, `error.*jumbo-frames.*DHCP on all links.*no-address`},
-		{"validate", "default-dhcp-off/legacy.yaml", 1, `error.*api-address.*DHCP on this link.*no-address`},
+		{"validate", "default-dhcp-off/after.yaml", 0, `warning.*jumbo-frames.*DHCP on all links.*no-address`},
+		{"validate", "default-dhcp-off/legacy.yaml", 0, `warning.*api-address.*DHCP on this link.*no-address`},
 		{"validate", "host-in-service-subnet", 1, `10.100.0.11 is inside service subnet 10.96.0.0/12`},
 		{"validate", "copied-host/same-address.yaml", 1, `(?s)error.*lab-worker-2 also has 192.0.2.21.*warning.*spec.systemUUID`},
-		{"validate", "copied-host/same-hostname.yaml", 1, `error.*also the hostname of lab-worker-2.*duplicate-hostname`},
-		{"validate", "no-room-on-system-disk", 1, `error.*TalosStorage.*EPHEMERAL.*no-room`},
+		{"validate", "copied-host/same-hostname.yaml", 0, `warning.*also the hostname of lab-worker-2.*duplicate-hostname`},
+		{"validate", "no-room-on-system-disk", 0, `warning.*TalosStorage.*EPHEMERAL.*no-room`},
+		{"validate --strict", "no-room-on-system-disk", 1, `warning.*no-room`},
 		{"validate", "pod-subnet-too-small", 1, `Cluster default/lab.*fd00:10:244::/96 is smaller than the /64`},
 		{"images", "overlay-boolean/boolean.yaml", 1, `spi_boot.*set schematicID`},
 		{"images", "overlay-boolean/quoted.yaml", 0, `warning.*spi_boot.*schematicID: ` + booleanID},
@@ -51,18 +51,6 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 			g.Expect(errOut + out).To(MatchRegexp(tc.want))
 		})
 	}
-}
-
-func TestValidateBeforeApplyReportsInstallRulesAsWarnings(t *testing.T) {
-	t.Parallel()
-
-	input := inputOptions{files: []string{caseFiles + "no-room-on-system-disk"}, namespace: "default"}
-	set, err := input.load(t.Context())
-
-	g := NewWithT(t)
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(analysis.ValidateBeforeApply(set, input.notes())).To(And(
-		HaveField("Valid", true), HaveField("Findings", ContainElement(HaveField("Message", ContainSubstring("no-room"))))))
 }
 
 func TestValidateChecksConfigsAgainstTheHostsAddressAndSystemUUID(t *testing.T) {

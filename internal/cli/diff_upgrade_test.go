@@ -26,7 +26,7 @@ func TestDiffAndValidateNameWhatAKubernetesUpgradeBreaks(t *testing.T) {
 		},
 		"API server pinned by digest": {
 			"v1.34.3", "v1.35.4", "apiServer: {image: 'registry.example.com/kube-apiserver:v1.34.3@sha256:" + strings.Repeat("0", 64) + "'}",
-			`apiServer/image.*pinned-digest`, 1, 1,
+			`apiServer/image.*pinned-digest`, 1, 0, // Nodes may run it, and only diff sees the change of version.
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -106,7 +106,7 @@ func (o *upOptions) complete(ctx context.Context, directory string) (err error) 
 		return err
 	}
 
-	result := analysis.ValidateBeforeApply(set, o.notes())
+	result := analysis.Validate(set, o.notes())
 	o.run.Warn = func() {
 		for _, finding := range result.Findings {
 			printMessages(o.ErrOut, string(finding.Severity), finding.String())

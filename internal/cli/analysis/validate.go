@@ -33,16 +33,6 @@ type Notes struct {
 	Important, Verbose func(message string)
 }
 
-// Validate runs admission's checks on every object, and renders and checks the config of every machine.
-// It rejects a new machine if the controller would, given the nodes that the set shows.
-func Validate(set *manifest.Set, notes Notes) ValidateResult { return validate(set, notes, true) }
-
-// ValidateBeforeApply is Validate for files that are about to be applied. It only warns about what would block just a new machine,
-// because the controller knows what nodes run and the files do not.
-func ValidateBeforeApply(set *manifest.Set, notes Notes) ValidateResult {
-	return validate(set, notes, false)
-}
-
 // Errors returns the errors that Validate finds, without their position in the input.
 func Errors(set *manifest.Set) []string {
 	var messages []string
@@ -58,7 +48,9 @@ func Errors(set *manifest.Set) []string {
 	return messages
 }
 
-func validate(set *manifest.Set, notes Notes, firstInstall bool) ValidateResult {
+// Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks only a new machine
+// is an error in a live set, where the controller would reject it, and a warning in files, which do not show what nodes run.
+func Validate(set *manifest.Set, notes Notes) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()
 	found.checkObjects()
@@ -67,7 +59,7 @@ func validate(set *manifest.Set, notes Notes, firstInstall bool) ValidateResult 
 
 	// Render only if every object is valid, to avoid follow-on errors in the objects that reference an invalid one.
 	if found.Count(SeverityError) == 0 {
-		result.Machines = renderAll(set, found, notes, firstInstall)
+		result.Machines = renderAll(set, found, notes)
 	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
 		notes.Important("machine configs are not checked until these errors are fixed")
 	}
@@ -97,7 +89,7 @@ func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject 
 }
 
 // renderAll renders every machine and returns the names of those without errors.
-func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall bool) []string {
+func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 	subjects := found.Subjects(notes.Verbose)
 	complete := found.Count(SeverityError) == 0
 
@@ -107,7 +99,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall boo
 
 	renderer := inventory.NewRenderer(set)
 	renderer.AllowMissing, renderer.Placeholders, renderer.Proposed = true, true, true
-	renderer.FirstInstall = firstInstall
+	renderer.FirstInstall = true
 
 	for namespace, patches := range renderer.AllPatches() {
 		found.addPatches(namespace, patches)

@@ -304,19 +304,21 @@ func TestNewMachineIsCheckedAsTheControllerWould(t *testing.T) {
 	}
 
 	for name, tc := range map[string]struct {
-		machines string
-		rejected bool
+		machines       string
+		live, rejected bool
 	}{
-		"a new cluster":                 {"", true},
-		"a node runs the patch":         {joined(`[{"kind":"TalosConfigPatch","name":"volume"}]`), false},
-		"a node does not run the patch": {joined("[]"), true},
-		"an adopted cluster":            {adopted, false},
+		"a new cluster":                 {"", true, true},
+		"files of a cluster":            {"", false, false},
+		"a node runs the patch":         {joined(`[{"kind":"TalosConfigPatch","name":"volume"}]`), true, false},
+		"a node does not run the patch": {joined("[]"), true, true},
+		"files of an adopted cluster":   {adopted, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
 
 			set := load(t, cluster+template+noRoom+owned("MachineDeployment", "md")+tc.machines)
+			set.Live = tc.live
 			subjects := subjectsOf(t, set)
 			renderer := inventory.NewRenderer(set)
 			renderer.FirstInstall = true

@@ -4,7 +4,6 @@ package inventory
 
 import (
 	"cmp"
-	"slices"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -86,13 +85,6 @@ func membersOf(set *manifest.Set, cluster *clusterv1.Cluster) []inputs.Member {
 	}
 
 	return members
-}
-
-// knowsRunningConfigs is false for the files of an adopted cluster: its Machines have nodes, but the files do not show what those run.
-func knowsRunningConfigs(set *manifest.Set, cluster *clusterv1.Cluster) bool {
-	return set.Live || !slices.ContainsFunc(set.Machines, func(machine *clusterv1.Machine) bool {
-		return isIn(cluster, machine) && machine.Spec.Bootstrap.DataSecretName != nil && !machine.Status.NodeRef.IsDefined()
-	})
 }
 
 func isIn(cluster *clusterv1.Cluster, machine *clusterv1.Machine) bool {

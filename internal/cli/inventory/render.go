@@ -32,7 +32,8 @@ type Renderer struct {
 	// Proposed treats files as a change under review; see machineconfig.Input.
 	Proposed bool
 
-	// FirstInstall checks each machine that has no bootstrap data yet as the controller would.
+	// FirstInstall checks each machine that has no bootstrap data yet as the controller would. It has no effect on files: they show
+	// neither which machines exist nor what those run, and the controller decides by both.
 	FirstInstall bool
 
 	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs AllowMissing.
@@ -155,7 +156,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	}
 
 	render := machineconfig.Render
-	if r.FirstInstall && subject.isNew && knowsRunningConfigs(r.set, cluster) {
+	if r.FirstInstall && subject.isNew && r.set.Live {
 		render = func(input machineconfig.Input) (machineconfig.Config, error) {
 			return observed.RenderNew(input, func() ([]inputs.Member, error) { return membersOf(r.set, cluster), nil })
 		}
