@@ -119,7 +119,10 @@ func assessProgress(s snapshot) progress {
 	}
 
 	for i := range s.hosts {
-		if host := &s.hosts[i]; !host.DeletionTimestamp.IsZero() && s.machineOn(host.Name) == nil {
+		host := &s.hosts[i]
+		deleting, hasMachine := !host.DeletionTimestamp.IsZero(), s.machineOn(host.Name) != nil
+
+		if deleting && !hasMachine {
 			add(host.Name, line{step: "Removing", activity: working})
 		}
 	}
@@ -227,10 +230,12 @@ func failureStatus(step string, activity activity, m *clusterv1.Machine, row sch
 }
 
 func operationStatus(m *clusterv1.Machine, row schedule.Row) line {
+	stepKnown := row.Step != "" && row.Description != ""
+
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
 		return failureStatus("Recovering", working, m, row)
-	case row.Step == "" || row.Description == "":
+	case !stepKnown:
 		return line{step: "Starting or finishing an operation", activity: working}
 	default:
 		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
@@ -243,14 +248,16 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
 	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
 
-	switch adopting := isAdopting(host, m); {
+	adopting, unreachable := isAdopting(host, m), reason == infrastructurev1.UnreachableReason
+
+	switch {
 	case adopting && reason == infrastructurev1.AlreadyConfiguredReason:
 		return line{step: "Adopting", activity: working} // The condition precedes the claim.
-	case adopting && reason == infrastructurev1.UnreachableReason:
+	case adopting && unreachable:
 		status.step, status.activity = "Adopting", down // The first probes may precede the cluster's credentials.
 	case adopting:
 		status.step = "Adopting"
-	case reason == infrastructurev1.UnreachableReason:
+	case unreachable:
 		status.step, status.factual, status.activity = "Unreachable", true, down
 	case reason == infrastructurev1.ProvisioningReason:
 		status.step = "Starting Talos"
@@ -266,52 +273,67 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 // isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
 func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
+	hasNode := m.Status.NodeRef.IsDefined()
+	unclaimed := record.Phase == infrastructurev1.HostAvailable
 
-	return !m.Status.NodeRef.IsDefined() && (record.Adopted || record.Phase == infrastructurev1.HostAvailable)
+	return !hasNode && (record.Adopted || unclaimed)
 }
 
 func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row schedule.Row) line {
-	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
+	hasNode := m.Status.NodeRef.IsDefined()
 	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
 	pending := assessed && row.Reason != controlplanev1.PlanUpToDateReason
+	needsUser := activityOf(row.Reason) == blocked
+	unhealthy := row.Message != "" // Without pending work, a row has no other message.
 
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
 		return failureStatus("Failed", blocked, m, row)
-	case pending && (m.Status.NodeRef.IsDefined() || activityOf(row.Reason) == blocked):
+	case pending && (hasNode || needsUser):
 		return lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
 	case isAdopting(host, m):
 		return line{step: "Adopting", activity: waiting}
-	case !m.Status.NodeRef.IsDefined():
+	case !hasNode:
 		return line{step: "Joining the cluster", activity: waiting}
 	case !assessed:
 		return line{step: "Checking the node", detail: row.Message, activity: waiting}
-	case row.Message != "":
+	case unhealthy:
 		return line{step: "Waiting for the node to be healthy", detail: row.Message, factual: true, activity: waiting}
 	case !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition):
 		return line{step: "Waiting for its Node to be ready", detail: conditions.GetMessage(m, clusterv1.MachineNodeReadyCondition), activity: waiting}
-	case updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition):
+	case awaitsUpdate(m):
 		return line{step: "Waiting for its update", activity: waiting}
 	default:
 		return line{step: "Up to date, with Talos " + row.Current.Version}
 	}
 }
 
+// awaitsUpdate reports whether Cluster API is updating the Machine in place, or considers it outdated.
+func awaitsUpdate(m *clusterv1.Machine) bool {
+	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
+
+	return updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition)
+}
+
 // deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
 func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
 	current := len(xslices.Filter(machines, func(m *clusterv1.Machine) bool {
-		return m.Spec.Version == d.Spec.Template.Spec.Version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
-	}))
+		hasVersion := m.Spec.Version == d.Spec.Template.Spec.Version
 
-	switch replicas := int(ptr.Deref(d.Spec.Replicas, 1)); {
+		return hasVersion && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
+	}))
+	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
+	statusStale := d.Status.ObservedGeneration != d.Generation
+
+	switch {
 	case !d.DeletionTimestamp.IsZero():
 		return line{step: "Deleting the MachineDeployment", activity: waiting}
 	case current < replicas:
 		return line{step: fmt.Sprintf("%d of %d Machines have the current template", current, replicas), activity: waiting}
 	case len(machines) > replicas:
 		return line{step: fmt.Sprintf("Scaling down from %d to %d Machines", len(machines), replicas), activity: waiting}
-	case d.Status.ObservedGeneration != d.Generation:
+	case statusStale:
 		return line{activity: waiting}
 	default:
 		return line{}
@@ -334,28 +356,42 @@ func (s snapshot) planRemarks() string {
 
 func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
-	own, repeatsNodes := tcp.Status.Plan, tcp.Status.Plan.Reason == s.plan.Reason || tcp.Status.Plan.Reason == controlplanev1.PlanOperationRunningReason
+	own := tcp.Status.Plan
+
+	statusStale := tcp.Status.ObservedGeneration != tcp.Generation
+	upToDate := own.Reason == controlplanev1.PlanUpToDateReason
+	repeatsNodes := own.Reason == s.plan.Reason || own.Reason == controlplanev1.PlanOperationRunningReason
+	replicasReady := ptr.Deref(tcp.Status.ReadyReplicas, 0) == ptr.Deref(tcp.Spec.Replicas, 1)
 
 	switch {
 	case s.plan.TakingBack:
 		return line{name: rolloutName, step: "Taking a change back", detail: s.planRemarks(), factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:
 		return line{name: rolloutName, step: "Stopped", detail: s.planRemarks(), activity: blocked}
-	case tcp.Status.ObservedGeneration != tcp.Generation:
+	case statusStale:
 		return line{activity: waiting}
-	case own.Reason != controlplanev1.PlanUpToDateReason && !repeatsNodes:
+	case !upToDate && !repeatsNodes:
 		return lineFor("", own.Reason, own.Message, nil)
 	case s.plan.EndpointDown != "":
 		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
 	case s.plan.Reason == controlplanev1.CARotationInProgressReason:
 		return line{detail: s.plan.Message, factual: true, activity: waiting}
-	case s.plan.Total == 0 || s.plan.UpToDate == s.plan.Total && s.plan.Reason != controlplanev1.PlanUpToDateReason:
+	case s.onlyPlanExplainsWait():
 		return line{detail: s.plan.Message, activity: waiting}
-	case own.Reason != controlplanev1.PlanUpToDateReason || ptr.Deref(tcp.Status.ReadyReplicas, 0) != ptr.Deref(tcp.Spec.Replicas, 1):
+	case !upToDate || !replicasReady:
 		return line{activity: waiting} // The lines of the nodes have the cause.
 	default:
 		return line{}
 	}
+}
+
+// onlyPlanExplainsWait reports whether the plan is incomplete for a reason that the line of no node shows.
+func (s snapshot) onlyPlanExplainsWait() bool {
+	noNodes := s.plan.Total == 0
+	nodesUpToDate := s.plan.UpToDate == s.plan.Total
+	planComplete := s.plan.Reason == controlplanev1.PlanUpToDateReason
+
+	return noNodes || nodesUpToDate && !planComplete
 }
 
 // lastConfigChange returns when a node last got a change that can still be taken back.
@@ -364,8 +400,10 @@ func (s snapshot) lastConfigChange() time.Time {
 
 	for i := range s.machines {
 		state, _ := nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
+		trial := state.History.Trial
+		canBeTakenBack := !trial.Final && !trial.TakenBack
 
-		if trial := state.History.Trial; !trial.Final && !trial.TakenBack && trial.Time.After(last) {
+		if canBeTakenBack && trial.Time.After(last) {
 			last = trial.Time
 		}
 	}

@@ -89,23 +89,9 @@ func Assess(subject Subject) nodeops.Assessment {
 	config, configProblem := a.config()
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
+	a.Work = a.nextWork(config, upgrade, reboot)
 
-	armed := a.History.Armed
-	nextBootArmed := armed != nil && armed.BootID == a.Node.BootID
-	liveConfigPending := config.Pending() && !config.Reboots()
-
-	switch {
-	case nextBootArmed && (!liveConfigPending || a.changes.OnlyInstallerImage()):
-		a.Work = armed.Work
-	case config.Pending() && (!a.Outdated() || !a.changes.OnlyInstallerImage()):
-		a.Work = config
-	case upgrade.Pending():
-		a.Work = upgrade
-	default:
-		a.Work = reboot
-	}
-
-	if a.TakeBack && !a.ReportConfig && !a.Supersedes(nodeops.KindConfig, a.History.Trial.Goal) {
+	if a.mustTakeBack() {
 		a.takeBack()
 	}
 
@@ -114,6 +100,35 @@ func Assess(subject Subject) nodeops.Assessment {
 	}
 
 	return a.Assessment
+}
+
+// nextWork chooses what the node does first.
+func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
+	armed := a.History.Armed
+	nextBootArmed := armed != nil && armed.BootID == a.Node.BootID
+
+	onlyInstallerChanges := a.changes.OnlyInstallerImage()
+	liveConfigGoesFirst := config.Pending() && !config.Reboots() && !onlyInstallerChanges
+	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges
+
+	switch {
+	case nextBootArmed && !liveConfigGoesFirst:
+		return armed.Work
+	case config.Pending() && !configWaitsForUpgrade:
+		return config
+	case upgrade.Pending():
+		return upgrade
+	default:
+		return reboot
+	}
+}
+
+// mustTakeBack reports whether the node returns to its last good config.
+func (a *assessor) mustTakeBack() bool {
+	mayChangeConfig := !a.ReportConfig
+	superseded := a.Supersedes(nodeops.KindConfig, a.History.Trial.Goal)
+
+	return a.TakeBack && mayChangeConfig && !superseded
 }
 
 func (a *assessor) reboot() nodeops.Work {

@@ -55,16 +55,21 @@ func (o *Operation) drain() Decision {
 	switch {
 	case o.Uncordoned:
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
-	case o.Undrained != "":
+	case o.podsRemain():
 		return o.evictPods()
 	default:
 		return store(o.State.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
+func (o *Operation) podsRemain() bool { return o.Undrained != "" }
+
 // evictPods keeps the last message once the drain is overdue, because only a rejected eviction names the PodDisruptionBudget.
 func (o *Operation) evictPods() Decision {
-	if o.elapsed() > o.Settings.DrainTimeout && o.State.Record.Message != "" {
+	overdue := o.elapsed() > o.Settings.DrainTimeout
+	causeRecorded := o.State.Record.Message != ""
+
+	if overdue && causeRecorded {
 		return store(o.State)
 	}
 
@@ -78,7 +83,7 @@ func (o *Operation) stopStorage() Decision {
 		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
 	case o.unsafe() != "":
 		return o.awaitSafety()
-	case o.Undrained != "":
+	case o.podsRemain():
 		return o.evictPods()
 	}
 
@@ -86,11 +91,21 @@ func (o *Operation) stopStorage() Decision {
 	s.Record.Before.BootID = o.Node.BootID
 	s.Record.Before.EtcdStorage = o.EtcdStorage
 
-	if work := s.Record.Work; work.Installer == "" || work.Impact == nodeops.ImpactLegacyUpgrade || o.armed() {
-		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+	if o.installsBeforeReboot() {
+		return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
 	}
 
-	return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
+	return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+}
+
+// installsBeforeReboot reports whether the installer has yet to run as a step of its own.
+func (o *Operation) installsBeforeReboot() bool {
+	work := o.State.Record.Work
+	hasInstaller := work.Installer != ""
+	installsWhileRebooting := work.Impact == nodeops.ImpactLegacyUpgrade
+	alreadyInstalled := o.armed()
+
+	return hasInstaller && !installsWhileRebooting && !alreadyInstalled
 }
 
 func (o *Operation) awaitSafety() Decision {
