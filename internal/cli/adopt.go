@@ -84,7 +84,7 @@ What a validation rule finds in a config is a note, and is recorded as allowed, 
 	flags.StringVar(&o.talosconfig, "talosconfig", "", "talosconfig with the role os:admin (default: $TALOSCONFIG or ~/.talos/config)")
 	flags.StringVar(&o.talosContext, "talos-context", "", "context of the talosconfig")
 	flags.StringSliceVar(&o.nodes, "nodes", nil, "IP addresses of all nodes (default: the nodes of the talosconfig)")
-	flags.StringSliceVarP(&o.files, "filename", "f", nil, "machine config of a node, or a folder of them, instead of the live nodes")
+	flags.StringSliceVarP(&o.files, "file", "f", nil, "machine config of a node, or a folder of them, instead of the live nodes")
 	flags.StringArrayVar(&o.addresses, "address", nil, "address of the node that runs a file, as FILE=IP; repeat it for each node of a shared file")
 	flags.StringVar(&o.TalosVersion, "talos-version", "", "Talos version that the nodes of the files run (default: the tag of their installer image)")
 	o.verifyFlags.addFlags(command)

@@ -24,6 +24,9 @@ type remedyCommand struct {
 	use, short string
 	args       cobra.PositionalArgs
 
+	// warning states in the help what cannot be undone.
+	warning string
+
 	// asks is true if the request is confirmed first.
 	asks bool
 
@@ -47,13 +50,30 @@ var remedyCommands = []remedyCommand{
 	},
 	{
 		use: "replace HOST", short: "Delete the Machine of a host, so that its pool creates another", args: cobra.ExactArgs(1), asks: true,
+		warning: "This erases the host: the reset wipes its config, /var and the disks in spec.release.wipeDisks of its TalosHost.\n" +
+			"A host with spec.release.policy: Retain is not reset. Other infrastructure providers delete or deprovision the machine.",
 		run: (*remedy.Cluster).Replace,
 	},
 	{
 		use: "rotate-ca", short: "Rotate the CA of the Talos API", args: cobra.NoArgs, asks: true,
-		run: (*remedy.Cluster).RotateCA, cancel: (*remedy.Cluster).CancelRotation,
+		warning: "A rotation cannot be canceled once it has started.",
+		run:     (*remedy.Cluster).RotateCA, cancel: (*remedy.Cluster).CancelRotation,
 	},
 	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
+}
+
+func (r remedyCommand) long() string {
+	text := r.short + ".\n\n"
+	if r.warning != "" {
+		text += r.warning + "\n\n"
+	}
+
+	text += "The command stores the request, and the controllers carry it out."
+	if strings.Contains(r.use, "HOST") {
+		text += " A Machine's name also works in place of its host's."
+	}
+
+	return text
 }
 
 func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Command {
@@ -62,14 +82,9 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 		cancel bool
 	)
 
-	long := r.short + ".\n\nThe command stores the request, and the controllers carry it out."
-	if strings.Contains(r.use, "HOST") {
-		long += " A Machine's name also works in place of its host's."
-	}
-
 	ask := &prompt{IOStreams: streams}
 	command := &cobra.Command{
-		Use: r.use, Short: r.short, Long: long, Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
+		Use: r.use, Short: r.short, Long: r.long(), Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
 	}
 
 	command.Flags().StringVar(&name, "cluster", "", "name of the Cluster; optional if the namespace has only one")

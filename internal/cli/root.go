@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -87,7 +88,7 @@ func NewCommand(program, version string, streams genericiooptions.IOStreams) *co
 
 Start with init for new machines, or adopt for a running cluster. Both write a folder, which up applies. Only up, migrate, etcd restore,
 uninstall-hooks and these requests change a cluster: retry, abort, insist, enable-operations, reboot, replace, rotate-ca, delete-cluster.
-The other commands read files, nodes or a management cluster.
+The other commands read files, nodes or a management cluster. The long name of -f is --file or --filename.
 
 Exit status: 0 success, 1 problems found, 2 usage error, unreadable input or unreachable management cluster, 3 no verdict from storage check.
 Secrets are never shown unless --show-secrets is given.`,
@@ -131,7 +132,18 @@ Secrets are never shown unless --show-secrets is given.`,
 		command.AddCommand(withDirFlag(version, each.command(streams)))
 	}
 
+	command.SetGlobalNormalizationFunc(resolveFlagAlias)
+
 	return command
+}
+
+// resolveFlagAlias accepts kubectl's long name of -f wherever --file exists. Both names are released.
+func resolveFlagAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "filename" {
+		return "file"
+	}
+
+	return pflag.NormalizedName(name)
 }
 
 func printHelp(command *cobra.Command, _ []string) error { return command.Help() }

@@ -76,7 +76,7 @@ Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 	flags := check.Flags()
 	flags.StringVar(&c.request.Node, "node", "", "name of the Kubernetes Node")
 	flags.StringVar(&c.operation, "for", "", "operation to check: reboot or delete")
-	flags.StringArrayVarP(&c.files, "filename", "f", nil, "dump or support bundle: a file, folder or zip file, or - for standard input (repeatable)")
+	flags.StringArrayVarP(&c.files, "file", "f", nil, "dump or support bundle: a file, folder or zip file, or - for standard input (repeatable)")
 	flags.StringVar(&c.strategy, "strategy", "", "WaitHealthy or Evict (default WaitHealthy for reboot, Evict for delete)")
 	flags.StringVar(&c.minHealthy, "min-healthy-elsewhere", "Auto", "number of other nodes that must have a healthy replica, or Auto")
 	flags.StringVar(&c.singleReplica, "single-replica", "Block", "reboot policy for volumes with one replica: Block or AllowStopped")
