@@ -273,7 +273,7 @@ test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move cluste
 	$(GO_TEST) -count=1 -timeout 30m ./test/integration/up $(TESTFLAGS)
 
 .PHONY: test-real
-test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/README.md
+test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/realtalos/README.md
 	$(GO_TEST) -count=1 -timeout 0 -v ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(ERASE)' $(REALFLAGS)
 
 # The scenarios in which the scheduler, the executors and their background tasks run at once.

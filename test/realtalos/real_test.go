@@ -170,7 +170,7 @@ func selected(t *testing.T, steps []step) []step {
 		case name == adoptStep && len(chosen) == 1 && *installLonghorn == "":
 			chosen[0].do = (*run).adopt
 		case i < 0:
-			t.Fatalf("-steps: there is no step %q; test/README.md lists them", name)
+			t.Fatalf("-steps: there is no step %q; test/realtalos/README.md lists them", name)
 		case name != createStep:
 			chosen = append(chosen, steps[i])
 		}

@@ -12,14 +12,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
-	"k8s.io/client-go/kubernetes/scheme"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g, state := NewWithT(t), &State{version: "v0.2.0"}
 
-	secret, err := runtime.Encode(protobuf.NewSerializer(scheme.Scheme, scheme.Scheme), &corev1.Secret{
+	secret, err := runtime.Encode(protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme), &corev1.Secret{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a", Labels: map[string]string{"cluster": "lab"}},
 	})
@@ -38,7 +38,7 @@ func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g.Expect(state.Decode(encoded[:len(encoded)/2])).Error().To(HaveOccurred())
 	g.Expect((&State{version: "v0.1.0"}).Decode(encoded)).Error().To(MatchError(ContainSubstring("install v0.2.1 or later")))
 
-	reader, secrets := Reader{Objects: archive.Objects, Scheme: scheme.Scheme}, &corev1.SecretList{}
+	reader, secrets := Reader{Objects: archive.Objects, Scheme: clientgoscheme.Scheme}, &corev1.SecretList{}
 
 	g.Expect(reader.List(t.Context(), secrets, client.InNamespace("ns"))).To(Succeed())
 	g.Expect(secrets.Items).To(HaveExactElements(HaveField("Name", "a"), HaveField("Name", "b")))

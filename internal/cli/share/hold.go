@@ -304,10 +304,6 @@ func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 	neverShared := held.ID == self.ID && held.Run.Number == 0
 	vacant := held.ID == "" || held.ID != self.ID && held.Released
 
-	// A take-over ends once it has succeeded, and never discards a newer state that this computer could continue from.
-	unreadable := s.found != nil && !s.HasCopy() && held.Run.Version == s.found.Run.Version
-	takesOver := s.TakeOver && !s.claimed && (held.ID != self.ID || unreadable)
-
 	switch {
 	case held.ID == self.ID && s.position.isAt(held.Record):
 		if held.Run.ID == s.attempt {
@@ -316,7 +312,7 @@ func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 
 		s.position.Version = held.Run.Version
 	case neverShared, vacant, s.position.covers(held.Record):
-	case takesOver:
+	case s.takesOver(held, self):
 		if held.ID != self.ID {
 			s.position.Ended = termOf(held.Record)
 		}
@@ -329,6 +325,13 @@ func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 	held.Record = held.HeldBy(self)
 
 	return nil
+}
+
+// takesOver is false once a take-over has succeeded, and never discards a newer state that this computer could continue from.
+func (s *Session) takesOver(held *workload.Holding, self holder.Manager) bool {
+	unreadable := s.found != nil && !s.HasCopy() && held.Run.Version == s.found.Run.Version
+
+	return s.TakeOver && !s.claimed && (held.ID != self.ID || unreadable)
 }
 
 func (s *Session) opens(held *workload.Holding) bool {

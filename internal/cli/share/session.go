@@ -179,15 +179,8 @@ func (s *Session) Join(ctx context.Context, writes bool) error {
 		return s.otherManager(s.found)
 	}
 
-	switch otherRun := s.HasCopy() && s.found.Run.Active && !s.Standing().Confirmed; {
-	case otherRun && writes:
-		if err := s.awaitTurn(ctx); err != nil {
-			return err
-		}
-	case otherRun:
-		s.notef("The run of %s has not ended, so the cluster may be changing", s.found.Name)
-	case s.found == nil && !writes && s.Standing().Shared:
-		s.notef("The Kubernetes API is unreachable, so another computer may have a newer state than this one")
+	if err := s.checkOtherRun(ctx, writes); err != nil {
+		return err
 	}
 
 	if !s.HasCopy() || s.State.Created && s.position.covers(s.found.Record) {
@@ -195,6 +188,19 @@ func (s *Session) Join(ctx context.Context, writes bool) error {
 	}
 
 	return s.pull()
+}
+
+func (s *Session) checkOtherRun(ctx context.Context, writes bool) error {
+	switch otherRun := s.HasCopy() && s.found.Run.Active && !s.Standing().Confirmed; {
+	case otherRun && writes:
+		return s.awaitTurn(ctx)
+	case otherRun:
+		s.notef("The run of %s has not ended, so the cluster may be changing", s.found.Name)
+	case s.found == nil && !writes && s.Standing().Shared:
+		s.notef("The Kubernetes API is unreachable, so another computer may have a newer state than this one")
+	}
+
+	return nil
 }
 
 // awaitTurn returns an error if the run on another computer is active. Comparing clocks could not tell that from a killed run.

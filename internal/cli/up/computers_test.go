@@ -164,7 +164,7 @@ func TestStateThatHasReinstalledAHostAloneReplacesANewerCopy(t *testing.T) {
 				a.must(a.current.announce(t.Context(), key, a.backUp().objects[key]))
 			}
 
-			<-ended
+			a.must(<-ended)
 			s.down.Store(false)
 			s.convergesFrom(a)
 			a.Expect(strings.Contains(a.output.String(), "Continuing from the state")).To(Equal(!reinstalls))

@@ -1,5 +1,5 @@
 # The e2e config for the local management cluster. The suite sets E2E_REPOSITORY to the clusterctl repository that it installed from.
-# To test real machines, copy this file and list your infrastructure provider first, at the installed version. See test/README.md.
+# To test real machines, copy this file and list your infrastructure provider first, at the installed version. See test/e2e/README.md.
 providers:
 - name: sim
   type: InfrastructureProvider
