@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -78,7 +79,9 @@ func (r Reader) List(_ context.Context, list client.ObjectList, options ...clien
 	}
 
 	content := fmt.Appendf(nil, `{"apiVersion":%q,"kind":%q,"items":[%s]}`, kind.GroupVersion(), kind.Kind, bytes.Join(items, []byte(",")))
-	if err := kjson.Unmarshal(content, list); err != nil {
+
+	// Decoding would merge with the items that the list already has.
+	if err := errors.Join(meta.SetList(list, nil), kjson.Unmarshal(content, list)); err != nil {
 		return err
 	}
 
