@@ -13,24 +13,21 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-func TestKubectlExplainDescribesTheFields(t *testing.T) {
+// The CRD has no room to describe the other fields. The CLI and the web view do.
+func TestKubectlExplainDescribesKindsAndRejectedFields(t *testing.T) {
 	t.Parallel()
 
 	kubectl, err := tools.Path(t.Context(), tools.Kubectl)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	for path, want := range map[string][]string{
-		"userVolumeConfig": {
-			"Adds a volume, mounted at /var/mnt/<name>.", "configuration/block/uservolumeconfig", "Name of the volume", "Disk and size of the volume", "Encrypts the volume",
-		},
-		"userVolumeConfig.provisioning.diskSelector": {"CEL over disk and system_disk"},
-		"userVolumeConfig.encryption":                {"Required: must be luks2.", "Required: one or more ways to unlock the volume"},
-		"userVolumeConfig.encryption.keys":           {"LUKS slot: 0, 1 and so on", "static"},
-		"registryAuthConfig":                         {"Rejected: a credential; use passwordSecretRef.", "Secret key in this namespace."},
-		"wireguardConfig.privateKey":                 {"Rejected: a credential; use privateKeySecretRef."},
-		"config.machine.token":                       {"Rejected: cluster secret; it comes from the secrets bundle."},
-		"config.machine.acceptedCAs":                 {"Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef."},
-		"kubeStaticPodConfig.pod":                    {"Rejected: whole pods are too large for the schema; use podFrom."},
+		"userVolumeConfig":            {"Adds a volume, mounted at /var/mnt/<name>.", "name <string> -required-"},
+		"userVolumeConfig.encryption": {"enum: luks2"},
+		"registryAuthConfig":          {"Rejected: a credential; use passwordSecretRef."},
+		"wireguardConfig.privateKey":  {"Rejected: a credential; use privateKeySecretRef."},
+		"config.machine.token":        {"Rejected: cluster secret; it comes from the secrets bundle."},
+		"config.machine.acceptedCAs":  {"Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef."},
+		"kubeStaticPodConfig.pod":     {"Rejected: whole pods are too large for the schema; use podFrom."},
 	} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()

@@ -65,11 +65,12 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s.DeleteCluster()
 
 	// Only a cluster with a Kubernetes API records its holder.
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
-	s.Settled(1)
-	s.loseCluster()
-	s.awaitPause()
-	s.takeOver()
+	served := newScenario(t)
+	served.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	served.Settled(1)
+	served.loseCluster()
+	served.awaitPause()
+	served.takeOver()
 
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
