@@ -23,6 +23,12 @@ func TestLostQuorumReturnsWhenThePatchIsDeleted(t *testing.T) {
 		insistOn(c, "harm", bubble.BlockEtcd)
 		bubble.Must(errors.Join(c.Node("cp1").Crash(c.Ctx), c.Node("cp2").Crash(c.Ctx)))
 		c.Reports(controlplanev1.EndpointDownReason)
+
+		// All three nodes go back at once. Without delays, the first one would start an API server between the check and the call of another.
+		for _, node := range c.Nodes("cp") {
+			node.UseDelays(2)
+		}
+
 		c.DeletePatch("harm")
 		c.Converge()
 		c.Expect(c.Audit.Transcript()).To(MatchRegexp(`(?s)cp1  ends: Reverted.*cp2  ends: Reverted.*cp3  ends: Reverted`))
