@@ -49,7 +49,7 @@ var remedyCommands = []remedyCommand{
 		run: (*remedy.Cluster).Reboot, cancel: (*remedy.Cluster).CancelReboot,
 	},
 	{
-		use: "replace HOST", short: "Delete the Machine of a host, so that its pool creates another", args: cobra.ExactArgs(1), asks: true,
+		use: "replace HOST", short: "Delete the Machine of a host, so that its owner creates another", args: cobra.ExactArgs(1), asks: true,
 		warning: "This erases the host: the reset wipes its config, /var and the disks in spec.release.wipeDisks of its TalosHost.\n" +
 			"A host with spec.release.policy: Retain is not reset. Other infrastructure providers delete or deprovision the machine.",
 		run: (*remedy.Cluster).Replace,

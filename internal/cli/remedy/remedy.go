@@ -193,7 +193,7 @@ func (c *Cluster) Replace(ctx context.Context, host string) (string, error) {
 
 func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) error {
 	if metav1.GetControllerOf(m) == nil {
-		return rejectf("no pool would replace Machine %s: remove it from your manifests, and add its host to a MachineDeployment", m.Name)
+		return rejectf("no MachineDeployment or control plane would replace Machine %s: remove it from your manifests, and add its host to a MachineDeployment", m.Name)
 	}
 
 	machines, err := c.machines(ctx, "")
