@@ -33,7 +33,7 @@ type Options struct {
 	// Unknown.
 	RemoteConditionsGracePeriod time.Duration
 
-	// HealthInterval is the probe interval for healthy nodes. PollInterval applies while waiting for a change that no watch
+	// HealthInterval is the poll interval for healthy nodes. PollInterval applies while waiting for a change that no watch
 	// reports.
 	HealthInterval, PollInterval time.Duration
 
@@ -86,9 +86,9 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	set.DurationVar(&o.RemoteConditionsGracePeriod, "remote-conditions-grace-period", o.RemoteConditionsGracePeriod,
 		"How long a workload cluster or node may be unreachable before its conditions become Unknown.")
 	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval,
-		"Interval between probes of healthy control-plane nodes.")
+		"Interval between polls of healthy control-plane nodes.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
-		"Interval between probes of control-plane nodes while waiting for a change. New nodes are probed more often.")
+		"Interval between polls of control-plane nodes while waiting for a change. New nodes are polled more often.")
 	addTimingFlags(set, &o.OperationTiming)
 	set.BoolVar(&o.RunsOutside, "runs-outside", o.RunsOutside,
 		"Set if the manager runs outside all clusters that it manages. It then retries a control-plane change that Talos undid for lack of confirmation.")

@@ -51,7 +51,7 @@ const (
 type Options struct {
 	launch.Options
 
-	// HealthInterval is how often a ready host is probed, and PollInterval how often anything that waits is checked.
+	// HealthInterval is how often a ready host is polled, and PollInterval how often anything that waits is checked.
 	HealthInterval, PollInterval time.Duration
 
 	Timing hosts.Timing
@@ -69,9 +69,9 @@ func NewOptions() *Options {
 func (o *Options) AddFlags(set *pflag.FlagSet) {
 	o.Options.AddFlags(set, "TalosHosts and TalosHostMachines")
 
-	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval, "Interval between probes of a ready host.")
+	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval, "Interval between polls of a ready host.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
-		"Interval between probes of a host that is not ready, and between attempts to link a Node.")
+		"Interval between polls of a host that is not ready, and between attempts to link a Node.")
 	set.DurationVar(&o.Timing.ReleaseTimeout, "release-timeout", o.Timing.ReleaseTimeout,
 		"How long the deletion of a Machine waits for its host to return to maintenance mode. The host is then retained.")
 }
