@@ -4,6 +4,7 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -37,10 +38,34 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 
 // BuildProviderVersion is like BuildProvider, but builds the checkout in root with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
-	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
+	return buildProvider(ctx, root, provider, version, providerPath(root, provider, version))
+}
+
+// BuildProviderRevision is like BuildProvider, but builds an earlier commit, which must be in this clone.
+func BuildProviderRevision(ctx context.Context, provider, commit string) (path string, err error) {
+	root, err := tools.RepositoryRoot()
+	if err != nil {
+		return "", err
+	}
+	// Go's build cache can be reused if the directory is always the same.
+	source := filepath.Join(root, "_artifacts", provider+"-from-"+commit)
+	defer func() { err = errors.Join(err, os.RemoveAll(source)) }()
+
+	const script = `mkdir -p "$3" && git -C "$1" archive "$2" | tar -x -C "$3"`
+	if output, err := exec.CommandContext(ctx, "sh", "-c", script, "sh", root, commit, source).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("extract revision %s, which must be in this clone: %w\n%s", commit, err, output)
+	}
+	return buildProvider(ctx, source, provider, ProviderVersion, providerPath(root, provider, commit))
+}
+
+func providerPath(root, provider, version string) string {
+	return filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
+}
+
+func buildProvider(ctx context.Context, source, provider, version, path string) (string, error) {
 	flags := "-s -w -X main.version=" + version
 	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", path, "./"+provider)
-	build.Dir = root
+	build.Dir = source
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the %s manager: %w\n%s", provider, err, output)
 	}

@@ -126,7 +126,15 @@ func (w *World) Stop() error {
 
 // StartManager starts a manager that serves the World's webhooks, and waits until it is ready and serves metrics.
 func (w *World) StartManager(ctx context.Context, name string, flags ...string) (*harness.Provider, error) {
-	manager, err := w.StartProvider(ctx, w.ManagerOptions(name, w.webhooks, flags...))
+	return w.StartManagerFrom(ctx, w.program, name, flags...)
+}
+
+// StartManagerFrom is like StartManager, but runs another binary.
+func (w *World) StartManagerFrom(ctx context.Context, program, name string, flags ...string) (*harness.Provider, error) {
+	options := w.ManagerOptions(name, w.webhooks, flags...)
+	options.Program = program
+
+	manager, err := w.StartProvider(ctx, options)
 	if err != nil {
 		return nil, err
 	}
