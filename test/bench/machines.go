@@ -3,9 +3,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +29,13 @@ const (
 	// maxLoopTime limits the manager's time to render all machines, as a multiple of the time that the baseline, bareLoop, takes.
 	maxLoopTime = 1.75
 
+	// machinesBaseline is the release that the manager is compared with.
+	machinesBaseline = "fbea7bf1"
+
+	// maxPeakShare and maxTimeShare limit the manager's peak memory and its time, as multiples of that release's.
+	maxPeakShare = 0.7
+	maxTimeShare = 1.0
+
 	// quiet is how long the manager must write nothing for a round to end.
 	quiet = 3 * time.Second
 
@@ -45,15 +54,30 @@ type round struct {
 	// start lasts from the launch of the manager to its first write, and took from there to its last.
 	start, took time.Duration
 
+	// cpu and memory are the manager's, from its launch to the end of the round.
+	cpu    time.Duration
+	memory scale.Memory
+
 	writes tally
 }
 
-// measureMachines compares the bootstrap manager with a baseline loop that only renders and writes. It needs audit logging.
+// measureMachines compares the bootstrap manager with an earlier release, and with a baseline loop that only renders and writes.
+// It needs audit logging.
 func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
-	b := &machinesBench{world: world, machines: s.machines}
+	released, err := harness.BuildProviderRevision(ctx, "bootstrap", machinesBaseline)
+	if err != nil {
+		return nil, err
+	}
+
+	return compareMachines(ctx, world, released, s)
+}
+
+// compareMachines is measureMachines with the binary of the release.
+func compareMachines(ctx context.Context, world *scale.World, released string, s sizes) ([]result, error) {
+	b := &machinesBench{world: world, released: released, machines: s.machines}
 
 	// The first round is not counted. It warms up the API server and provides the baseline loop's sample objects.
-	if _, err := b.manager(ctx, "warm-up", warmUpQuiet); err != nil {
+	if _, err := b.manager(ctx, world.Program, "warm-up", warmUpQuiet); err != nil {
 		return nil, err
 	}
 
@@ -70,28 +94,35 @@ func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result
 		return nil, err
 	}
 
-	return append(b.results(), steady...), nil
+	return slices.Concat(b.results(), b.againstRelease(), steady), nil
 }
 
 // machinesBench accumulates the results of the rounds.
 type machinesBench struct {
-	world           *scale.World
-	machines        int
-	loop            *bareLoop
-	managers, loops []time.Duration
-	starts          []time.Duration
-	machine         []string // the most writes for one machine in any round
-	cluster         int      // the most cluster-level writes in any round
-	events          int
+	world              *scale.World
+	released           string // the binary of machinesBaseline
+	machines           int
+	loop               *bareLoop
+	managers, releases []round
+	loops              []time.Duration
+	machine            []string // the most writes for one machine in any round
+	cluster            int      // the most cluster-level writes in any round
+	events             int
 }
 
-// rounds measures the manager and the baseline loop n times, alternating which runs first.
+// rounds measures the manager, the release and the baseline loop n times. Every other round reverses their order.
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
-			measured, err := b.manager(ctx, fmt.Sprintf("manager-%d", i), quiet)
-			b.managers, b.starts = append(b.managers, measured.took), append(b.starts, measured.start)
+			measured, err := b.manager(ctx, b.world.Program, fmt.Sprintf("manager-%d", i), quiet)
+			b.managers = append(b.managers, measured)
 			b.note(measured)
+
+			return err
+		}
+		release := func() error {
+			measured, err := b.manager(ctx, b.released, fmt.Sprintf("release-%d", i), quiet)
+			b.releases = append(b.releases, measured)
 
 			return err
 		}
@@ -102,16 +133,18 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 			return err
 		}
 
-		first, second := manager, bare
+		steps := []func() error{release, manager, bare}
 		if i%2 == 1 {
-			first, second = bare, manager
+			slices.Reverse(steps)
 		}
 
-		if err := errors.Join(first(), second()); err != nil {
-			return fmt.Errorf("round %d: %w", i, err)
+		for _, step := range steps {
+			if err := step(); err != nil {
+				return fmt.Errorf("round %d: %w", i, err)
+			}
 		}
 
-		progress("round %d: manager %v, bare loop %v", i+1, b.managers[i].Round(time.Millisecond), b.loops[i].Round(time.Millisecond))
+		progress("round %d: manager %v; %s %v; bare loop %v", i+1, b.managers[i], machinesBaseline, b.releases[i], b.loops[i].Round(time.Millisecond))
 	}
 
 	return nil
@@ -127,7 +160,8 @@ func (b *machinesBench) note(measured round) {
 }
 
 func (b *machinesBench) results() []result {
-	manager, bare := median(b.managers), median(b.loops)
+	typical := medianRound(b.managers)
+	manager, bare := typical.took, median(b.loops)
 	prefix := fmt.Sprintf("%d Machines: ", b.machines)
 
 	return []result{
@@ -136,12 +170,55 @@ func (b *machinesBench) results() []result {
 		limited(prefix+"events", float64(b.events), units, maxClusterEvents, "cluster-level only; not counted as writes"),
 		limited(prefix+"time", float64(manager)/float64(bare), times, maxLoopTime,
 			fmt.Sprintf("%v, bare loop %v, medians of %d rounds", manager.Round(time.Millisecond), bare.Round(time.Millisecond), len(b.managers))),
-		informational(prefix+"from the manager's launch to its first write", median(b.starts).Seconds(), second, fmt.Sprint("median of ", len(b.starts))),
+		informational(prefix+"from the manager's launch to its first write", typical.start.Seconds(), second, fmt.Sprint("median of ", len(b.managers))),
 	}
 }
 
+func (b *machinesBench) againstRelease() []result {
+	now, before := medianRound(b.managers), medianRound(b.releases)
+	prefix := fmt.Sprintf("%d Machines, against %s: ", b.machines, machinesBaseline)
+
+	return []result{
+		ratio(prefix+"peak memory", float64(now.memory.Peak)/float64(before.memory.Peak), maxPeakShare,
+			fmt.Sprintf("%s against %s", now.peak(), before.peak())),
+		ratio(prefix+"time", float64(now.took)/float64(before.took), maxTimeShare,
+			fmt.Sprintf("%v against %v", now.took.Round(time.Millisecond), before.took.Round(time.Millisecond))).noisy(),
+		informational(prefix+"CPU time", float64(now.cpu)/float64(before.cpu), times, fmt.Sprintf("%v against %v", now.cpu, before.cpu)),
+	}
+}
+
+// medianRound returns the median of each duration and memory figure.
+func medianRound(rounds []round) round {
+	return round{
+		start: medianOf(rounds, func(r round) time.Duration { return r.start }),
+		took:  medianOf(rounds, func(r round) time.Duration { return r.took }),
+		cpu:   medianOf(rounds, func(r round) time.Duration { return r.cpu }),
+		memory: scale.Memory{
+			Peak:    medianOf(rounds, func(r round) uint64 { return r.memory.Peak }),
+			Program: medianOf(rounds, func(r round) uint64 { return r.memory.Program }),
+		},
+	}
+}
+
+func medianOf[T cmp.Ordered](rounds []round, figure func(round) T) T {
+	figures := make([]T, len(rounds))
+	for i, each := range rounds {
+		figures[i] = figure(each)
+	}
+
+	return median(figures)
+}
+
+func (r round) peak() string {
+	return fmt.Sprintf("%d MiB (%d of the executable)", r.memory.Peak>>20, r.memory.Program>>20)
+}
+
+func (r round) String() string {
+	return fmt.Sprintf("%v, %v of CPU time, %s", r.took.Round(time.Millisecond), r.cpu, r.peak())
+}
+
 // manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write to the last.
-func (b *machinesBench) manager(ctx context.Context, namespace string, idle time.Duration) (measured round, err error) {
+func (b *machinesBench) manager(ctx context.Context, program, namespace string, idle time.Duration) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
@@ -158,7 +235,7 @@ func (b *machinesBench) manager(ctx context.Context, namespace string, idle time
 
 	launched := time.Now()
 
-	process, err := b.world.StartManager(ctx, namespace, "--namespace="+namespace)
+	process, err := b.world.StartManagerFrom(ctx, program, namespace, "--namespace="+namespace)
 	if err != nil {
 		return round{}, err
 	}
@@ -168,7 +245,12 @@ func (b *machinesBench) manager(ctx context.Context, namespace string, idle time
 		return measured, fmt.Errorf("%s: %w", namespace, err)
 	}
 
-	return measured, errors.Join(process.Stop(), checkAllReady(ctx, b.world.Admin, namespace, b.machines))
+	var cpuErr, memoryErr error
+
+	measured.cpu, cpuErr = scale.ProcessorTime(process.PID())
+	measured.memory, memoryErr = scale.MemoryOf(process.PID())
+
+	return measured, errors.Join(cpuErr, memoryErr, process.Stop(), checkAllReady(ctx, b.world.Admin, namespace, b.machines))
 }
 
 // fleet creates a Cluster with many Machines and TalosConfigs that no manager has reconciled yet.

@@ -45,21 +45,23 @@ func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	}
 }
 
-// checkMachines counts the manager's writes and uncached reads at the API server. Only make bench checks the duration.
+// checkMachines counts the manager's writes and uncached reads at the API server. Only make bench checks the duration, and builds
+// the earlier release: here the manager is compared with itself.
 func checkMachines(t *testing.T, world *scale.World) {
 	t.Helper()
 
 	g := NewWithT(t)
 
-	results, err := measureMachines(t.Context(), world, small)
+	results, err := compareMachines(t.Context(), world, world.Program, small)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(named(results, "10 Machines: max writes per Machine").measured).To(Equal(2.0))
 	g.Expect(named(results, "10 Machines: time").measured).To(BeNumerically(">", 0))
+	g.Expect(named(results, "10 Machines, against fbea7bf1: peak memory").measured).To(BeNumerically("~", 1, 0.25))
 
 	for _, each := range results {
 		t.Logf("%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
 
-		if !strings.HasSuffix(each.name, ": time") {
+		if !strings.HasSuffix(each.name, ": time") && !strings.HasSuffix(each.name, ": peak memory") {
 			g.Expect(each.regressed()).To(BeFalse(), "%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
 		}
 	}

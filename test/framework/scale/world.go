@@ -35,7 +35,9 @@ type World struct {
 	// Admin is an uncached client with full access.
 	Admin client.Client
 
-	program     string
+	// Program is the manager's binary.
+	Program string
+
 	env         []string
 	kubeconfig  string
 	components  installation.Components
@@ -69,7 +71,7 @@ func Start(ctx context.Context, options Options) (*World, error) {
 
 func (w *World) start(ctx context.Context, root string, options Options) error {
 	var err error
-	if w.program, err = harness.BuildProvider(ctx, "bootstrap"); err != nil {
+	if w.Program, err = harness.BuildProvider(ctx, "bootstrap"); err != nil {
 		return err
 	}
 
@@ -126,7 +128,7 @@ func (w *World) Stop() error {
 
 // StartManager starts a manager that serves the World's webhooks, and waits until it is ready and serves metrics.
 func (w *World) StartManager(ctx context.Context, name string, flags ...string) (*harness.Provider, error) {
-	return w.StartManagerFrom(ctx, w.program, name, flags...)
+	return w.StartManagerFrom(ctx, w.Program, name, flags...)
 }
 
 // StartManagerFrom is like StartManager, but runs another binary.
@@ -157,7 +159,7 @@ func (w *World) StartManagerFrom(ctx context.Context, program, name string, flag
 // ManagerOptions returns the options for a manager with the given webhook server.
 func (w *World) ManagerOptions(name string, webhooks management.WebhookServer, flags ...string) harness.ProviderOptions {
 	return harness.ProviderOptions{
-		Name: name, Program: w.program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
+		Name: name, Program: w.Program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
 		Args: flags, Env: w.env,
 	}
 }
