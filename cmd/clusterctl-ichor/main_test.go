@@ -14,6 +14,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/cli/report"
 	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
@@ -217,7 +218,7 @@ func TestVersionPrintsComponentVersions(t *testing.T) {
 	text := run("", "version").exits(g, cli.ExitFine)
 	g.Expect(text.out).To(MatchRegexp(`^clusterctl-ichor v0\.0\.0-test\nTalos machinery v1\.\d+\.\d+\nconfig contracts v1\.12 to v1\.\d+\nCluster API contract v1beta2\ngo1`))
 
-	var result cli.VersionResult
+	var result report.VersionResult
 	g.Expect(decodeJSON(run("", "version", "-o", "json").out, &result)).To(Succeed())
 	g.Expect(result.Version).To(Equal("v0.0.0-test"))
 	g.Expect(result.Machinery).To(HavePrefix("v1."))

@@ -10,6 +10,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -33,7 +34,7 @@ func (a *adoption) allFiles() (all string) {
 
 // written loads the folder, the secrets file and any further files.
 func (a *adoption) written(more ...string) *manifest.Set {
-	set, err := manifest.Load(manifest.Files{Names: append([]string{a.folder, a.secrets}, more...)}, "default", crdRules())
+	set, err := manifest.Load(manifest.Files{Names: append([]string{a.folder, a.secrets}, more...)}, "default", admission.Embedded())
 	a.Expect(err).NotTo(HaveOccurred())
 
 	return set

@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/report"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -78,17 +79,17 @@ func expectOnlyCode(t *testing.T, comment string) {
 func commentWith(t *testing.T, machines int, text func() string) string {
 	t.Helper()
 
-	comment := diffComment{messages: text(), incomplete: true}
+	comment := report.DiffComment{Messages: text(), Incomplete: true}
 
 	for i := range machines {
-		comment.result.Machines = append(comment.result.Machines, analysis.MachineDiff{
+		comment.Machines = append(comment.Machines, analysis.MachineDiff{
 			Object: manifest.Ref{Kind: "Machine", Namespace: text(), Name: text()}, Effect: analysis.EffectOrder[i%len(analysis.EffectOrder)],
 			Target: nodeops.System{Version: text()}, Notes: []string{text(), text()},
 			Changes: []analysis.FieldDiff{{Path: text(), From: text(), To: map[string]any{text(): text()}}},
 		})
 	}
 
-	return comment.markdown()
+	return comment.Markdown()
 }
 
 func TestMarkdownDiffEscapesUserInput(t *testing.T) {
@@ -121,18 +122,18 @@ func FuzzDiffComment(f *testing.F) {
 }
 
 func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
-	var comment diffComment
+	var comment report.DiffComment
 
 	for i := range 5000 {
 		own := analysis.MachineDiff{Object: manifest.Ref{Name: fmt.Sprint("host-", i)}, Effect: "Immediate", Changes: []analysis.FieldDiff{{Path: "hostname", To: i}}}
 		alike := analysis.MachineDiff{Object: manifest.Ref{Name: fmt.Sprint("worker-", i)}, Effect: "Reboot", Reboot: true, Changes: []analysis.FieldDiff{{Path: "udev"}}}
-		comment.result.Machines = append(comment.result.Machines, own, alike)
+		comment.Machines = append(comment.Machines, own, alike)
 	}
 
-	comment.result.Machines = append(comment.result.Machines, analysis.MachineDiff{Effect: analysis.EffectImpossible, Notes: []string{"the remedy"}})
+	comment.Machines = append(comment.Machines, analysis.MachineDiff{Effect: analysis.EffectImpossible, Notes: []string{"the remedy"}})
 
 	g := NewWithT(t)
-	markdown := comment.markdown()
+	markdown := comment.Markdown()
 	expectOnlyCode(t, markdown)
 	g.Expect(markdown).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
 }

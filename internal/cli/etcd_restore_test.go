@@ -20,9 +20,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/etcdbackup"
+	"github.com/maesh-dev/ichor/internal/cli/uninstall"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 )
 
@@ -35,7 +36,7 @@ type restoreTest struct {
 	cluster *clusterv1.Cluster
 	ca      []byte
 	file    string
-	options restoreOptions
+	options etcdbackup.RestoreOptions
 }
 
 func newRestoreTest(t *testing.T, bundle *secrets.Bundle) *restoreTest {
@@ -92,17 +93,16 @@ func (r *restoreTest) run() error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 50*time.Millisecond)
 	defer cancel()
 
-	e := &etcdCommand{client: r.client, pool: talos.NewPool(talos.Options{}), cluster: r.cluster, tcp: r.controlPlane(), out: &strings.Builder{}}
-	defer e.pool.Close()
+	e := &etcdbackup.Etcd{Client: r.client, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &strings.Builder{}}
 
-	return e.restore(ctx, r.file, r.options)
+	return e.Restore(ctx, r.file, r.options)
 }
 
 func (r *restoreTest) confirm() {
 	_, value, found := strings.Cut(r.run().Error(), "--confirm=")
 	r.Expect(found).To(BeTrue())
 
-	r.options.confirm = value
+	r.options.Confirm = value
 }
 
 func (r *restoreTest) report(reason string) {
@@ -116,12 +116,12 @@ func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 		change func(*restoreTest)
 		want   string
 	}{
-		"no confirmation":             {func(r *restoreTest) { r.options.confirm = "" }, "--confirm=c-"},
+		"no confirmation":             {func(r *restoreTest) { r.options.Confirm = "" }, "--confirm=c-"},
 		"confirmed for another file":  {func(r *restoreTest) { r.write(append([]byte("x"), r.ca...), nil) }, "--confirm=c-"},
 		"a missing file":              {func(r *restoreTest) { r.file += ".missing" }, "no such file"},
 		"a truncated file":            {func(r *restoreTest) { r.Expect(os.Truncate(r.file, 100)).To(Succeed()) }, "truncated or corrupt"},
 		"another cluster's snapshot":  {func(r *restoreTest) { r.write([]byte("other"), nil) }, "from another cluster"},
-		"the CA check can be skipped": {func(r *restoreTest) { r.write([]byte("other"), nil); r.options.skipCACheck = true }, "--confirm=c-"},
+		"the CA check can be skipped": {func(r *restoreTest) { r.write([]byte("other"), nil); r.options.SkipCACheck = true }, "--confirm=c-"},
 		"a file that is no database":  {func(r *restoreTest) { r.writeBytes(r.ca) }, "open the etcd database"},
 		"a paused Cluster":            {func(r *restoreTest) { r.cluster.Spec.Paused = new(true) }, "unpause"},
 		"confirmed before an earlier restore": {func(r *restoreTest) {
@@ -169,7 +169,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	}
 
 	old = &r.machines()[0]
-	r.Expect(ichorHooks(old)).To(BeEmpty())
+	r.Expect(uninstall.Hooks(old)).To(BeEmpty())
 	r.Expect(old.Annotations).To(HaveKey(foreignHook))
 
 	old.Finalizers = nil
@@ -242,7 +242,7 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 		skipped[m.Name] = m.Annotations[clusterv1.MachineSkipRemediationAnnotation]
 	}
 
-	r.Expect(skipped).To(Equal(map[string]string{"idle": skippedForRestore, "operating": skippedForRestore, "pinned": "by the user"}))
+	r.Expect(skipped).To(Equal(map[string]string{"idle": "ichor-etcd-restore", "operating": "ichor-etcd-restore", "pinned": "by the user"}))
 }
 
 // The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd snapshot, because the
@@ -291,7 +291,7 @@ func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testin
 			r.Expect(r.run()).To(MatchError(ContainSubstring(test.want)))
 			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
 
-			r.options.acceptVolumeLoss = true
+			r.options.AcceptVolumeLoss = true
 			r.Expect(r.run()).To(MatchError(ContainSubstring(next)))
 		})
 	}

@@ -18,9 +18,10 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/etcdbackup"
+	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -77,13 +78,12 @@ func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
 	streams, _, _, messages := genericiooptions.NewTestIOStreams()
 
 	g.Expect(analysis.CompareWithNodes(t.Context(), c, []*inventory.Subject{subject}, found)).To(BeEmpty())
-	g.Expect(exitCode((&inputOptions{IOStreams: streams}).printFindings(found))).To(Equal(ExitFindings))
+	g.Expect(exitCode((&input.Options{IOStreams: streams}).PrintFindings(found))).To(Equal(ExitFindings))
 	g.Expect(messages.String()).To(ContainSubstring(poweredOff.Address()))
 
-	etcd := &etcdCommand{client: c, pool: talos.NewPool(talos.Options{}), cluster: cluster, out: io.Discard}
-	t.Cleanup(etcd.pool.Close)
+	etcd := &etcdbackup.Etcd{Client: c, Cluster: cluster, Out: io.Discard}
 
-	err = etcd.snapshot(t.Context(), filepath.Join(t.TempDir(), "db"))
+	err = etcd.Snapshot(t.Context(), filepath.Join(t.TempDir(), "db"))
 	g.Expect(err).To(MatchError(ContainSubstring("no healthy etcd member is reachable")))
 	g.Expect(exitCode(err)).To(Equal(ExitUsage))
 }

@@ -3,37 +3,17 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/inventory"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/internal/cli/report"
 )
 
-// ExplainResult is the output of the explain command.
-type ExplainResult struct {
-	Machine analysis.MachineRef `json:"machine"`
-
-	// Values of the config, in the order of its documents.
-	Values []analysis.ExplainedValue `json:"values"`
-}
-
-type explainOptions struct {
-	renderOptions
-
-	path string
-}
-
 func newExplainCommand(streams genericiooptions.IOStreams) *cobra.Command {
-	o := &explainOptions{renderOptions: renderOptions{inputOptions: inputOptions{IOStreams: streams}}}
+	o := &report.ExplainOptions{}
+	o.IOStreams = streams
 
 	command := &cobra.Command{
 		Use:   "explain [-f FILE...] --machine NAME [PATH]",
@@ -53,7 +33,7 @@ The text format omits apiVersion, kind and name; the other formats include them.
 		Example: `  clusterctl ichor explain -f cluster/ --machine worker-1 UserVolumeConfig/longhorn`,
 		Args: func(command *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("%q is not expected: specify at most one PATH, and pass a directory with -f instead of many files (see '%s --help')",
+				return fmt.Errorf("%q is not expected: specify at most one PATH, and pass a directory with -f instead of many files (see '%s --help')",
 					args[1], command.CommandPath())
 			}
 
@@ -61,157 +41,21 @@ The text format omits apiVersion, kind and name; the other formats include them.
 		},
 		RunE: func(command *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				o.path = args[0]
+				o.Path = args[0]
 			}
 
-			if err := o.validate(command, nil); err != nil {
+			if err := checkInputFlags(command, &o.Options, nil); err != nil {
 				return err
 			}
 
-			return o.run(command.Context())
+			return o.Run(command.Context())
 		},
 	}
 
-	o.addTo(command)
-	o.output.addTo(command)
-	command.Flags().StringVar(&o.machine, "machine", "", "the machine: NAME, KIND/NAME or NAMESPACE/NAME")
-	command.Flags().BoolVar(&o.showSecrets, "show-secrets", false, "print secrets instead of masking them")
+	addInputFlags(command, &o.Options)
+	addOutputFlag(command, &o.Output)
+	command.Flags().StringVar(&o.Machine, "machine", "", "the machine: NAME, KIND/NAME or NAMESPACE/NAME")
+	command.Flags().BoolVar(&o.ShowSecrets, "show-secrets", false, "print secrets instead of masking them")
 
 	return command
-}
-
-func (o *explainOptions) run(ctx context.Context) error {
-	if o.machine == "" {
-		return usagef("--machine is required: specify the machine to explain")
-	}
-
-	where, err := parseConfigPath(o.path)
-	if err != nil {
-		return err
-	}
-
-	found, subjects, err := o.selectMachines(ctx)
-	if err != nil {
-		return err
-	}
-
-	set, subject := found.Set(), subjects[0]
-
-	rendered, err := inventory.NewRenderer(set).Render(subject, true)
-	if err != nil {
-		found.AddRender(subject, err)
-
-		return o.printFindings(found)
-	}
-
-	o.noteThrowawayBundle(subject, rendered)
-
-	result := ExplainResult{Machine: analysis.NewMachineRef(subject, rendered), Values: []analysis.ExplainedValue{}}
-
-	for _, leaf := range rendered.Provenance.Leaves {
-		if where.covers(leaf) {
-			result.Values = append(result.Values, analysis.Explain(set, subject, leaf, &rendered, o.showSecrets))
-		}
-	}
-
-	if len(result.Values) == 0 {
-		return &findingError{fmt.Errorf("the config of %s has nothing at %s; %s", subject.Machine.Name, o.path, where.suggestAlternatives(rendered.Provenance.Leaves))}
-	}
-
-	return o.output.write(o.Out, result, result.text())
-}
-
-// suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list of
-// documents.
-func (p configPath) suggestAlternatives(leaves []machineconfig.Leaf) string {
-	var paths, names, kinds []string
-
-	for _, leaf := range leaves {
-		value := analysis.ExplainedValue{Document: leaf.Document, Path: leaf.Path, Value: leaf.Value.String()}
-		if p.document != "" && p.pointer != "" && (configPath{document: p.document}).covers(leaf) && !value.Identifies() {
-			paths = append(paths, leaf.Document+":"+leaf.Path)
-		}
-
-		if kind, _, _ := strings.Cut(leaf.Document, "/"); !slices.Contains(names, leaf.Document) {
-			names, kinds = append(names, leaf.Document), append(kinds, kind)
-		}
-	}
-
-	if len(paths) > 0 {
-		return "there are " + strings.Join(paths, ", ")
-	}
-
-	if near := cmp.Or(suggest.Nearest(p.document, names), suggest.Nearest(p.document, kinds)); near != "" {
-		return fmt.Sprintf("did you mean %s?", near)
-	}
-
-	return "its documents are " + strings.Join(names, ", ")
-}
-
-func (r ExplainResult) text() string {
-	var b strings.Builder
-
-	fmt.Fprintf(&b, "%s\n", r.Machine)
-
-	document := ""
-
-	for _, value := range r.Values {
-		if len(r.Values) > 1 && value.Identifies() && len(value.Uses) == 0 {
-			continue
-		}
-
-		if value.Document != document {
-			document = value.Document
-			fmt.Fprintf(&b, "\n%s\n", document)
-		}
-
-		fmt.Fprintf(&b, "  %s: %s\n    set by  %s\n", value.Path, oneLine(value.Value), value.SetBy)
-
-		for _, used := range value.Uses {
-			fmt.Fprintf(&b, "    uses    %s\n", used)
-		}
-
-		for _, covered := range value.Covered {
-			fmt.Fprintf(&b, "    covers  %s from %s\n", oneLine(covered.Value), covered.SetBy)
-		}
-	}
-
-	return b.String()
-}
-
-// oneLine keeps a value of several lines from breaking the layout.
-func oneLine(value string) string {
-	if value == "" || strings.ContainsAny(value, "\n\t") {
-		return fmt.Sprintf("%q", value)
-	}
-
-	return value
-}
-
-// configPath selects part of a config by document kind or ID, and by JSON Pointer. An empty field matches everything.
-type configPath struct{ document, pointer string }
-
-func parseConfigPath(path string) (configPath, error) {
-	if strings.HasPrefix(path, "/") {
-		return configPath{pointer: strings.TrimRight(path, "/")}, nil
-	}
-
-	document, pointer, _ := strings.Cut(path, ":/")
-	if pointer != "" {
-		pointer = "/" + strings.TrimRight(pointer, "/")
-	}
-
-	if path != "" && (document == "" || strings.ContainsAny(document, " \t")) {
-		return configPath{}, usagef("PATH is %q: write KIND/NAME:/json/pointer, KIND/NAME, KIND or /json/pointer", path)
-	}
-
-	return configPath{document: strings.TrimSuffix(document, ":"), pointer: pointer}, nil
-}
-
-func (p configPath) covers(leaf machineconfig.Leaf) bool {
-	if p.document != "" && leaf.Document != p.document && !strings.HasPrefix(leaf.Document, p.document+"/") {
-		return false
-	}
-
-	return leaf.Path == p.pointer || strings.HasPrefix(leaf.Path, p.pointer+"/")
 }

@@ -3,43 +3,14 @@
 package cli
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-	"time"
-
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/export"
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/cli/folder"
 )
 
-// exportedTalosconfigTTL equals that of talosctl gen config.
-const exportedTalosconfigTTL = 365 * 24 * time.Hour
-
-type exportOptions struct {
-	genericiooptions.IOStreams
-
-	connection         connection
-	cluster, directory string
-	talos              bool
-}
-
 func newExportCommand(streams genericiooptions.IOStreams) *cobra.Command {
-	o := &exportOptions{IOStreams: streams}
+	o := &folder.ExportOptions{IOStreams: streams}
 
 	command := &cobra.Command{
 		Use:   "export --cluster NAME --output-dir DIR",
@@ -50,122 +21,14 @@ With --talos, write what talosctl needs instead: the config that each node runs,
 That folder holds the cluster's secrets.`,
 		Example: "  clusterctl ichor export --cluster lab --output-dir lab\n  clusterctl ichor export --cluster lab --output-dir lab-talos --talos",
 		Args:    cobra.NoArgs,
-		RunE:    func(command *cobra.Command, _ []string) error { return o.run(command.Context()) },
+		RunE:    func(command *cobra.Command, _ []string) error { return o.Run(command.Context()) },
 	}
 
 	flags := command.Flags()
-	flags.StringVar(&o.cluster, "cluster", "", "name of the Cluster")
-	flags.StringVar(&o.directory, "output-dir", "", "folder to create (default NAME)")
-	flags.BoolVar(&o.talos, "talos", false, "write the nodes' configs, the secrets bundle and a talosconfig")
-	o.connection = addConnectionFlags(command)
+	flags.StringVar(&o.Cluster, "cluster", "", "name of the Cluster")
+	flags.StringVar(&o.Directory, "output-dir", "", "folder to create (default NAME)")
+	flags.BoolVar(&o.Talos, "talos", false, "write the nodes' configs, the secrets bundle and a talosconfig")
+	o.Connection = addConnectionFlags(command)
 
 	return command
-}
-
-func (o *exportOptions) run(ctx context.Context) error {
-	o.directory = cmp.Or(o.directory, o.cluster)
-	if err := checkEmptyFolder(o.directory); err != nil {
-		return err
-	}
-
-	c, cluster, err := o.connection.cluster(ctx, o.cluster)
-	if err != nil {
-		return err
-	}
-
-	if o.talos {
-		return o.exportTalos(ctx, c, cluster)
-	}
-
-	result, err := export.Collect(ctx, c, cluster)
-	if err != nil {
-		return err
-	}
-
-	files := make([]scaffold.File, len(result.Objects))
-
-	for i, object := range result.Objects {
-		files[i].Name = strings.ToLower(object.GetKind()) + "-" + object.GetName() + ".yaml"
-
-		if files[i].Content, err = yamlsyntax.Marshal(object); err != nil {
-			return err
-		}
-	}
-
-	if err := writeFolder(o.directory, files); err != nil {
-		return err
-	}
-
-	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Back up these Secrets separately, with any of your infrastructure provider: %s\n",
-		prose.Plural(len(files), "file"), o.directory, strings.Join(append(result.Secrets, secrets.BundleName(cluster.Name)), ", "))
-
-	return err
-}
-
-// exportTalos writes what it can read, because a user may need it most when a node is down.
-func (o *exportOptions) exportTalos(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) error {
-	pool := talos.NewPool(talos.Options{})
-	defer pool.Close()
-
-	nodes, err := analysis.ConnectNodes(ctx, c, pool, cluster)
-	if err != nil {
-		return err
-	}
-
-	files, err := talosCredentials(ctx, c, cluster, nodes)
-	if err != nil {
-		return err
-	}
-
-	var unread []error
-
-	for _, machine := range nodes.Machines() {
-		if node, err := nodes.Probe(ctx, machine); err != nil {
-			unread = append(unread, fmt.Errorf("the config of Machine %s is missing; render --show-secrets prints the desired one: %w", machine, err))
-		} else {
-			files = append(files, scaffold.File{Name: filepath.Join("nodes", machine+".yaml"), Content: node.Active})
-		}
-	}
-
-	if err := os.MkdirAll(filepath.Join(o.directory, "nodes"), 0o700); err != nil {
-		return err
-	}
-
-	for _, file := range files {
-		if err := writePrivate(filepath.Join(o.directory, file.Name), file.Content); err != nil {
-			return err
-		}
-	}
-
-	if _, err := fmt.Fprintf(o.Out, "Wrote %s to %s. They hold the cluster's secrets.\n", prose.Plural(len(files), "file"), o.directory); err != nil || unread == nil {
-		return err
-	}
-
-	return &findingError{errors.Join(unread...)}
-}
-
-func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, nodes *talos.Nodes) ([]scaffold.File, error) {
-	bundle, rotation, err := analysis.ReadBundle(ctx, c, cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	var endpoints []string
-
-	for _, node := range nodes.Observe(ctx) {
-		if node.Host != "" {
-			endpoints = append(endpoints, node.Host)
-		}
-	}
-
-	slices.Sort(endpoints)
-
-	encoded, bundleErr := secrets.Encode(bundle)
-
-	talosconfig, err := secrets.Talosconfig(bundle, cluster.Name, endpoints, exportedTalosconfigTTL, time.Now())
-	if err == nil {
-		talosconfig, err = rotation.Trusting(talosconfig, cluster.Name)
-	}
-
-	return []scaffold.File{{Name: "secrets.yaml", Content: encoded}, {Name: "talosconfig", Content: talosconfig}}, errors.Join(bundleErr, err)
 }

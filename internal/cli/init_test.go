@@ -12,7 +12,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -40,11 +40,11 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 }
 
 func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
-	g, question := NewWithT(t), scaffold.Question{Subject: "the disk", Choices: []string{"/dev/sda", "/dev/sdb"}}
-	ask := newAsker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
+	g, disks := NewWithT(t), []string{"/dev/sda", "/dev/sdb"}
+	in := bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n"))
 
-	g.Expect(ask(question)).To(Equal("/dev/sdb"))
-	g.Expect(ask(question)).Error().To(MatchError(io.EOF))
+	g.Expect(console.Choose(in, io.Discard, "the disk", disks)).To(Equal("/dev/sdb"))
+	g.Expect(console.Choose(in, io.Discard, "the disk", disks)).Error().To(MatchError(io.EOF))
 }
 
 func TestInitDoesNotAutoSelectADiskWithMBRPartitionsForLonghorn(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/maesh-dev/ichor/internal/cli/console"
 )
 
 func TestOnlyAnAnswerTypedAfterTheQuestionCounts(t *testing.T) {
@@ -30,7 +32,7 @@ func TestOnlyAnAnswerTypedAfterTheQuestionCounts(t *testing.T) {
 		accepted := make(chan bool, 1)
 
 		go func() {
-			accepted <- prompt{IOStreams: genericiooptions.IOStreams{In: terminal, Out: out}}.offer(t.Context(), "Erase?")
+			accepted <- console.Prompt{IOStreams: genericiooptions.IOStreams{In: terminal, Out: out}}.Offer(t.Context(), "Erase?")
 		}()
 
 		g.Eventually(out, "1m").Should(gbytes.Say("Erase"))

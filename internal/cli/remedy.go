@@ -3,17 +3,13 @@
 package cli
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
-	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // writesAnnotation marks a command that changes objects which have webhooks.
@@ -31,10 +27,8 @@ type remedyCommand struct {
 	asks bool
 
 	// cancel withdraws the request. It is nil if that is impossible.
-	run, cancel request
+	run, cancel remedy.Request
 }
-
-type request func(c *remedy.Cluster, ctx context.Context, argument string) (result string, err error)
 
 var remedyCommands = []remedyCommand{
 	{use: "retry [HOST]", short: "Retry the failed operation of a host, or of all hosts", args: cobra.MaximumNArgs(1), run: (*remedy.Cluster).Retry},
@@ -77,21 +71,18 @@ func (r remedyCommand) long() string {
 }
 
 func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Command {
-	var (
-		name   string
-		cancel bool
-	)
+	var cancel bool
 
-	ask := &prompt{IOStreams: streams}
+	o := &remedy.Options{Prompt: console.Prompt{IOStreams: streams}}
 	command := &cobra.Command{
 		Use: r.use, Short: r.short, Long: r.long(), Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
 	}
 
-	command.Flags().StringVar(&name, "cluster", "", "name of the Cluster; optional if the namespace has only one")
-	flags := addConnectionFlags(command)
+	command.Flags().StringVar(&o.Cluster, "cluster", "", "name of the Cluster; optional if the namespace has only one")
+	o.Connection = addConnectionFlags(command)
 
 	if r.asks {
-		command.Flags().BoolVarP(&ask.yes, "yes", "y", false, "do not ask")
+		command.Flags().BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
 	}
 
 	if r.cancel != nil {
@@ -103,31 +94,7 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 			r.run = r.cancel
 		}
 
-		c, namespace, err := flags.connect()
-		if err != nil {
-			return err
-		}
-
-		target := &remedy.Cluster{Client: c, Confirm: func(ctx context.Context, disruptions consent.Set) error {
-			command.Printf("This:\n%s\n", prose.Printable(disruptions.String()))
-
-			return ask.confirm(ctx)
-		}}
-
-		if target.Cluster, target.ControlPlane, err = findControlPlane(command.Context(), c, namespace, name); err != nil {
-			return err
-		}
-
-		result, err := r.run(target, command.Context(), append(args, "")[0])
-		if _, rejected := errors.AsType[*remedy.RejectedError](err); rejected {
-			return &findingError{err}
-		} else if err != nil {
-			return err
-		}
-
-		_, err = fmt.Fprintln(streams.Out, result)
-
-		return err
+		return o.Run(command.Context(), r.run, append(args, "")[0])
 	}
 
 	return command

@@ -26,6 +26,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
 )
@@ -97,7 +98,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 
 	cp, worker := machine("cp", clusterv1.MachineControlPlaneLabel), machine("worker", "worker")
 	cluster, tcp := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Name: "cp"}}
-	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(cp, worker, cluster, tcp).Build()
+	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(cp, worker, cluster, tcp).Build()
 
 	var answer error
 
@@ -148,7 +149,7 @@ func TestOnlyControlPlaneNodeIsNotReplacedEvenIfItIsNotLinked(t *testing.T) {
 			OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
 		}}
 		target := &remedy.Cluster{
-			Client:  fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(machine, kubeconfig).Build(),
+			Client:  fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(machine, kubeconfig).Build(),
 			Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, Confirm: func(context.Context, consent.Set) error { return nil },
 		}
 

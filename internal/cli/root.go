@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
@@ -21,19 +22,10 @@ const (
 	ExitFine     = 0
 	ExitFindings = 1
 	ExitUsage    = 2
+
+	// ExitUnknown is for a storage check that could not reach a verdict.
+	ExitUnknown = 3
 )
-
-// errFindings ends a command that has already printed its findings.
-var errFindings = errors.New("findings")
-
-// usagef reports invalid flags or arguments. Like any error that exitCode does not classify, it yields ExitUsage.
-func usagef(format string, args ...any) error { return fmt.Errorf(format, args...) }
-
-// findingError reports invalid content in the input.
-type findingError struct{ err error }
-
-func (e *findingError) Error() string { return e.err.Error() }
-func (e *findingError) Unwrap() error { return e.err }
 
 // Main runs the CLI and returns its exit code. args has the form of os.Args, and version is the build version.
 func Main(args []string, version string, streams genericiooptions.IOStreams) int {
@@ -42,7 +34,7 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 
 	err := command.Execute()
 
-	if printed := errors.Is(err, errFindings) || errors.Is(err, errUnknown); err != nil && !printed {
+	if printed := errors.Is(err, console.ErrFindings) || errors.Is(err, console.ErrUnknown); err != nil && !printed {
 		printErrors(streams.ErrOut, err)
 	}
 
@@ -51,15 +43,15 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 
 // exitCode classifies the result of a command. docs/cli.md lists the outcomes.
 func exitCode(err error) int {
-	_, finding := errors.AsType[*findingError](err)
+	_, finding := errors.AsType[*console.FindingError](err)
 	_, unreadable := errors.AsType[*manifest.UnreadableError](err)
 
 	switch {
 	case err == nil:
 		return ExitFine
-	case errors.Is(err, errFindings):
+	case errors.Is(err, console.ErrFindings):
 		return ExitFindings
-	case errors.Is(err, errUnknown):
+	case errors.Is(err, console.ErrUnknown):
 		return ExitUnknown
 	case finding && !unreadable:
 		return ExitFindings
@@ -75,7 +67,7 @@ func printErrors(stderr io.Writer, err error) {
 			printErrors(stderr, each)
 		}
 	} else {
-		printMessages(stderr, "error", err.Error())
+		console.PrintMessages(stderr, "error", err.Error())
 	}
 }
 
@@ -103,7 +95,7 @@ Secrets are never shown unless --show-secrets is given.`,
 	command.SetOut(streams.Out)
 	command.SetErr(streams.ErrOut)
 	command.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
-		return usagef("%w (see '%s --help')", err, command.CommandPath())
+		return fmt.Errorf("%w (see '%s --help')", err, command.CommandPath())
 	})
 
 	command.AddCommand(

@@ -12,6 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/sops"
 	"github.com/maesh-dev/ichor/internal/cli/statekey"
@@ -39,7 +40,7 @@ func useSOPS(t *testing.T, rule string) {
 }
 
 func stateKeyIn(g Gomega, file string) []byte {
-	set, err := manifest.Load(manifest.Files{Names: []string{file}}, "other", crdRules())
+	set, err := manifest.Load(manifest.Files{Names: []string{file}}, "other", admission.Embedded())
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(set.Secrets).NotTo(BeEmpty())
 

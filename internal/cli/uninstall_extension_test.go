@@ -14,17 +14,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli/uninstall"
 )
 
 func TestUninstallDeletesTheExtensionConfig(t *testing.T) {
 	for name, test := range map[string]struct {
-		command uninstallHooks
+		command uninstall.Options
 		deleted bool
 	}{
-		"all namespaces": {uninstallHooks{allNamespaces: true}, true},
-		"a dry run":      {uninstallHooks{allNamespaces: true, dryRun: true}, false},
-		"one Cluster":    {uninstallHooks{allNamespaces: true, cluster: "c"}, false},
-		"one namespace":  {uninstallHooks{}, false},
+		"all namespaces": {uninstall.Options{AllNamespaces: true}, true},
+		"a dry run":      {uninstall.Options{AllNamespaces: true, DryRun: true}, false},
+		"one Cluster":    {uninstall.Options{AllNamespaces: true, Cluster: "c"}, false},
+		"one namespace":  {uninstall.Options{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, scheme := NewWithT(t), runtime.NewScheme()
@@ -42,7 +44,7 @@ func TestUninstallDeletesTheExtensionConfig(t *testing.T) {
 				return c.Get(t.Context(), client.ObjectKeyFromObject(config), config.DeepCopy()) == nil
 			}
 
-			g.Expect(test.command.uninstall(t.Context(), c, "team", &strings.Builder{})).To(Succeed())
+			g.Expect(test.command.Run(t.Context(), c, "team", &strings.Builder{})).To(Succeed())
 			g.Expect(exists(own)).To(Equal(!test.deleted))
 			g.Expect(exists(other)).To(BeTrue())
 		})

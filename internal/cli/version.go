@@ -3,77 +3,28 @@
 package cli
 
 import (
-	"cmp"
-	"fmt"
-	"runtime"
-	"runtime/debug"
-
-	"github.com/siderolabs/gen/xslices"
-	"github.com/siderolabs/talos/pkg/machinery/gendata"
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	ichorversion "github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/cli/console"
+	"github.com/maesh-dev/ichor/internal/cli/report"
 )
 
-// VersionResult is the output of the version command.
-type VersionResult struct {
-	// Version is the CLI's version.
-	Version string `json:"version"`
-
-	// Machinery is the version of the Talos library that generates and validates configs.
-	Machinery string `json:"machinery"`
-
-	// ConfigContracts lists the contracts available to new clusters, oldest first.
-	ConfigContracts []string `json:"configContracts"`
-
-	// ClusterAPIContract is the supported API version of Cluster API objects.
-	ClusterAPIContract string `json:"clusterAPIContract"`
-
-	// Go is the Go version that built the binary.
-	Go string `json:"go"`
-
-	// Platform is the binary's OS and architecture.
-	Platform string `json:"platform"`
-}
-
 func newVersionCommand(version string, streams genericiooptions.IOStreams) *cobra.Command {
-	var output outputFlag
+	var output console.Format
 
 	command := &cobra.Command{
 		Use:   "version",
 		Short: "Print the CLI version, the Talos machinery version and the supported contracts",
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
-			result := newVersionResult(version)
+			result := report.NewVersionResult(version)
 
-			return output.write(streams.Out, result, result.text())
+			return output.Write(streams.Out, result, result.Text())
 		},
 	}
 
-	output.addTo(command)
+	addOutputFlag(command, &output)
 
 	return command
-}
-
-// newVersionResult falls back to the module version if the build did not set one.
-func newVersionResult(version string) VersionResult {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		version = cmp.Or(version, info.Main.Version)
-	}
-
-	return VersionResult{
-		Version:            cmp.Or(version, "unknown"),
-		Machinery:          gendata.VersionTag,
-		ConfigContracts:    xslices.Map(ichorversion.Supported(), ichorversion.Contract.String),
-		ClusterAPIContract: clusterv1.GroupVersion.Version,
-		Go:                 runtime.Version(),
-		Platform:           runtime.GOOS + "/" + runtime.GOARCH,
-	}
-}
-
-func (r VersionResult) text() string {
-	return fmt.Sprintf("clusterctl-ichor %s\nTalos machinery %s\nconfig contracts %s to %s\nCluster API contract %s\n%s %s\n",
-		r.Version, r.Machinery, r.ConfigContracts[0], r.ConfigContracts[len(r.ConfigContracts)-1], r.ClusterAPIContract, r.Go, r.Platform)
 }

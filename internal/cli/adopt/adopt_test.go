@@ -9,9 +9,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
-	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
-	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/hosts"
@@ -94,9 +91,6 @@ func TestNodeWhoseAddressIsTheEndpointIsAdoptedWithoutAChange(t *testing.T) {
 
 	model, err := adopt.Analyze([]adopt.Node{node}, adopt.Options{Name: "lab", Namespace: "default", NodeLabel: infrastructurev1.HostLabel})
 	g.Expect(err).NotTo(HaveOccurred())
-
-	schemas, err := admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(model.VerifiedFolder(nil, schemas)).Error().NotTo(HaveOccurred())
+	g.Expect(model.VerifiedFolder(nil, admission.Embedded())).Error().NotTo(HaveOccurred())
 	g.Expect(model.ClusterConfig.Spec.TalosAPI.Endpoints).To(ConsistOf(node.Address))
 }

@@ -18,6 +18,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/cli/report"
 	"github.com/maesh-dev/ichor/test/framework/webui"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
@@ -116,7 +117,7 @@ func TestConfigPageMatchesTheExplainCommand(t *testing.T) {
 	streams, _, out, _ := genericiooptions.NewTestIOStreams()
 	s.Expect(cli.Main([]string{"clusterctl-ichor", "explain", "-f", demo, "--machine", "demo-storage-1", "-o", "json"}, "test", streams)).To(BeZero())
 
-	var explained cli.ExplainResult
+	var explained report.ExplainResult
 
 	s.Expect(json.Unmarshal(out.Bytes(), &explained)).To(Succeed())
 	s.Expect(len(explained.Values)).To(BeNumerically(">", 50))

@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,9 +20,6 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
-	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
-	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -217,10 +213,6 @@ const hostManifests = `---
 {apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: %[1]s, namespace: ns, labels: {role: %[2]s}}, spec: {address: %[3]s}}
 `
 
-var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
-	return admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
-})
-
 func (c commit) folder(g Gomega) *Folder {
 	manifests := fmt.Appendf(nil, clusterManifests, c.talos, c.rotation, c.controlPlanes, c.kubernetes, c.mode)
 	if !c.withoutPool {
@@ -231,10 +223,7 @@ func (c commit) folder(g Gomega) *Folder {
 		manifests = fmt.Appendf(manifests, hostManifests, host.name, host.role, host.address, host.disk)
 	}
 
-	rules, err := loadRules()
-	g.Expect(err).NotTo(HaveOccurred())
-
-	set, err := manifest.Load(manifest.Files{Names: []string{"-"}, Stdin: strings.NewReader("---" + string(manifests))}, "ns", rules)
+	set, err := manifest.Load(manifest.Files{Names: []string{"-"}, Stdin: strings.NewReader("---" + string(manifests))}, "ns", admission.Embedded())
 	g.Expect(err).NotTo(HaveOccurred())
 
 	folder, err := NewFolder("lab", "secrets.yaml", set)

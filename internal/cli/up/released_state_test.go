@@ -8,6 +8,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
@@ -22,10 +23,7 @@ func TestReleasedStateOpensWholeAndMatchesItsFolder(t *testing.T) {
 	t.Chdir(dir)
 	t.Setenv("XDG_STATE_HOME", dir)
 
-	rules, err := loadRules()
-	g.Expect(err).NotTo(HaveOccurred())
-
-	set, err := manifest.Load(manifest.Files{Names: []string{"lab"}}, "default", rules)
+	set, err := manifest.Load(manifest.Files{Names: []string{"lab"}}, "default", admission.Embedded())
 	g.Expect(err).NotTo(HaveOccurred())
 
 	folder, err := NewFolder("lab", "lab/secrets.yaml", set)

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package admission
+
+import (
+	"sync"
+
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+
+	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
+	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
+	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
+)
+
+// Embedded returns the rules of the embedded CRDs. It compiles them once, because that is expensive. They cannot be invalid in a binary
+// whose tests pass.
+var Embedded = sync.OnceValue(func() *Rules {
+	rules, err := Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
+	utilruntime.Must(err)
+
+	return rules
+})

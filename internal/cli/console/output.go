@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+)
+
+// Format is a value of the -o flag.
+type Format string
+
+// Output formats.
+const (
+	Text     Format = "text"
+	YAML     Format = "yaml"
+	JSON     Format = "json"
+	Markdown Format = "markdown"
+)
+
+// CheckChoice returns an error unless the value of a flag is one of its choices.
+func CheckChoice(flag, value string, choices []string) error {
+	if !slices.Contains(choices, value) {
+		return fmt.Errorf("--%s is %q: must be one of %s", flag, value, strings.Join(choices, ", "))
+	}
+
+	return nil
+}
+
+// Write writes a result as JSON or YAML. In any other format, it writes the text.
+func (f Format) Write(out io.Writer, result any, text string) (err error) {
+	data := []byte(text)
+
+	if f == JSON || f == YAML {
+		if data, err = Encode(f, result); err != nil {
+			return err
+		}
+	}
+
+	if _, err := out.Write(data); err != nil {
+		return fmt.Errorf("write the output: %w", err)
+	}
+
+	return nil
+}
+
+// Encode encodes a YAML or JSON stream that kubectl can apply.
+func Encode(format Format, objects ...any) ([]byte, error) {
+	if format == YAML {
+		return yamlsyntax.MarshalAll(objects...)
+	}
+
+	var out bytes.Buffer
+
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+
+	for _, object := range objects {
+		if err := encoder.Encode(object); err != nil {
+			return nil, err
+		}
+	}
+
+	return out.Bytes(), nil
+}
+
+// AlignColumns pads the tab-separated cells of the text.
+func AlignColumns(text string, padding int) string {
+	var out strings.Builder
+
+	table := tabwriter.NewWriter(&out, 0, 0, padding, ' ', 0)
+	_, _ = io.WriteString(table, text) // Writing to memory cannot fail.
+	_ = table.Flush()
+
+	return out.String()
+}
+
+// PrintMessages writes lines such as "note: ..." to stderr. Write errors are ignored, because there is nowhere to report them.
+func PrintMessages(stderr io.Writer, severity string, messages ...string) {
+	for _, message := range messages {
+		_, _ = fmt.Fprintf(stderr, "%s: %s\n", severity, message)
+	}
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/maesh-dev/ichor/internal/cli/up"
+)
+
+// withDirFlag adds --dir to a command with connection flags, or to its subcommands.
+func withDirFlag(version string, command *cobra.Command) *cobra.Command {
+	for _, subcommand := range command.Commands() {
+		withDirFlag(version, subcommand)
+	}
+
+	if command.HasSubCommands() {
+		return command
+	}
+
+	c := &up.Connection{Version: version, Command: command.Name(), NeedsManagers: command.Name() == "restore", Writes: command.Annotations[writesAnnotation] != ""}
+	flags, run := command.Flags(), command.RunE
+
+	flags.StringVar(&c.Directory, "dir", "", "use the management cluster that up keeps for this folder")
+
+	command.RunE = func(command *cobra.Command, args []string) error {
+		if c.Directory == "" {
+			return run(command, args)
+		}
+
+		for _, flag := range []string{"kubeconfig", "context", "server", "file"} {
+			if flags.Changed(flag) {
+				return fmt.Errorf("--dir cannot be used with --%s", flag)
+			}
+		}
+
+		c.Out, c.ErrOut, c.Cancels = command.OutOrStdout(), command.ErrOrStderr(), flags.Changed("cancel")
+
+		return c.Run(command.Context(), func(kubeconfig string) error {
+			if err := flags.Set("kubeconfig", kubeconfig); err != nil {
+				return err
+			}
+
+			return run(command, args)
+		})
+	}
+
+	return command
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package secretsfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Check rejects an existing path that is not a regular file. A terminal or pipe would expose the secrets.
+func Check(name string) error {
+	switch info, err := os.Lstat(name); {
+	case name == "" || errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("--secrets-file: %w", err)
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("--secrets-file is %s: must be a regular file", name)
+	default:
+		return nil
+	}
+}
+
+// WriteOnce is WritePrivate, but returns an error if the file exists with different content, which may be the only copy.
+// Rewriting identical content is allowed.
+func WriteOnce(name string, data []byte) error {
+	switch present, err := os.ReadFile(name); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case !bytes.Equal(present, data):
+		return differentContentError(name)
+	}
+
+	return WritePrivate(name, data)
+}
+
+func differentContentError(name string) error {
+	return fmt.Errorf("%s already exists with different content: delete it if it is no longer needed, or choose another file", name)
+}
+
+// WritePrivate atomically writes a file that only its owner can read.
+func WritePrivate(name string, data []byte) (err error) {
+	file, err := os.CreateTemp(filepath.Dir(name), ".secret-*") // created with mode 0600
+	if err != nil {
+		return err
+	}
+
+	defer func() {
+		if err != nil {
+			_ = os.Remove(file.Name()) // keep the original error
+		}
+	}()
+
+	_, err = file.Write(data)
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+
+	return os.Rename(file.Name(), name)
+}
