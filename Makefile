@@ -35,6 +35,8 @@ ERASE ?= false
 REALFLAGS ?=
 # How many control-plane machines make demo begins with: 1 or 3.
 DEMO_CONTROL_PLANES ?= 1
+# With false, make demo only creates the cluster, and leaves the changes to the reader of docs/tutorial.md.
+DEMO_TOUR ?= true
 # How many control planes make test-long creates under random faults.
 LIVES ?= 200
 # How many sequences make test-sequences runs, in batches of 20.
@@ -272,6 +274,10 @@ test-hosts: test-tools ## Create, upgrade, move and release clusters on simulate
 test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move clusters on simulated hosts with the up command
 	$(GO_TEST) -count=1 -timeout 30m ./test/integration/up $(TESTFLAGS)
 
+.PHONY: test-tutorial
+test-tutorial: test-tools ## Run the commands of docs/tutorial.md on the demo, and compare their output with the page
+	$(GO_TEST) -count=1 -timeout 30m ./test/demo -long $(TESTFLAGS)
+
 .PHONY: test-real
 test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/realtalos/README.md
 	$(GO_TEST) -count=1 -timeout 0 -v ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(ERASE)' $(REALFLAGS)
@@ -324,7 +330,7 @@ bench: test-tools ## Measure speed, API writes and memory; BENCHFLAGS='-run mach
 
 .PHONY: demo
 demo: ## Create a simulated cluster with Longhorn, upgrade Talos in place, and evacuate a worker
-	DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) go run ./test/demo up
+	DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) DEMO_TOUR=$(DEMO_TOUR) go run ./test/demo up
 
 .PHONY: demo-down
 demo-down: ## Stop the demo

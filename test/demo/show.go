@@ -24,6 +24,9 @@ type show struct {
 	client        client.Client
 	controlPlanes int
 
+	// tour is false if the user changes the cluster, as in the tutorial.
+	tour bool
+
 	// original are the names of the Machines before the upgrade.
 	original []string
 }
@@ -34,7 +37,12 @@ func (s *show) run() error {
 		return err
 	}
 
-	for _, step := range []func() error{s.create, s.explain, s.applyPatch, s.installLonghorn, s.startUpgrade, s.finishUpgrade, s.removeWorker} {
+	steps := []func() error{s.create, s.installLonghorn}
+	if s.tour {
+		steps = append(steps, s.explain, s.applyPatch, s.startUpgrade, s.finishUpgrade, s.removeWorker)
+	}
+
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ func up(ctx context.Context, s state) error {
 		return err
 	}
 
-	show := &show{ctx: ctx, state: s, controlPlanes: controlPlanes}
+	show := &show{ctx: ctx, state: s, controlPlanes: controlPlanes, tour: os.Getenv("DEMO_TOUR") != "false"}
 	if err = show.run(); err != nil {
 		return fmt.Errorf("%w\nThe demo is still running. Its logs are in %s; stop it with `make demo-down`", err, s.path("logs"))
 	}
