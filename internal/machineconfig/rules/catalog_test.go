@@ -3,9 +3,9 @@
 package rules
 
 import (
-	"bytes"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -17,14 +17,18 @@ func TestEveryRuleIsDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/validation.md")
 	check.NoError(t, err)
 
-	names := map[Severity]string{
-		SeverityProtected: "protected", SeverityError: "error", SeverityNewError: "new error", SeverityWarning: "warning",
-		SeverityOutage: "outage", SeverityInstall: "install",
+	headings := map[Severity]string{
+		SeverityProtected: "Protected rules", SeverityError: "Errors", SeverityNewError: "New errors", SeverityWarning: "Warnings",
+		SeverityOutage: "Outage rules", SeverityInstall: "Install rules",
 	}
 
 	for _, id := range All() {
-		if row := fmt.Sprintf("| `%s` | %s |", id, names[id.Severity()]); !bytes.Contains(page, []byte(row)) {
-			t.Errorf("docs/validation.md lacks the row %s", row)
+		heading := headings[id.Severity()]
+		_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+
+		if !strings.Contains(section, fmt.Sprintf("\n- `%s`: ", id)) {
+			t.Errorf("docs/validation.md lacks the rule %s under the heading %q", id, heading)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func TestEveryConditionReasonIsDocumented(t *testing.T) {
 			found++
 
 			reason := constant.StringVal(value.Val())
-			if !regexp.MustCompile(`(?m)^\|[^|]*\|([^|]*\|[^|]*|[^|]*)\b` + regexp.QuoteMeta(reason) + `\b[^|]*\|[^|]*\|$`).MatchString(text) {
+			if !regexp.MustCompile(`(?m)^\|[^|\n]*\b` + regexp.QuoteMeta(reason) + `\b[^|\n]*\|[^|\n]+\|$`).MatchString(text) {
 				t.Errorf("docs/troubleshooting.md: no row of the table has the reason %s (%s): say what to do", reason, name)
 			}
 		}
