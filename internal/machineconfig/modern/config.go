@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -156,8 +155,7 @@ func (s Section) replace(merged *merge.Config, implied string, moved Moved, obse
 	}
 
 	for _, pointer := range s.pointers() {
-		// Only patches have the fields that refer to a Secret or ConfigMap.
-		if !strings.HasSuffix(pointer, "From") {
+		if !isReference(pointer) {
 			remove(merge.ID{Kind: merge.LegacyKind}, pointer)
 		}
 	}

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package modern moves settings from Talos' legacy document to the documents of Talos 1.14. Rendering uses it for a generated config, and
-// the CLI for patches, whose fields have the same names. It is pure.
+// Package modern maps the settings of Talos' legacy document to the documents of Talos 1.14, in the one table of sections.go.
+//
+// It moves settings for rendering, in a generated config, and for the CLI, in patches, whose fields have the same names. The validation
+// rules read the table through Settings. It is pure.
 package modern

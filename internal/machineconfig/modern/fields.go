@@ -15,10 +15,10 @@ type field struct {
 	// from is the pointer in the legacy document.
 	from string
 
-	// kind and to locate the field of a document that takes the value unchanged. kind defaults to that of the section.
+	// kind and to locate the equivalent in a document. kind defaults to that of the section.
 	kind, to string
 
-	// move replaces to for a value that changes its form.
+	// move writes a value that changes its form. Without it, the value is copied.
 	move mover
 
 	// required is set if the document cannot express the default of the legacy field.
@@ -26,6 +26,24 @@ type field struct {
 
 	// generated is the document for what a generated config has in the field.
 	generated string
+
+	// conflicts are the documents that Talos rejects beside the field. The default is that of the section, or else kind.
+	conflicts []string
+
+	// advice replaces kind and to in messages. spec is a field of the TalosClusterConfig that they recommend first.
+	advice, spec string
+
+	// since is the first contract with the equivalent, if that is older than every supported Talos. Package version knows the others.
+	since string
+
+	// whole is set for a hint that also stands for the fields below it.
+	whole bool
+}
+
+func (f field) withSpec(spec string) field {
+	f.spec = spec
+
+	return f
 }
 
 // mover writes the equivalent of a value, and reports whether there is one. kind is that of the section.
@@ -48,7 +66,7 @@ func deletes(when, kind, pointer, implied string) mover {
 }
 
 func enabledUnless(disabled string) field {
-	return field{from: disabled, move: func(value *yaml.Node, kind string, out *Moved) bool {
+	return field{from: disabled, to: "/enabled", move: func(value *yaml.Node, kind string, out *Moved) bool {
 		var off bool
 
 		err := value.Decode(&off)

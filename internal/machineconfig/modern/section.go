@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// Section is a group of legacy settings that move together, because Talos rejects a mix of their two forms.
+// Section is a group of legacy settings that move together, because Talos rejects or combines a mix of their two forms.
 type Section struct {
 	Name string
 
@@ -23,6 +23,12 @@ type Section struct {
 	// root is a pointer below which nothing may remain.
 	root   string
 	fields []field
+
+	// hints are further legacy settings that messages refer to. They are never moved.
+	hints []field
+
+	// combined is set if Talos accepts both forms in one config, and combines them on the node.
+	combined bool
 
 	// implied are the documents for what Talos assumes with the legacy section, and ofControlPlane those for what it assumes on a
 	// control-plane node even without it.

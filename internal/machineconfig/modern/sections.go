@@ -9,9 +9,14 @@ import (
 )
 
 const (
-	nodeKind      = "KubeNodeConfig"
-	flannelKind   = "KubeFlannelCNIConfig"
-	admissionKind = "KubeAdmissionControlConfig"
+	nodeKind        = "KubeNodeConfig"
+	kubeletKind     = "KubeletConfig"
+	credentialsKind = "KubeCredentialProviderConfig"
+	apiServerKind   = "KubeAPIServerConfig"
+	admissionKind   = "KubeAdmissionControlConfig"
+	auditKind       = "KubeAuditPolicyConfig"
+	networkKind     = "KubeNetworkConfig"
+	flannelKind     = "KubeFlannelCNIConfig"
 
 	controlPlaneTaint = "/taints/node-role.kubernetes.io~1control-plane"
 )
@@ -24,36 +29,54 @@ func DeletesFromControlPlane(kind, pointer string) bool {
 // Sections returns the sections in the order in which they move. That of the Node comes first, because it has fields of machine.kubelet.
 func Sections() []Section { return slices.Concat(kubernetesSections, hostSections) }
 
+// kubernetesSections and hostSections map each legacy setting to its document. Rendering, modernize, convert and the validation rules
+// all read them.
 var kubernetesSections = []Section{
 	{
 		Name: "Node", kind: nodeKind,
 		fields: slices.Concat(
-			same("/machine/kubelet", "nodeIP", "registerWithFQDN", "skipNodeRegistration"),
+			nodeFieldsOfKubelet("nodeIP", "registerWithFQDN", "skipNodeRegistration"),
 			[]field{
 				{from: "/machine/nodeLabels", to: "/labels"},
 				{from: "/machine/nodeAnnotations", to: "/annotations"},
 				{from: "/machine/nodeTaints", to: "/taints"},
-				{from: "/cluster/allowSchedulingOnControlPlanes", move: deletes("true", nodeKind, controlPlaneTaint, "false")},
-				{from: "/cluster/allowSchedulingOnMasters", move: deletes("true", nodeKind, controlPlaneTaint, "false")},
+				allowScheduling("/cluster/allowSchedulingOnControlPlanes"),
+				allowScheduling("/cluster/allowSchedulingOnMasters"),
 			}),
 		ofControlPlane: "{apiVersion: v1alpha1, kind: KubeNodeConfig, labels: {node-role.kubernetes.io/control-plane: ''}, " +
 			"taints: {node-role.kubernetes.io/control-plane: NoSchedule}}",
 	},
 	{
-		Name: "kubelet", kind: "KubeletConfig", root: "/machine/kubelet",
+		Name: "kubelet", kind: kubeletKind, root: "/machine/kubelet",
 		fields: append(same("/machine/kubelet", "image", "clusterDNS", "extraArgs", "defaultRuntimeSeccompProfileEnabled"),
 			field{from: "/machine/kubelet/extraConfig", to: "/config"},
-			field{from: "/machine/kubelet/credentialProviderConfig", kind: "KubeCredentialProviderConfig", to: "/configuration"},
+			field{from: "/machine/kubelet/credentialProviderConfig", kind: credentialsKind, to: "/configuration"},
 			field{from: "/machine/kubelet/disableManifestsDirectory", move: always("true"), required: true}),
+		hints: []field{
+			{from: "/machine/kubelet", advice: "KubeletConfig, and KubeNodeConfig for Node settings"},
+			{from: "/machine/kubelet", conflicts: []string{credentialsKind}, advice: "KubeletConfig, together with KubeCredentialProviderConfig"},
+			{
+				from: "/machine/kubelet/extraMounts",
+				advice: "a volume document such as UserVolumeConfig, which Talos mounts into the kubelet itself; " +
+					"or delete KubeletConfig in the same patch to keep machine.kubelet",
+			},
+		},
 	},
 	{
-		Name: "API server", kind: "KubeAPIServerConfig", root: "/cluster/apiServer",
+		Name: "API server", kind: apiServerKind, root: "/cluster/apiServer",
 		fields: append(staticPod("/cluster/apiServer"),
-			field{from: "/cluster/apiServer/certSANs", to: "/certExtraSANs"},
+			field{from: "/cluster/apiServer/certSANs", to: "/certExtraSANs", spec: "certSANs"},
 			field{from: "/cluster/controlPlane/localAPIServerPort", to: "/apiPort"},
-			field{from: "/cluster/apiServer/auditPolicy", kind: "KubeAuditPolicyConfig", to: "/configuration"},
-			field{from: "/cluster/apiServer/admissionControl", move: eachItem(admissionKind, "name", nil), generated: admissionKind + "/PodSecurity"},
+			field{from: "/cluster/apiServer/auditPolicy", kind: auditKind, to: "/configuration", conflicts: []string{apiServerKind, auditKind}},
+			field{
+				from: "/cluster/apiServer/admissionControl", move: eachItem(admissionKind, "name", nil), generated: admissionKind + "/PodSecurity",
+				conflicts: []string{apiServerKind, admissionKind, "KubeAuthorizerConfig"}, advice: "a KubeAdmissionControlConfig for each plugin",
+			},
 			field{from: "/cluster/apiServer/disablePodSecurityPolicy", move: always("true")}),
+		hints: []field{
+			{from: "/cluster/apiServer"},
+			{from: "/cluster/apiServer/authorizationConfig", advice: "a KubeAuthorizerConfig for each authorizer"},
+		},
 
 		// The legacy API server rejects anonymous requests, which its probes would be.
 		implied: `{apiVersion: v1alpha1, kind: KubeAPIServerConfig, startupProbes: false}
@@ -69,38 +92,48 @@ var kubernetesSections = []Section{
 	{
 		Name: "controller manager", kind: "KubeControllerManagerConfig", root: "/cluster/controllerManager",
 		fields: append(staticPod("/cluster/controllerManager"), enabledUnless("/machine/controlPlane/controllerManager/disabled")),
+		hints:  []field{{from: "/cluster/controllerManager"}, {from: "/machine/controlPlane/controllerManager", to: "/enabled", whole: true}},
 	},
 	{
 		Name: "scheduler", kind: "KubeSchedulerConfig", root: "/cluster/scheduler",
 		fields: append(staticPod("/cluster/scheduler"),
 			field{from: "/cluster/scheduler/config", to: "/config"}, enabledUnless("/machine/controlPlane/scheduler/disabled")),
+		hints: []field{{from: "/cluster/scheduler"}, {from: "/machine/controlPlane/scheduler", to: "/enabled", whole: true}},
 	},
 	{
 		// With the document, kube-proxy reads a config file, and ignores most flags.
 		Name: "kube-proxy", kind: "KubeProxyConfig", root: "/cluster/proxy",
-		fields: append(same("/cluster/proxy", "image", "mode"), enabledUnless("/cluster/proxy/disabled")),
+		fields: append(same("/cluster/proxy", "image", "mode"), enabledUnless("/cluster/proxy/disabled").withSpec("network.kubeProxy")),
+		hints:  []field{{from: "/cluster/proxy"}, {from: "/cluster/proxy/extraArgs", to: "/extraArgs"}},
 	},
 	{
 		Name: "CoreDNS", kind: "KubeCoreDNSConfig", root: "/cluster/coreDNS",
 		fields: append(same("/cluster/coreDNS", "image"), enabledUnless("/cluster/coreDNS/disabled")),
+		hints:  []field{{from: "/cluster/coreDNS"}},
 	},
 	{
-		Name: "cluster network", kind: "KubeNetworkConfig", root: "/cluster/network",
-		fields: append(same("/cluster/network", "dnsDomain", "podSubnets", "serviceSubnets"),
+		Name: "cluster network", kind: networkKind, root: "/cluster/network",
+		fields: append(fieldsOfClusterNetwork("dnsDomain", "podSubnets", "serviceSubnets"),
 			field{from: "/cluster/network/cni/flannel/extraArgs", kind: flannelKind, to: "/extraArgs"},
 			field{from: "/cluster/network/cni/flannel/kubeNetworkPoliciesEnabled", kind: flannelKind, to: "/kubeNetworkPoliciesEnabled"},
 			field{from: "/cluster/network/cni/name", move: deletes(constants.NoneCNI, flannelKind, "", constants.FlannelCNI)}),
+		hints: []field{
+			{from: "/cluster/network", conflicts: []string{networkKind, flannelKind}},
+			{from: "/cluster/network/cni", kind: flannelKind, spec: "network.cni", conflicts: []string{networkKind, flannelKind}, whole: true},
+		},
 		implied: "{apiVersion: v1alpha1, kind: KubeFlannelCNIConfig, backendType: vxlan, backendPort: 4789}",
 	},
 	{
 		Name: "KubePrism", kind: "KubePrismConfig", root: "/machine/features/kubePrism",
 		fields: append(same("/machine/features/kubePrism", "port"),
 			field{from: "/machine/features/kubePrism/enabled", move: always("true"), required: true}),
+		hints: []field{{from: "/machine/features/kubePrism", to: "/port", spec: "network.kubePrismPort", whole: true}},
 	},
 	{
 		Name: "Talos API access", kind: "KubeTalosAPIAccessConfig", root: "/machine/features/kubernetesTalosAPIAccess",
 		fields: append(same("/machine/features/kubernetesTalosAPIAccess", "allowedRoles", "allowedKubernetesNamespaces"),
 			field{from: "/machine/features/kubernetesTalosAPIAccess/enabled", move: always("true"), required: true}),
+		hints: []field{{from: "/machine/features/kubernetesTalosAPIAccess", whole: true}},
 	},
 	{
 		Name: "discovery", kind: "DiscoveryServiceConfig/default", root: "/cluster/discovery",
@@ -110,21 +143,26 @@ var kubernetesSections = []Section{
 			{from: "/cluster/discovery/registries/service/disabled", move: always("false")},
 			{from: "/cluster/discovery/registries/service/endpoint", to: "/endpoint"},
 		},
+		hints:   []field{{from: "/cluster/discovery", to: "/endpoint", conflicts: []string{"DiscoveryServiceConfig"}, whole: true}},
 		implied: "{apiVersion: v1alpha1, kind: DiscoveryServiceConfig, name: default, endpoint: '" + constants.DefaultDiscoveryServiceEndpoint + "'}",
 	},
-	{Name: "inline manifests", fields: []field{{
-		from: "/cluster/inlineManifests",
+	{Name: "inline manifests", combined: true, fields: []field{{
+		from: "/cluster/inlineManifests", kind: "KubeInlineManifestConfig", advice: "a KubeInlineManifestConfig for each manifest",
 		move: eachItem("KubeInlineManifestConfig", "name", map[string]string{"contents": "manifest", "contentsFrom": "manifestFrom"}),
 	}}},
-	{Name: "extra manifests", root: "/cluster/extraManifests"},
-	{Name: "static pods", root: "/machine/pods"},
+	byHand("extra manifests", field{from: "/cluster/extraManifests", kind: "KubeExternalManifestConfig", advice: "a KubeExternalManifestConfig for each manifest"}),
+	byHand("static pods", field{from: "/machine/pods", kind: "KubeStaticPodConfig", to: "/pod", advice: "a KubeStaticPodConfig for each pod"}),
 }
 
 var hostSections = []Section{
-	{Name: "hostname", kind: "HostnameConfig", fields: []field{{from: "/machine/network/hostname", move: staticHostname}}},
+	{
+		Name: "hostname", kind: "HostnameConfig",
+		fields: []field{{from: "/machine/network/hostname", to: "/hostname", move: staticHostname}},
+		hints:  []field{{from: "/machine/features/stableHostname", to: "/auto"}},
+	},
 	{Name: "DNS", kind: "ResolverConfig", fields: []field{
 		{from: "/machine/features/hostDNS", to: "/hostDNS"},
-		{from: "/machine/network/nameservers", move: nameservers},
+		{from: "/machine/network/nameservers", to: "/nameservers", move: nameservers},
 		{from: "/machine/network/searchDomains", to: "/searchDomains/domains"},
 		{from: "/machine/network/disableSearchDomain", to: "/searchDomains/disableDefault"},
 	}},
@@ -136,25 +174,53 @@ var hostSections = []Section{
 	{
 		Name: "KubeSpan", kind: "KubeSpanConfig", root: "/machine/network/kubespan",
 		fields: same("/machine/network/kubespan", "enabled", "advertiseKubernetesNetworks", "allowDownPeerBypass", "harvestExtraEndpoints", "mtu", "filters"),
+		hints:  []field{{from: "/machine/network/kubespan", whole: true}},
 	},
-	{Name: "sysctls", kind: "SysctlConfig", fields: []field{{from: "/machine/sysctls", to: "/params"}}},
-	{Name: "sysfs", kind: "SysfsConfig", fields: []field{{from: "/machine/sysfs", to: "/params"}}},
-	{Name: "udev rules", kind: "UdevRulesConfig", fields: same("/machine/udev", "rules")},
-	{Name: "environment", kind: "EnvironmentConfig", fields: []field{{from: "/machine/env", to: "/variables"}, {from: "/machine/envFrom", to: "/variablesFrom"}}},
+	{Name: "sysctls", kind: "SysctlConfig", combined: true, fields: []field{{from: "/machine/sysctls", to: "/params"}}},
+	{Name: "sysfs", kind: "SysfsConfig", combined: true, fields: []field{{from: "/machine/sysfs", to: "/params"}}},
+	{Name: "udev rules", kind: "UdevRulesConfig", combined: true, fields: same("/machine/udev", "rules")},
+	{
+		Name: "environment", kind: "EnvironmentConfig", combined: true,
+		fields: []field{{from: "/machine/env", to: "/variables"}, {from: "/machine/envFrom", to: "/variablesFrom"}},
+	},
 	{Name: "base runtime spec", kind: "CRIBaseRuntimeSpecConfig", fields: []field{{from: "/machine/baseRuntimeSpecOverrides", to: "/overrides"}}},
-	{Name: "image cache", kind: "ImageCacheConfig", fields: []field{{from: "/machine/features/imageCache/localEnabled", to: "/local/enabled"}}},
-	{Name: "kernel modules", fields: []field{{from: "/machine/kernel/modules", move: eachItem("KernelModuleConfig", "name", nil)}}},
-	{Name: "host entries", fields: []field{{
-		from: "/machine/network/extraHostEntries", move: eachItem("StaticHostConfig", "ip", map[string]string{"aliases": "hostnames"}),
+	{
+		Name: "image cache", kind: "ImageCacheConfig",
+		fields: []field{{from: "/machine/features/imageCache/localEnabled", to: "/local/enabled"}},
+		hints:  []field{{from: "/machine/features/imageCache", whole: true}},
+	},
+	{Name: "kernel modules", combined: true, fields: []field{{
+		from: "/machine/kernel/modules", kind: "KernelModuleConfig", advice: "a KernelModuleConfig for each module",
+		move: eachItem("KernelModuleConfig", "name", nil),
 	}}},
-	{Name: "registry mirrors", fields: []field{{from: "/machine/registries/mirrors", move: mirrors}}},
+	{Name: "host entries", combined: true, fields: []field{{
+		from: "/machine/network/extraHostEntries", kind: "StaticHostConfig", advice: "a StaticHostConfig for each address",
+		move: eachItem("StaticHostConfig", "ip", map[string]string{"aliases": "hostnames"}),
+	}}},
+	{Name: "registry mirrors", combined: true, fields: []field{{
+		from: "/machine/registries/mirrors", kind: "RegistryMirrorConfig", spec: "registries", advice: "a RegistryMirrorConfig for each registry",
+		move: mirrors,
+	}}},
 
 	// These have documents with another structure or other defaults.
-	{Name: "registry credentials", root: "/machine/registries/config"},
-	{Name: "links", root: "/machine/network/interfaces"},
-	{Name: "install", root: "/machine/install"},
+	byHand("registry credentials", field{
+		from: "/machine/registries/config", kind: "RegistryAuthConfig", spec: "registries", advice: "RegistryAuthConfig and RegistryTLSConfig for each registry",
+	}),
+	byHand("links", field{from: "/machine/network/interfaces", kind: "LinkConfig", advice: "LinkConfig, BondConfig, VLANConfig and related kinds"}),
+	{Name: "install", root: "/machine/install", hints: []field{{
+		from: "/machine/install", kind: "UnattendedInstallConfig",
+		advice: "spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)",
+	}}},
 	{Name: "disks", root: "/machine/disks"},
-	{Name: "disk encryption", root: "/machine/systemDiskEncryption"},
+	{Name: "disk encryption", root: "/machine/systemDiskEncryption", hints: []field{
+		{from: "/machine/systemDiskEncryption/state", kind: "VolumeConfig/STATE", since: "v1.11", advice: "VolumeConfig STATE (encryption)"},
+		{from: "/machine/systemDiskEncryption/ephemeral", kind: "VolumeConfig/EPHEMERAL", since: "v1.11", advice: "VolumeConfig EPHEMERAL (encryption)"},
+	}},
+}
+
+// byHand returns the section of a setting that Talos combines with its documents, and that only the user can move.
+func byHand(name string, hint field) Section {
+	return Section{Name: name, root: hint.from, combined: true, hints: []field{hint}}
 }
 
 // same returns fields that keep their names.
@@ -169,4 +235,26 @@ func same(parent string, names ...string) []field {
 
 func staticPod(parent string) []field {
 	return same(parent, "image", "extraArgs", "env", "envFrom", "resources")
+}
+
+func nodeFieldsOfKubelet(names ...string) []field {
+	fields := same("/machine/kubelet", names...)
+	for i := range fields {
+		fields[i].conflicts = []string{kubeletKind, nodeKind}
+	}
+
+	return fields
+}
+
+func fieldsOfClusterNetwork(names ...string) []field {
+	fields := same("/cluster/network", names...)
+	for i := range fields {
+		fields[i].advice = "spec.clusterNetwork of the Cluster"
+	}
+
+	return fields
+}
+
+func allowScheduling(from string) field {
+	return field{from: from, to: "/taints", spec: "allowSchedulingOnControlPlanes", move: deletes("true", nodeKind, controlPlaneTaint, "false")}
 }

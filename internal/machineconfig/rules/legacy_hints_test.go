@@ -16,6 +16,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -61,6 +62,13 @@ func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 			want: map[string]string{
 				"Config /machine/nodeLabels": "config contract v1.14 has a dedicated document for this: write it as KubeNodeConfig (labels)",
 				"Config /machine/nodeTaints": "config contract v1.14 has a dedicated document for this: write it as KubeNodeConfig (taints)",
+			},
+		},
+		"encryption, contract 1.11": {
+			contract: "v1.11",
+			config:   "machine: {systemDiskEncryption: {state: {provider: luks2}}}\n---\napiVersion: v1alpha1\nkind: VolumeConfig\nname: STATE\nencryption: {provider: luks2}\n",
+			want: map[string]string{
+				"Config /machine/systemDiskEncryption/state": "config contract v1.11 has a dedicated document for this: write it as VolumeConfig STATE (encryption)",
 			},
 		},
 		"install": {
@@ -160,31 +168,31 @@ func TestMovedSettingsTableMatchesMachinery(t *testing.T) {
 
 	covered := map[string]bool{}
 
-	for _, row := range movedSettings {
-		kind, _, _ := strings.Cut(row.kind, "/")
+	for _, row := range movedSettings() {
+		kind, _, _ := strings.Cut(row.Kind, "/")
 		covered[kind] = true
 
-		sample, ok := samples[row.pointer]
+		sample, ok := samples[row.Pointer]
 		if !ok {
 			sample = "x" // a component's image, or any other string
 
-			if slices.ContainsFunc(movedSettings, func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") }) {
+			if slices.ContainsFunc(movedSettings(), func(other modern.Setting) bool { return strings.HasPrefix(other.Pointer, row.Pointer+"/") }) {
 				sample = "{}"
 			}
 		}
 
-		legacyDocument := legacyWith(t, row.pointer, sample)
+		legacyDocument := legacyWith(t, row.Pointer, sample)
 
 		settings, err := tree(legacyDocument)
 		check.NoError(t, err)
 
-		if !isSet(settings, row.pointer) {
-			t.Errorf("%s is not a setting of the legacy document", row.pointer)
+		if !isSet(settings, row.Pointer) {
+			t.Errorf("%s is not a setting of the legacy document", row.Pointer)
 		}
 
-		validator, ok := emptyDocument(t, row.kind).(container.V1Alpha1ConflictValidator)
+		validator, ok := emptyDocument(t, row.Kind).(container.V1Alpha1ConflictValidator)
 		if !ok || validator.V1Alpha1ConflictValidate(legacyDocument) == nil {
-			t.Errorf("%s: not refused beside %s", row.pointer, row.kind)
+			t.Errorf("%s: not refused beside %s", row.Pointer, row.Kind)
 		}
 	}
 
@@ -245,4 +253,14 @@ func legacyWith(t *testing.T, pointer, sample string) *v1alpha1.Config {
 	check.NoError(t, err, pointer)
 
 	return provider.RawV1Alpha1()
+}
+
+func TestEveryLegacySettingHasAKnownSuccessor(t *testing.T) {
+	t.Parallel()
+
+	for _, row := range modern.Settings() {
+		if row.Since.IsZero() {
+			t.Errorf("%s: no Talos version has the kind of %s", row.Pointer, row.Write)
+		}
+	}
 }

@@ -3,23 +3,25 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
 )
 
-// required lists the documents that a node needs, each with the legacy section that Talos falls back to.
-var required = map[string]struct{ legacy, effect string }{
-	k8s.KubeAuthenticationConfig:    {"/cluster/apiServer", "the API server does not start without it"},
-	k8s.KubeAuthorizerConfig:        {"/cluster/apiServer", "the API server would no longer use this authorizer"},
-	k8s.KubeAPIServerConfig:         {"/cluster/apiServer", "the API server would lose its version and settings"},
-	k8s.KubeControllerManagerConfig: {"/cluster/controllerManager", "the controller manager would lose its version and settings"},
-	k8s.KubeSchedulerConfig:         {"/cluster/scheduler", "the scheduler would lose its version and settings"},
-	k8s.KubeletConfig:               {"/machine/kubelet", "the kubelet would lose its version and settings"},
-	k8s.KubeNetworkConfig:           {"/cluster/network", "the cluster's networks would not be known"},
+// required lists the documents that a node needs. Without one, Talos falls back to the legacy section of the main document.
+var required = map[string]struct{ main, effect string }{
+	k8s.KubeAuthenticationConfig:    {k8s.KubeAPIServerConfig, "the API server does not start without it"},
+	k8s.KubeAuthorizerConfig:        {k8s.KubeAPIServerConfig, "the API server would no longer use this authorizer"},
+	k8s.KubeAPIServerConfig:         {effect: "the API server would lose its version and settings"},
+	k8s.KubeControllerManagerConfig: {effect: "the controller manager would lose its version and settings"},
+	k8s.KubeSchedulerConfig:         {effect: "the scheduler would lose its version and settings"},
+	k8s.KubeletConfig:               {effect: "the kubelet would lose its version and settings"},
+	k8s.KubeNetworkConfig:           {effect: "the cluster's networks would not be known"},
 }
 
 // deletedDocument reports the deletion of a required document, unless one of the remaining documents has its legacy section.
@@ -29,11 +31,13 @@ func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 		return nil
 	}
 
-	if slices.ContainsFunc(remaining, func(document config.Document) bool { return len(legacySections(document, row.legacy)) > 0 }) {
+	section := modern.Root(cmp.Or(row.main, id.Kind))
+
+	if slices.ContainsFunc(remaining, func(document config.Document) bool { return len(legacySections(document, section)) > 0 }) {
 		return nil
 	}
 
-	return []Finding{findingf(id, "", "%s: change it instead of removing it, or set %s %s in the same patch", row.effect, legacyID, row.legacy)}
+	return []Finding{findingf(id, "", "%s: change it instead of removing it, or set %s %s in the same patch", row.effect, legacyID, section)}
 }
 
 // missingDocuments finds required documents that were deleted from the base config, or never added to it.

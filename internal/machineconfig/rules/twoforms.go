@@ -18,6 +18,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
 )
 
 // twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms and combines
@@ -45,17 +46,35 @@ const (
 	winsEither   = "either"
 )
 
+// combinedWith returns the legacy setting that Talos combines with the documents of a kind.
+func combinedWith(kind string) modern.Setting {
+	for _, setting := range modern.Settings() {
+		if setting.Combined && setting.Kind == kind {
+			return setting
+		}
+	}
+
+	return modern.Setting{}
+}
+
+// legacyItem returns the pointer of an item in the legacy list that Talos combines with the documents of a kind.
+func legacyItem(kind string, index int) string {
+	return fmt.Sprintf("%s/%d", combinedWith(kind).Pointer, index)
+}
+
 // entries compares two maps.
-func (t *twoForms) entries(legacyPointer string, legacy map[string]string, id merge.ID, pointer string, modern map[string]string, name func(string) string) {
-	spellings := make(map[string]string, len(modern))
-	for key := range modern {
+func (t *twoForms) entries(legacy map[string]string, id merge.ID, current map[string]string, name func(string) string) {
+	setting := combinedWith(id.Kind)
+
+	spellings := make(map[string]string, len(current))
+	for key := range current {
 		spellings[name(key)] = key
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(legacy)) {
-		if other, both := spellings[name(key)]; both && legacy[key] != modern[other] {
-			t.conflict(legacyPointer+"/"+merge.EscapePointer(key), address{id, pointer + "/" + merge.EscapePointer(other)},
-				winsDocument, fmt.Sprintf("%s (%s)", id.Kind, strings.TrimPrefix(pointer, "/")))
+		if other, both := spellings[name(key)]; both && legacy[key] != current[other] {
+			t.conflict(setting.Pointer+"/"+merge.EscapePointer(key), address{id, setting.Field + "/" + merge.EscapePointer(other)},
+				winsDocument, setting.Write)
 		}
 	}
 }
@@ -83,11 +102,11 @@ func (t *twoForms) compare(legacy *v1alpha1.Config, document config.Document) {
 
 	switch typed := document.(type) {
 	case *runtime.SysctlConfigV1Alpha1:
-		t.entries("/machine/sysctls", machine.MachineSysctls, id, "/params", typed.Params, kernelParameter)
+		t.entries(machine.MachineSysctls, id, typed.Params, kernelParameter)
 	case *runtime.SysfsConfigV1Alpha1:
-		t.entries("/machine/sysfs", machine.MachineSysfs, id, "/params", typed.Params, kernelParameter)
+		t.entries(machine.MachineSysfs, id, typed.Params, kernelParameter)
 	case *runtime.EnvironmentV1Alpha1:
-		t.entries("/machine/env", machine.MachineEnv, id, "/variables", typed.EnvironmentVariables, asIs)
+		t.entries(machine.MachineEnv, id, typed.EnvironmentVariables, asIs)
 	case *runtime.KernelModuleConfigV1Alpha1:
 		t.module(machine, id, typed)
 	case *runtime.UdevRulesConfigV1Alpha1:
@@ -103,19 +122,20 @@ func (t *twoForms) compare(legacy *v1alpha1.Config, document config.Document) {
 
 func (t *twoForms) registry(machine *v1alpha1.MachineConfig, id merge.ID, document config.Document) {
 	host := merge.EscapePointer(id.Name)
+	credentials := combinedWith(cri.RegistryAuthConfig).Pointer + "/" + host
 
 	switch typed := document.(type) {
 	case *cri.RegistryMirrorConfigV1Alpha1:
 		if mirror := machine.MachineRegistries.RegistryMirrors[id.Name]; mirror != nil && !sameMirror(mirror, typed) {
-			t.conflict("/machine/registries/mirrors/"+host, address{id: id}, winsDocument, id.Kind)
+			t.conflict(combinedWith(id.Kind).Pointer+"/"+host, address{id: id}, winsDocument, id.Kind)
 		}
 	case *cri.RegistryAuthConfigV1Alpha1:
 		if auth := orEmpty(machine.MachineRegistries.RegistryConfig[id.Name]).RegistryAuth; auth != nil && !sameAuth(auth, typed) {
-			t.conflict("/machine/registries/config/"+host+"/auth", address{id: id}, winsDocument, id.Kind)
+			t.conflict(credentials+"/auth", address{id: id}, winsDocument, id.Kind)
 		}
 	case *cri.RegistryTLSConfigV1Alpha1:
 		if tls := orEmpty(machine.MachineRegistries.RegistryConfig[id.Name]).RegistryTLS; tls != nil && !sameTLS(tls, typed) {
-			t.conflict("/machine/registries/config/"+host+"/tls", address{id: id}, winsDocument, id.Kind)
+			t.conflict(credentials+"/tls", address{id: id}, winsDocument, id.Kind)
 		}
 	}
 }
@@ -123,7 +143,7 @@ func (t *twoForms) registry(machine *v1alpha1.MachineConfig, id merge.ID, docume
 func (t *twoForms) module(machine *v1alpha1.MachineConfig, id merge.ID, module *runtime.KernelModuleConfigV1Alpha1) {
 	for i, each := range orEmpty(machine.MachineKernel).KernelModules {
 		if each.ModuleName == module.MetaName && !slices.Equal(each.ModuleParameters, module.ModuleParameters) {
-			t.conflict(fmt.Sprintf("/machine/kernel/modules/%d", i), address{id: id}, winsDocument, id.Kind)
+			t.conflict(legacyItem(id.Kind, i), address{id: id}, winsDocument, id.Kind)
 		}
 	}
 }
@@ -132,7 +152,7 @@ func (t *twoForms) module(machine *v1alpha1.MachineConfig, id merge.ID, module *
 func (t *twoForms) udev(machine *v1alpha1.MachineConfig, id merge.ID, document *runtime.UdevRulesConfigV1Alpha1) {
 	for i, rule := range orEmpty(machine.MachineUdev).UdevRules {
 		if !slices.Contains(document.UdevRules, rule) {
-			t.add(fmt.Sprintf("/machine/udev/rules/%d", i), address{id, "/rules"},
+			t.add(legacyItem(id.Kind, i), address{id, "/rules"},
 				fmt.Errorf("is ignored, because the node uses only the rules of %s: write it as %s (rules)", id, id.Kind))
 		}
 	}
@@ -156,7 +176,7 @@ func sameTLS(a, b config.RegistryTLSConfig) bool {
 func (t *twoForms) pod(machine *v1alpha1.MachineConfig, id merge.ID, document *k8s.KubeStaticPodConfigV1Alpha1) {
 	for i, each := range machine.MachinePods {
 		if podName(each.Object) == podName(document.PodSpec.Object) && !reflect.DeepEqual(each.Object, document.PodSpec.Object) {
-			t.conflict(fmt.Sprintf("/machine/pods/%d", i), address{id, "/pod"}, winsEither, id.Kind)
+			t.conflict(legacyItem(id.Kind, i), address{id, "/pod"}, winsEither, id.Kind)
 		}
 	}
 }
@@ -174,7 +194,7 @@ func (t *twoForms) link(machine *v1alpha1.MachineConfig, id merge.ID, document c
 	_, physical := document.(*network.LinkConfigV1Alpha1)
 
 	for i, device := range orEmpty(machine.MachineNetwork).NetworkInterfaces {
-		at := fmt.Sprintf("/machine/network/interfaces/%d", i)
+		at := legacyItem(network.LinkKind, i)
 
 		for j, vlan := range device.DeviceVlans {
 			if fmt.Sprintf("%s.%d", device.DeviceInterface, vlan.VlanID) == link.Name() {
