@@ -13,6 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/talos/nodeaddress"
 )
 
 // maxLastKnownAddresses bounds the record of a node whose addresses keep changing.
@@ -25,7 +26,7 @@ type lastKnown struct {
 	Addresses  []clusterv1.MachineAddress `json:"addresses"`
 }
 
-func isIP(address clusterv1.MachineAddress) bool { return isIPType(address.Type) }
+func isIP(address clusterv1.MachineAddress) bool { return nodeaddress.IsIPType(address.Type) }
 
 // ReportsIP reports whether the infrastructure provider lists an IP address. vSphere's lists the VM's name even if it knows none.
 func (m *Machine) ReportsIP() bool { return slices.ContainsFunc(m.Addresses, isIP) }
@@ -80,7 +81,7 @@ func (m *Machine) NextLastKnown(ofNode []corev1.NodeAddress) string {
 }
 
 func (k lastKnown) has(route candidate) bool {
-	return slices.ContainsFunc(k.Addresses, func(a clusterv1.MachineAddress) bool { return canonical(a.Address) == route.host() })
+	return slices.ContainsFunc(k.Addresses, func(a clusterv1.MachineAddress) bool { return nodeaddress.Canonical(a.Address) == route.host() })
 }
 
 // verify requires that the name or the system UUID matches, and that neither differs. The address itself is no evidence.

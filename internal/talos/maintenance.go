@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos/nodeaddress"
 )
 
 // maintenanceConnection is a connection without credentials. A node in maintenance mode serves any client with a self-signed
@@ -90,7 +91,7 @@ func (c *Cluster) inMaintenance(ctx context.Context, route candidate) bool {
 
 // InspectMaintenance describes the host at an address, if it is in maintenance mode. It sends no credentials or data.
 func InspectMaintenance(ctx context.Context, address string) hosts.Node {
-	route := candidate{dial: withPort(address)}
+	route := candidate{dial: nodeaddress.WithPort(address)}
 
 	conn, err := dialMaintenance(route.dial, "", DefaultTimeout)
 	if err != nil {
@@ -167,7 +168,7 @@ func (c *maintenanceConnection) version(ctx context.Context) (version, platform 
 // ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then installs Talos if
 // necessary, and boots. Errors never quote Talos' response, which may contain parts of the config.
 func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config []byte) error {
-	route := candidate{dial: withPort(address)}
+	route := candidate{dial: nodeaddress.WithPort(address)}
 
 	conn, err := dialMaintenance(route.dial, fingerprint, DefaultTimeout)
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
+
+	"github.com/maesh-dev/ichor/internal/talos/nodeaddress"
 )
 
 // DefaultTimeout limits the observation of one node. Nodes are observed concurrently.
@@ -190,7 +192,7 @@ func (c *Cluster) connect(address string, behind []string, of role.Role) (*conne
 		return nil, &nodeError{ErrFailed, err.Error()}
 	}
 
-	made, err := dial(c.dial, address, c.authority.config(own, hostOf(address), behind), own.until, c.timeout)
+	made, err := dial(c.dial, address, c.authority.config(own, nodeaddress.HostOf(address), behind), own.until, c.timeout)
 	if err != nil {
 		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}

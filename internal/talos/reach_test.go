@@ -59,7 +59,6 @@ func TestLastKnownAddressLeadsOnlyToTheSameNode(t *testing.T) {
 	replaced.NodeName, replaced.SystemUUID = "cp2", two.UUID()
 	w.Expect(replaced.NextLastKnown([]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: two.Address()}})).To(Equal(replaced.LastKnown))
 	w.Expect(w.open(replaced).ShutDown(w.ctx, "m")).To(MatchError(talos.ErrAnotherNode))
-	w.Expect(talos.Reach{}.OwnAddresses([]talos.Machine{replaced})).To(BeEmpty())
 
 	seen := w.open(replaced, machineOf(two)).Observe(w.ctx)
 	w.Expect(seen["m"].Err).To(MatchError(talos.ErrNoAddress))

@@ -16,7 +16,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/talos/nodeaddress"
 )
 
 // Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime, on a CA
@@ -136,7 +136,7 @@ func (k *Keeper) setEndpoints(ctx context.Context, cluster *clusterv1.Cluster, s
 		return false, err
 	}
 
-	reach := talos.Reach{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
+	reach := nodeaddress.Selector{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
 	if config != nil {
 		reach.API = config.Spec.TalosAPI
 	}
@@ -151,14 +151,9 @@ func (k *Keeper) setEndpoints(ctx context.Context, cluster *clusterv1.Cluster, s
 		return false, fmt.Errorf("list control-plane Machines: %w", err)
 	}
 
-	machines := make([]talos.Machine, len(list.Items))
-	for i := range list.Items {
-		machines[i] = talos.MachineOf(&list.Items[i])
-	}
-
 	// Keep the old endpoints during a move or restore, while the TalosClusterConfig or the Machines' status is missing.
-	addresses := reach.OwnAddresses(machines)
-	if len(addresses) == 0 && (config == nil || len(machines) > 0) {
+	addresses := reach.Preferred(list.Items)
+	if len(addresses) == 0 && (config == nil || len(list.Items) > 0) {
 		return false, nil
 	}
 
