@@ -9,7 +9,7 @@ ARG PROVIDER=bootstrap
 ARG VERSION=unknown
 ARG TARGETARCH
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /manager ./$PROVIDER
+    CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /manager ./$PROVIDER
 
 FROM scratch
 COPY --from=build /manager /manager

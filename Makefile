@@ -10,7 +10,8 @@ MAKEFLAGS += --no-print-directory
 
 # Every target compiles with the same settings, so that each package is compiled once, also across checkouts. test/tools/job.go repeats them.
 # No binary keeps its debug information, and kustomize's support of Go plugins would force a slower link.
-TAGS := kustomize_disable_go_plugin_support
+# gRPC's trace pages use templates, which keep the linker from dropping unused methods. Dockerfile and test/framework/harness repeat that tag.
+TAGS := kustomize_disable_go_plugin_support,grpcnotrace
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -tags=$(TAGS)
 export CGO_ENABLED := 0
 # Trade memory for CPU time in the compiler, the linker, the linters and the tests.

@@ -1,76 +1,80 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package pausing maintains the Paused condition that the Cluster API contract requires.
+//
+// It writes the same condition as Cluster API's paused package. That package links go-cmp, which calls methods by reflection, so the
+// linker would keep every exported method in the manager.
 package pausing
 
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"strings"
 
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/paused"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 )
 
+// Object is an object with conditions.
+type Object interface {
+	client.Object
+	conditions.Setter
+}
+
 // Ensure maintains an object's Paused condition and reports whether to stop, because of a pause or to wait for the cache.
-// cluster may be nil. version is the resource version after the last write, if any.
+// cluster may be nil. version is the resource version after the write, if any.
 //
 // It updates observedGeneration during a pause, so that tools such as kstatus do not wait for the pause to end.
-func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object paused.ConditionSetter, observed *int64,
-) (stop bool, version string, err error) {
-	capturing := &versionCapturingClient{Client: c}
-
-	isPaused, changed, err := paused.EnsurePausedCondition(ctx, capturing, cluster, object)
-	if err != nil && capturing.fault != nil {
-		// Cluster API's aggregate error hides the API status.
-		err = fmt.Errorf("set the condition %s: %w", clusterv1.PausedCondition, capturing.fault)
-	}
-
-	if err != nil || !isPaused || *observed == object.GetGeneration() {
-		return isPaused || changed, capturing.version, err
-	}
-
-	before, ok := object.DeepCopyObject().(client.Object)
+func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object Object, observed *int64) (stop bool, version string, err error) {
+	before, ok := object.DeepCopyObject().(Object)
 	if !ok {
-		return true, capturing.version, fmt.Errorf("%T is not an object", object)
+		return true, "", fmt.Errorf("%T is not an object", object)
 	}
 
-	*observed = object.GetGeneration()
+	causes := causesOf(cluster, object)
+	paused := len(causes) > 0
+	pause.SetCondition(object, paused, strings.Join(causes, ", "))
 
-	if err := capturing.Status().Patch(ctx, object, client.MergeFrom(before)); err != nil {
-		return true, capturing.version, fmt.Errorf("observe the generation of a paused object: %w", err)
+	if paused {
+		*observed = object.GetGeneration()
 	}
 
-	return true, capturing.version, nil
-}
-
-// versionCapturingClient captures the resource version after a status patch, which Cluster API's helper does not return.
-type versionCapturingClient struct {
-	client.Client
-
-	version string
-
-	// fault is the error of the last patch.
-	fault error
-}
-
-// Status returns the capturing writer.
-func (c *versionCapturingClient) Status() client.SubResourceWriter {
-	return versionCapturingWriter{c.Client.Status(), c}
-}
-
-type versionCapturingWriter struct {
-	client.SubResourceWriter
-
-	client *versionCapturingClient
-}
-
-// Patch patches and captures the result.
-func (w versionCapturingWriter) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.SubResourcePatchOption) error {
-	err := w.SubResourceWriter.Patch(ctx, object, patch, options...)
-	if w.client.fault = err; err == nil {
-		w.client.version = object.GetResourceVersion()
+	stillRunning := !paused && conditions.IsFalse(before, clusterv1.PausedCondition)
+	if stillRunning || equality.Semantic.DeepEqual(before, object) {
+		return paused, "", nil
 	}
 
-	return err
+	switch err := c.Status().Patch(ctx, object, objects.IfUnchanged(before)); {
+	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+		// The cache was stale; its update triggers another reconcile.
+		return true, "", nil
+	case err != nil:
+		return true, "", fmt.Errorf("set the condition %s: %w", clusterv1.PausedCondition, err)
+	}
+
+	return true, object.GetResourceVersion(), nil
+}
+
+// causesOf lists what pauses the object.
+func causesOf(cluster *clusterv1.Cluster, object Object) []string {
+	var causes []string
+
+	if cluster != nil && ptr.Deref(cluster.Spec.Paused, false) {
+		causes = append(causes, "Cluster spec.paused is set to true")
+	}
+
+	if annotations.HasPaused(object) {
+		causes = append(causes, fmt.Sprintf("%s has the %s annotation", reflect.TypeOf(object).Elem().Name(), clusterv1.PausedAnnotation))
+	}
+
+	return causes
 }

@@ -12,6 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/cluster-api/util/paused"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -19,20 +22,73 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestEnsureReturnsForbiddenIfRBACDeniesTheStatusPatch(t *testing.T) {
+func newConfig(t *testing.T) (client.WithWatch, *bootstrapv1.TalosConfig) {
+	t.Helper()
+
 	g := NewWithT(t)
 
 	scheme := runtime.NewScheme()
 	g.Expect(bootstrapv1.AddToScheme(scheme)).To(Succeed())
 
-	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "w-1"}}
+	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "w-1", Generation: 2}}
 	api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(config).WithStatusSubresource(config).Build()
+	g.Expect(api.Get(t.Context(), client.ObjectKeyFromObject(config), config)).To(Succeed())
+
+	return api, config
+}
+
+func TestEnsureWritesTheConditionAsClusterAPIDoes(t *testing.T) {
+	g := NewWithT(t)
+
+	api, config := newConfig(t)
+	referenceAPI, reference := newConfig(t)
+	annotated := map[string]string{clusterv1.PausedAnnotation: ""}
+
+	for _, step := range []struct {
+		cluster     bool
+		annotations map[string]string
+	}{{false, nil}, {false, nil}, {true, nil}, {true, nil}, {true, annotated}, {false, annotated}, {false, nil}} {
+		cluster := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Paused: &step.cluster}}
+		config.Annotations, reference.Annotations = step.annotations, step.annotations
+
+		isPaused, written, err := paused.EnsurePausedCondition(t.Context(), referenceAPI, cluster, reference)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		stop, version, err := Ensure(t.Context(), api, cluster, config, &config.Status.ObservedGeneration)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect([]bool{stop, version != ""}).To(Equal([]bool{isPaused || written, written}), "%v", step)
+
+		g.Expect(api.Get(t.Context(), client.ObjectKeyFromObject(config), config)).To(Succeed())
+		g.Expect(config.Status.Conditions).To(conditions.MatchConditions(reference.Status.Conditions, conditions.IgnoreLastTransitionTime(true)))
+	}
+}
+
+func TestEnsureDoesNotOverwriteANewerStatus(t *testing.T) {
+	g := NewWithT(t)
+
+	api, config := newConfig(t)
+	stale := config.DeepCopy()
+
+	conditions.Set(config, metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Ready"})
+	g.Expect(api.Status().Update(t.Context(), config)).To(Succeed())
+
+	stop, version, err := Ensure(t.Context(), api, nil, stale, &stale.Status.ObservedGeneration)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(stop).To(BeTrue())
+	g.Expect(version).To(BeEmpty())
+	g.Expect(api.Get(t.Context(), client.ObjectKeyFromObject(config), config)).To(Succeed())
+	g.Expect(config.Status.Conditions).To(HaveExactElements(HaveField("Type", "Ready")))
+}
+
+func TestEnsureReturnsForbiddenIfRBACDeniesTheStatusPatch(t *testing.T) {
+	g := NewWithT(t)
+
+	api, config := newConfig(t)
 	refusing := interceptor.NewClient(api, interceptor.Funcs{
 		SubResourcePatch: func(context.Context, client.Client, string, client.Object, client.Patch, ...client.SubResourcePatchOption) error {
 			return apierrors.NewForbidden(schema.GroupResource{Resource: "talosconfigs/status"}, "w-1", errors.New("no right"))
 		},
 	})
-	g.Expect(api.Get(t.Context(), client.ObjectKeyFromObject(config), config)).To(Succeed())
 
 	_, _, err := Ensure(t.Context(), refusing, nil, config, &config.Status.ObservedGeneration)
 	g.Expect(apierrors.IsForbidden(err)).To(BeTrue(), "%v", err)

@@ -26,6 +26,9 @@ const providerTimeout = 2 * time.Minute
 // ProviderVersion is the version that managers built from this checkout report.
 const ProviderVersion = "v0.1.1"
 
+// providerTags are the build tags in the Makefile that affect a manager.
+const providerTags = "grpcnotrace"
+
 // BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
 // suites, so the go command links the manager again only when its source has changed.
 func BuildProvider(ctx context.Context, provider string) (string, error) {
@@ -38,10 +41,11 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 
 // BuildProviderVersion is like BuildProvider, but builds the checkout in root with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
-	return buildProvider(ctx, root, provider, version, providerPath(root, provider, version))
+	return buildProvider(ctx, root, provider, version, providerTags, providerPath(root, provider, version))
 }
 
-// BuildProviderRevision is like BuildProvider, but builds an earlier commit, which must be in this clone.
+// BuildProviderRevision is like BuildProvider, but builds an earlier commit, which must be in this clone. It sets no build tags, because
+// the managers of the releases so far needed none.
 func BuildProviderRevision(ctx context.Context, provider, commit string) (path string, err error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
@@ -55,16 +59,16 @@ func BuildProviderRevision(ctx context.Context, provider, commit string) (path s
 	if output, err := exec.CommandContext(ctx, "sh", "-c", script, "sh", root, commit, source).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("extract revision %s, which must be in this clone: %w\n%s", commit, err, output)
 	}
-	return buildProvider(ctx, source, provider, ProviderVersion, providerPath(root, provider, commit))
+	return buildProvider(ctx, source, provider, ProviderVersion, "", providerPath(root, provider, commit))
 }
 
 func providerPath(root, provider, version string) string {
 	return filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
 }
 
-func buildProvider(ctx context.Context, source, provider, version, path string) (string, error) {
+func buildProvider(ctx context.Context, source, provider, version, tags, path string) (string, error) {
 	flags := "-s -w -X main.version=" + version
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", path, "./"+provider)
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-tags="+tags, "-ldflags", flags, "-o", path, "./"+provider)
 	build.Dir = source
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the %s manager: %w\n%s", provider, err, output)
