@@ -57,6 +57,10 @@ type Input struct {
 	// References are the values of the Secrets and ConfigMaps that the patches reference; see ReferencedObjects.
 	References References
 
+	// Previous is any earlier result of Render, or the zero value. It saves encoding and decoding the documents that both configs
+	// have in common, and never changes the result.
+	Previous Config
+
 	// Provenance enables recording what set each value, which slows rendering down.
 	Provenance bool
 

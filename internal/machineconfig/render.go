@@ -93,6 +93,7 @@ func renderConfig(in *Input) (Config, error) {
 	}
 
 	r.warnOfDeletedSettings()
+	merged.Reuse(in.Previous.merged)
 
 	warnings, err := r.check(merged)
 	if err != nil {

@@ -42,6 +42,10 @@ func TestConcurrentRendersDoNotRace(t *testing.T) {
 			own.Machine.Name = fmt.Sprintf("w%d", i)
 			own.Provenance = i%2 == 0
 
+			if i >= 4 {
+				own.Previous = want
+			}
+
 			got, err := machineconfig.Render(own)
 			if err != nil {
 				t.Error(err)

@@ -36,6 +36,8 @@ type document struct {
 	// leaves and encoded cache the current content. They are nil until computed.
 	leaves  []Leaf
 	encoded []byte
+	// decodes is set once DecodeReached has accepted the current content.
+	decodes bool
 	// marks records the values that came from Secrets.
 	marks marks
 }
@@ -75,6 +77,11 @@ func (d *document) prepare() error {
 	d.plan, err = planFor(d.root.Type())
 
 	return err
+}
+
+// touch records that a patch or deletion reached the document, and drops what is cached about its content.
+func (d *document) touch() {
+	d.reached, d.leaves, d.encoded, d.decodes = true, nil, nil, false
 }
 
 func (c *Config) find(id ID) *document {
@@ -132,7 +139,7 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 		before = d.flat()
 	}
 
-	d.reached, d.leaves, d.encoded = true, nil, nil
+	d.touch()
 	d.marks = d.marks.with(pd.marks)
 
 	rec := newRecorder(observe)
@@ -254,7 +261,7 @@ func (c *Config) delete(id ID, del Deletion, observe Observer) (bool, error) {
 		return false, nil
 	}
 
-	d.reached, d.leaves, d.encoded = true, nil, nil
+	d.touch()
 
 	if observe != nil {
 		rec.report(id, before, d.flat(), observe)

@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
@@ -42,6 +43,24 @@ func (c *Config) EncodeReached(id ID) ([]byte, error) {
 	partial := document{id: id, doc: part}
 
 	return partial.encode()
+}
+
+// DecodeReached returns the error with which Talos' strict decoding rejects the result of EncodeReached.
+func (c *Config) DecodeReached(id ID) error {
+	d := c.find(id)
+	if d != nil && d.decodes {
+		return nil
+	}
+
+	data, err := c.EncodeReached(id)
+	if err != nil {
+		return err
+	}
+
+	_, err = configloader.NewFromBytes(data)
+	d.decodes = err == nil
+
+	return err
 }
 
 // reachedPart returns the document or, for the legacy document, a copy without the unchanged fields.

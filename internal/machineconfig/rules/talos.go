@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-multierror"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -35,11 +34,7 @@ func undecodable(merged *merge.Config) []Finding {
 	var findings []Finding
 
 	for _, id := range merged.Reached() {
-		data, err := merged.EncodeReached(id)
-		if err == nil {
-			_, err = configloader.NewFromBytes(data)
-		}
-
+		err := merged.DecodeReached(id)
 		if err == nil {
 			continue
 		}
@@ -47,7 +42,9 @@ func undecodable(merged *merge.Config) []Finding {
 		found := Finding{Document: id, Err: err}
 
 		// merge.Load detects the same errors and also identifies the field.
+		data, _ := merged.EncodeReached(id) // found holds the error
 		_, err = merge.Load(data)
+
 		if detail, ok := errors.AsType[*merge.Error](err); ok {
 			found.Field, found.Err = detail.Pointer, fmt.Errorf("not set, or %w", detail.Err)
 		}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package merge
+
+import "reflect"
+
+// Reuse takes over the encoding, and the result of DecodeReached, of each document that previous has with the same content. The machines
+// of a cluster differ in few documents, and YAML causes most allocations of a render. previous may be nil.
+func (c *Config) Reuse(previous *Config) {
+	if previous == nil {
+		return
+	}
+
+	for _, d := range c.docs {
+		twin := previous.find(d.id)
+		if twin == nil || !reflect.DeepEqual(d.doc, twin.doc) {
+			continue
+		}
+
+		d.encoded = twin.encoded
+
+		// The base determines which part of the legacy document is decoded.
+		d.decodes = twin.decodes && reflect.DeepEqual(d.base, twin.base)
+	}
+}

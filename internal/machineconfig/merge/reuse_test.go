@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package merge
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// Talos decodes this rule only if it has a protocol.
+const (
+	ruleWithoutProtocol = "{apiVersion: v1alpha1, kind: NetworkRuleConfig, name: web, portSelector: {ports: [80]}}"
+	ruleWithProtocol    = "{apiVersion: v1alpha1, kind: NetworkRuleConfig, name: web, portSelector: {ports: [80], protocol: tcp}}"
+)
+
+func TestReuseNeverChangesTheResult(t *testing.T) {
+	var variants []func() *Config
+
+	for _, machineType := range []machine.Type{machine.TypeWorker, machine.TypeControlPlane} {
+		base := generated(t, machineType)
+
+		for _, text := range []string{ruleWithProtocol, ruleWithoutProtocol, "machine: {sysctls: {a: b}}", "machine: {sysctls: {a: c}}"} {
+			variants = append(variants, func() *Config {
+				c := New(base)
+				mustApply(t, c, mustLoad(t, text), nil)
+
+				return c
+			})
+		}
+	}
+
+	result := func(c *Config) string { return fmt.Sprintln(encodeAll(t, c), c.DecodeReached(c.Reached()[0])) }
+
+	for _, earlier := range variants {
+		previous := earlier()
+		result(previous)
+
+		for _, later := range variants {
+			c := later()
+			c.Reuse(previous)
+			check.Equal(t, result(later()), result(c))
+		}
+	}
+}
+
+func TestReusedDocumentIsDecodedAgainOnlyAfterAChange(t *testing.T) {
+	base, id := generated(t, machine.TypeWorker), ID{Kind: "NetworkRuleConfig", Name: "web"}
+
+	previous, c := New(base), New(base)
+	mustApply(t, previous, mustLoad(t, ruleWithProtocol), nil)
+	mustApply(t, c, mustLoad(t, ruleWithProtocol), nil)
+	check.NoError(t, previous.DecodeReached(id))
+
+	c.Reuse(previous)
+	check.Equal(t, true, c.find(id).decodes && c.find(id).encoded != nil)
+
+	_, err := c.Delete(id, "/portSelector/protocol", nil)
+	check.NoError(t, err)
+	check.ErrorContains(t, c.DecodeReached(id), "Protocol")
+}
