@@ -6,6 +6,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"runtime/debug"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -15,7 +16,14 @@ import (
 // version is set by the linker.
 var version = "unknown"
 
+// gcPercent is the default for GOGC. Most of the live heap is caches, which do not need room to double.
+const gcPercent = 35
+
 func main() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+
 	if err := setup.Run(ctrl.SetupSignalHandler(), version, os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintf(os.Stderr, "error: %v\n", err)
 		os.Exit(1)

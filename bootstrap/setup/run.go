@@ -123,6 +123,9 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	}
 
 	reader := inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata)
+	if err := reader.IndexControlPlanes(ctx, mgr.GetFieldIndexer()); err != nil {
+		return fmt.Errorf("index control-plane Machines: %w", err)
+	}
 
 	reconciler := &talosconfig.Reconciler{
 		Client:      mgr.GetClient(),

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,6 +68,9 @@ type Reconciler struct {
 	deferrer consistency.Deferrer
 	// refreshed holds the last result for each TalosConfig of a MachinePool. A new manager renders each of them once.
 	refreshed *lru.Cache[types.UID, refreshed]
+
+	// recent holds the last few *machineconfig.Config, which later renders reuse. The garbage collector empties it after a burst.
+	recent sync.Pool
 
 	failing *reporting.Failing
 

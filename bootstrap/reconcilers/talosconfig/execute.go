@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -213,8 +215,20 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 	return available(secret), nil
 }
 
+// renderSlots limits the concurrent renders to the number of processors. A render makes no request, so more would only hold more memory.
+var renderSlots = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
+
 // renderConfig renders the config of resolved inputs.
 func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed, in renderInputs) (machineconfig.Config, error) {
+	if err := renderSlots.Acquire(ctx, 1); err != nil {
+		return machineconfig.Config{}, fmt.Errorf("wait for other renders: %w", err)
+	}
+	defer renderSlots.Release(1)
+
+	if previous, ok := r.recent.Get().(*machineconfig.Config); ok {
+		in.render.Previous = *previous
+	}
+
 	began := r.Clock.Now()
 	config, err := r.Inputs.RenderNew(ctx, observed, in.render)
 	metrics.RenderTook(r.Clock.Since(began))
@@ -222,6 +236,8 @@ func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed,
 	if err != nil {
 		return machineconfig.Config{}, err
 	}
+
+	r.recent.Put(&config)
 
 	for _, warning := range config.Warnings {
 		ctrl.LoggerFrom(ctx).Info("Rendered with a warning", "warning", warning)

@@ -139,7 +139,7 @@ func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([
 
 	secret := client.ObjectKeyFromObject(object)
 
-	err := r.Client.Get(ctx, secret, &bootstrapv1.TalosConfig{})
+	err := r.Client.Get(ctx, secret, &bootstrapv1.TalosConfig{}, client.UnsafeDisableDeepCopy)
 	if err == nil {
 		keys = append(keys, secret)
 	}
@@ -162,7 +162,7 @@ func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([
 	}
 
 	bundle := client.ObjectKey{Namespace: object.GetNamespace(), Name: secrets.BundleName(cluster)}
-	if err := r.Client.Get(ctx, bundle, &corev1.Secret{}); client.IgnoreNotFound(err) != nil || err == nil {
+	if err := r.Client.Get(ctx, bundle, &corev1.Secret{}, client.UnsafeDisableDeepCopy); client.IgnoreNotFound(err) != nil || err == nil {
 		return nil, err
 	}
 

@@ -29,7 +29,7 @@ type reader func(context.Context, client.ObjectKey) (*corev1.Secret, error)
 // ensure creates the derived Secrets and makes the Cluster own them and the bundle. A Secret that conflicts with the bundle
 // is an error, because nodes would not trust the certificates it signs.
 func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
-	found, err := k.derived(ctx, k.cached, cluster, bundle, inputs.ContentVersion(bundleSecret))
+	found, err := k.derived(ctx, k.shared, cluster, bundle, inputs.ContentVersion(bundleSecret))
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier string) (known bool, err error) {
 	key := keyOf(cluster, secrets.BundleName(cluster.Name))
 
-	secret, err := k.cached(ctx, key)
+	secret, err := k.shared(ctx, key)
 	if err != nil {
 		return false, err
 	}
@@ -43,7 +43,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 		return true, err
 	}
 
-	_, err = k.derived(ctx, k.cached, cluster, bundle, inputs.ContentVersion(secret))
+	_, err = k.derived(ctx, k.shared, cluster, bundle, inputs.ContentVersion(secret))
 
 	return true, err
 }
@@ -58,7 +58,7 @@ func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 // Notice returns a warning if the cached bundle has CAs that are not valid yet, which does not block rendering. It returns
 // "" otherwise, or if the bundle is missing or unreadable.
 func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
-	secret, err := k.cached(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
+	secret, err := k.shared(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 	if secret == nil || err != nil {
 		return "", err
 	}

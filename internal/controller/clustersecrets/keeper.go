@@ -111,6 +111,11 @@ func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secr
 	return objects.FindSecret(ctx, k.client, key)
 }
 
+// shared is like cached, but returns the cache's own maps, which must not be modified. Every machine reads the bundle several times.
+func (k *Keeper) shared(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
+	return objects.FindSecret(ctx, k.client, key, client.UnsafeDisableDeepCopy)
+}
+
 // read bypasses the cache. It returns nil if the Secret does not exist.
 func (k *Keeper) read(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	return objects.FindSecret(ctx, k.live, key)

@@ -24,12 +24,18 @@ type Reader struct {
 	metadata        client.Reader
 	patches         *patchCache
 	stalenessChecks *stalenessChecks
+
+	// controlPlanes selects the control-plane Machines.
+	controlPlanes client.ListOption
 }
 
 // NewReader returns a Reader. cache holds everything except user-provided Secrets and ConfigMaps. For those, metadata tracks
 // existence and versions, and live reads the values.
 func NewReader(cache, live, metadata client.Reader) *Reader {
-	return &Reader{cache: cache, live: live, metadata: metadata, patches: newPatchCache(), stalenessChecks: newStalenessChecks()}
+	return &Reader{
+		cache: cache, live: live, metadata: metadata, patches: newPatchCache(), stalenessChecks: newStalenessChecks(),
+		controlPlanes: client.HasLabels{clusterv1.MachineControlPlaneLabel},
+	}
 }
 
 // Subject is the machine whose config is to be rendered.
@@ -71,7 +77,7 @@ func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error)
 		return Observed{Subject: subject}, err
 	}
 
-	controlPlanes, err := r.members(ctx, subject.Cluster, client.HasLabels{clusterv1.MachineControlPlaneLabel})
+	controlPlanes, err := r.members(ctx, subject.Cluster, r.controlPlanes)
 
 	return all.Observe(subject, peersOf(controlPlanes)), err
 }

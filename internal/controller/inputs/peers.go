@@ -23,6 +23,22 @@ type Member struct {
 	TalosConfig *bootstrapv1.TalosConfig
 }
 
+// IndexControlPlanes adds an index to the Reader's cache, without which Observe visits every Machine of the namespace. Call it before
+// the Reader is used.
+func (r *Reader) IndexControlPlanes(ctx context.Context, indexer client.FieldIndexer) error {
+	const index, indexed = "ichor.controlPlane", "true"
+
+	r.controlPlanes = client.MatchingFields{index: indexed}
+
+	return indexer.IndexField(ctx, &clusterv1.Machine{}, index, func(machine client.Object) []string {
+		if _, controlPlane := machine.GetLabels()[clusterv1.MachineControlPlaneLabel]; controlPlane {
+			return []string{indexed}
+		}
+
+		return nil
+	})
+}
+
 func (r *Reader) members(ctx context.Context, cluster *clusterv1.Cluster, options ...client.ListOption) ([]Member, error) {
 	list := &clusterv1.MachineList{}
 	options = append(options, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.UnsafeDisableDeepCopy)

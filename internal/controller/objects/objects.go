@@ -41,10 +41,10 @@ func Find[T any, P pointerTo[T]](ctx context.Context, reader client.Reader, name
 }
 
 // FindSecret returns a Secret, or nil if it does not exist. Its error never quotes the Secret.
-func FindSecret(ctx context.Context, reader client.Reader, key client.ObjectKey) (*corev1.Secret, error) {
+func FindSecret(ctx context.Context, reader client.Reader, key client.ObjectKey, options ...client.GetOption) (*corev1.Secret, error) {
 	secret := &corev1.Secret{}
 
-	switch err := reader.Get(ctx, key, secret); {
+	switch err := reader.Get(ctx, key, secret, options...); {
 	case apierrors.IsNotFound(err):
 		return nil, nil
 	case err != nil:
