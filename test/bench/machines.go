@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
 const (
@@ -73,11 +76,25 @@ func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result
 }
 
 // compareMachines is measureMachines with the binary of the release.
-func compareMachines(ctx context.Context, world *scale.World, released string, s sizes) ([]result, error) {
-	b := &machinesBench{world: world, released: released, machines: s.machines}
+func compareMachines(ctx context.Context, world *scale.World, released string, s sizes) (_ []result, err error) {
+	dir, err := scratch.Dir("managers")
+	if err != nil {
+		return nil, err
+	}
+
+	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
+
+	b := &machinesBench{world: world, current: filepath.Join(dir, "current"), released: filepath.Join(dir, "released"), machines: s.machines}
+
+	// The kernel maps up to half as much again of an executable that the linker has just written. Both managers run from a new copy.
+	for from, to := range map[string]string{world.Program: b.current, released: b.released} {
+		if output, err := exec.CommandContext(ctx, "cp", from, to).CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("copy %s: %w\n%s", from, err, output)
+		}
+	}
 
 	// The first round is not counted. It warms up the API server and provides the baseline loop's sample objects.
-	if _, err := b.manager(ctx, world.Program, "warm-up", warmUpQuiet); err != nil {
+	if _, err := b.manager(ctx, b.current, "warm-up", warmUpQuiet); err != nil {
 		return nil, err
 	}
 
@@ -100,6 +117,7 @@ func compareMachines(ctx context.Context, world *scale.World, released string, s
 // machinesBench accumulates the results of the rounds.
 type machinesBench struct {
 	world              *scale.World
+	current            string // the manager's binary
 	released           string // the binary of machinesBaseline
 	machines           int
 	loop               *bareLoop
@@ -114,7 +132,7 @@ type machinesBench struct {
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
-			measured, err := b.manager(ctx, b.world.Program, fmt.Sprintf("manager-%d", i), quiet)
+			measured, err := b.manager(ctx, b.current, fmt.Sprintf("manager-%d", i), quiet)
 			b.managers = append(b.managers, measured)
 			b.note(measured)
 
