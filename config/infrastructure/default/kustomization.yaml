@@ -11,4 +11,5 @@ resources:
 - namespace.yaml
 - ../crd
 - ../rbac
+- ../policy
 - ../manager

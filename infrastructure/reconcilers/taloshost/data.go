@@ -40,8 +40,9 @@ func (s *scope) readData(ctx context.Context) (hosts.Data, error) {
 
 	s.data = secret
 
+	// The admission policy in config/infrastructure/policy allows deleting only such a Secret.
 	owner := metav1.GetControllerOf(secret)
-	rendered := owner != nil && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
+	rendered := owner != nil && owner.Kind == "TalosConfig" && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 
 	_, renewed := s.renewed.Load(client.ObjectKeyFromObject(s.host))
 

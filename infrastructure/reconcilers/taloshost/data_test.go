@@ -23,7 +23,7 @@ func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "data", OwnerReferences: owners}, Data: map[string][]byte{"value": {1}}}
 		g.Expect(c.Create(ctx, secret)).To(Succeed())
 	}
-	talosConfig := metav1.OwnerReference{APIVersion: bootstrapv1.GroupVersion.String(), Controller: new(true)}
+	talosConfig := metav1.OwnerReference{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig", Controller: new(true)}
 
 	s := &scope{Reconciler: &Reconciler{Client: c, APIReader: c}, host: &infrastructurev1.TalosHost{}, machine: &clusterv1.Machine{}}
 	s.machine.Spec.Bootstrap.DataSecretName, s.Claimant.HasBootstrapData = new("data"), true

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package admission_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/test/framework/installation"
+)
+
+func TestInfrastructureManagerCanDeleteOnlyBootstrapData(t *testing.T) {
+	g, manager := NewWithT(t), installation.Infrastructure
+
+	components, err := installation.Build(t.Context(), root, manager.Directory+"/default")
+	g.Expect(err).NotTo(HaveOccurred())
+
+	// clusterctl treats these kinds as namespaced, and sets its target namespace on them.
+	infrastructure := &provider{components: components}
+	for _, kind := range []string{"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"} {
+		policy := infrastructure.one(t, kind)
+		policy.SetNamespace("target")
+		create(t, policy)
+	}
+
+	secretOf := func(name, group, kind string, controller *bool) *corev1.Secret {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}
+		if kind != "" {
+			secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: group + "/v1alpha1", Kind: kind, Name: "o", UID: "o", Controller: controller}}
+		}
+
+		create(t, secret)
+
+		return secret
+	}
+
+	data := secretOf("data", bootstrap.group, "TalosConfig", new(true))
+	others := []*corev1.Secret{
+		secretOf("unowned", "", "", nil),
+		secretOf("uncontrolled", bootstrap.group, "TalosConfig", nil),
+		secretOf("other-kind", bootstrap.group, "TalosClusterConfig", new(true)),
+		secretOf("other-provider", "bootstrap.cluster.x-k8s.io", "TalosConfig", new(true)),
+	}
+	deniedByPolicy := And(MatchError(apierrors.IsForbidden, "is forbidden"), MatchError(ContainSubstring("only the bootstrap data")))
+
+	for _, namespace := range []string{manager.Namespace, "target"} {
+		manager.Namespace = namespace
+
+		// The group passes RBAC, so that only the policy decides.
+		config, err := cluster.UserConfig(manager.User(), "system:masters")
+		g.Expect(err).NotTo(HaveOccurred())
+
+		c, err := client.New(config, client.Options{DryRun: new(true)})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		// The policy takes effect with a delay.
+		for _, secret := range others {
+			g.Eventually(c.Delete, "1m", "100ms").WithArguments(t.Context(), secret).Should(deniedByPolicy, secret.Name)
+		}
+
+		g.Expect(c.Delete(t.Context(), data)).To(Succeed())
+	}
+
+	g.Expect(admin.Delete(t.Context(), others[0])).To(Succeed())
+}
