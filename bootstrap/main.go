@@ -16,8 +16,9 @@ import (
 // version is set by the linker.
 var version = "unknown"
 
-// gcPercent is the default for GOGC. Most of the live heap is caches, which do not need room to double.
-const gcPercent = 35
+// gcPercent is the default for GOGC. Most of the live heap is caches, which do not need room to double. At 25, the
+// manager is a fifth slower.
+const gcPercent = 32
 
 func main() {
 	if os.Getenv("GOGC") == "" {

@@ -83,7 +83,7 @@ func program() launch.Program {
 // NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
 // controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
-	mgr, err := launch.Manager{Name: managerName, Scheme: NewScheme(), Kind: &bootstrapv1.TalosConfig{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
+	mgr, err := launch.Manager{Name: managerName, Scheme: managerScheme(), Kind: &bootstrapv1.TalosConfig{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
 	if err != nil {
 		return nil, err
 	}
