@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -44,8 +45,14 @@ var (
 	perStart = regexp.MustCompile(`^/registry/(runtime\.cluster\.x-k8s\.io|configmaps/kube-system)/`)
 )
 
+// exportTimeout ends an export after etcd has exited, for which its client would wait forever.
+const exportTimeout = 15 * time.Second
+
 // Export returns the objects at one revision.
 func (s *Server) Export(ctx context.Context) (Objects, error) {
+	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
+	defer cancel()
+
 	objects := Objects{}
 
 	// The CRDs are most of the data.
