@@ -11,6 +11,7 @@ import (
 	"time"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -53,7 +54,7 @@ func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) erro
 			s.route.node = unusedTarget(s.route.node)
 		}
 
-		active, _, err := s.configs(ctx)
+		active, err := s.config(ctx, configres.ActiveID)
 		if err != nil {
 			return err
 		}

@@ -87,6 +87,31 @@ func TestSharedConnectionIsReusedPerNodeUntilACallFails(t *testing.T) {
 	w.Expect(connections(first)).To(Equal(4))
 }
 
+func TestSharedConnectionReadsTheDetailsOfANamedNodeOnlyWhenTheyAreNeeded(t *testing.T) {
+	w := newWorld(t, talos.Options{})
+	w.growBare(1)
+
+	node := w.nodes[0]
+	named := machineOf(node)
+	named.NodeName = node.Name()
+
+	callsToProbe := func(nodes *talos.Nodes) int {
+		before := len(node.Calls())
+		w.Expect(nodes.Probe(w.ctx, "cp1")).To(HaveField("NodeName", "cp1"))
+
+		return len(node.Calls()) - before
+	}
+
+	nodes, stop := w.open(named).Sharing()
+	defer stop()
+
+	unnamed := named
+	unnamed.NodeName = ""
+
+	w.Expect(callsToProbe(nodes)).To(BeNumerically("<", callsToProbe(w.open(unnamed))))
+	w.Expect(nodes.Inspect(w.ctx, "cp1")).To(And(HaveField("Hostname", "cp1"), HaveField("SystemUUID", Not(BeEmpty()))))
+}
+
 func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(1)

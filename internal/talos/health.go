@@ -17,7 +17,16 @@ const crashingExits = 3
 func (n *Nodes) Inspect(ctx context.Context, machine string) Node {
 	var node Node
 
-	if err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { node = s.observe(ctx); return nil }); err != nil {
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.readDetails(ctx, &s.facts.details); err != nil {
+			return err
+		}
+
+		node = s.observe(ctx)
+
+		return nil
+	})
+	if err != nil {
 		return Node{Machine: machine, Err: err}
 	}
 

@@ -137,12 +137,21 @@ func kindOf(controlPlane bool) string {
 
 // facts holds a node's self-reported identity and status.
 type facts struct {
-	version, platform, hostname, nodeName, uuid, bootID string
+	details
 
-	addresses    []netip.Addr
+	version, platform, nodeName, bootID string
+
 	controlPlane bool
 	stage        string
 	ready        bool
 	unmet        []Unmet
-	timeSynced   *bool
+}
+
+// details are the facts that few operations need if the node's name identifies it. See readDetails.
+type details struct {
+	known bool
+
+	hostname, uuid string
+	addresses      []netip.Addr
+	timeSynced     *bool
 }

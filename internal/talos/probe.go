@@ -109,33 +109,34 @@ func (s *session) readFile(ctx context.Context, path string) (string, error) {
 	return strings.TrimSpace(string(content)), err
 }
 
-// configs returns the node's configs without decoding them. A node that booted from its disk reports no persistent config.
+// configs returns the node's configs. A node that booted from its disk reports no persistent config.
 func (s *session) configs(ctx context.Context) (active, persistent []byte, err error) {
-	get := func(id string) ([]byte, error) {
-		spec := &configapi.MachineConfigSpec{}
-
-		err := s.query(ctx, func(ctx context.Context) error {
-			response, err := cosiapi.NewStateClient(s.conn.grpc).Get(ctx,
-				&cosiapi.GetRequest{Namespace: configres.NamespaceName, Type: configres.MachineConfigType, Id: id})
-			if err != nil {
-				return err
-			}
-
-			return proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec)
-		})
-
-		return spec.GetYamlMarshalled(), err
-	}
-
-	if active, err = get(configres.ActiveID); err != nil {
+	if active, err = s.config(ctx, configres.ActiveID); err != nil {
 		return nil, nil, err
 	}
 
-	if persistent, err = get(configres.PersistentID); errors.Is(err, ErrNotFound) {
+	if persistent, err = s.config(ctx, configres.PersistentID); errors.Is(err, ErrNotFound) {
 		return active, nil, nil
 	}
 
 	return active, persistent, err
+}
+
+// config returns a config without decoding it.
+func (s *session) config(ctx context.Context, id string) ([]byte, error) {
+	spec := &configapi.MachineConfigSpec{}
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		response, err := cosiapi.NewStateClient(s.conn.grpc).Get(ctx,
+			&cosiapi.GetRequest{Namespace: configres.NamespaceName, Type: configres.MachineConfigType, Id: id})
+		if err != nil {
+			return err
+		}
+
+		return proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec)
+	})
+
+	return spec.GetYamlMarshalled(), err
 }
 
 // failedKeySyncs returns the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.

@@ -25,8 +25,8 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// readFacts reads the node's identity and status concurrently.
-func (s *session) readFacts(ctx context.Context) (facts, error) {
+// readFacts reads the node's identity and status concurrently. Each read is a call, so the details are optional.
+func (s *session) readFacts(ctx context.Context, withDetails bool) (facts, error) {
 	var (
 		f     facts
 		reads errgroup.Group
@@ -40,48 +40,75 @@ func (s *session) readFacts(ctx context.Context) (facts, error) {
 
 		return err
 	})
-	reads.Go(func() error {
-		return read(ctx, s, runtimeres.NewMachineStatus(), func(r *runtimeres.MachineStatus) {
-			f.stage, f.ready = r.TypedSpec().Stage.String(), r.TypedSpec().Status.Ready
-			for _, unmet := range r.TypedSpec().Status.UnmetConditions {
-				f.unmet = append(f.unmet, Unmet{Name: unmet.Name, Reason: unmet.Reason})
-			}
-		})
-	})
+	reads.Go(func() error { return s.readStatus(ctx, &f) })
+	reads.Go(func() error { return s.readBootID(ctx, &f) })
 	reads.Go(func() error {
 		return read(ctx, s, k8s.NewNodename(k8s.NamespaceName, k8s.NodenameID), func(r *k8s.Nodename) { f.nodeName = r.TypedSpec().Nodename })
 	})
 	reads.Go(func() error {
-		return read(ctx, s, network.NewHostnameStatus(network.NamespaceName, network.HostnameID), func(r *network.HostnameStatus) { f.hostname = r.TypedSpec().Hostname })
-	})
-	reads.Go(func() error {
-		return read(ctx, s, network.NewNodeAddress(network.NamespaceName, network.NodeAddressCurrentID), func(r *network.NodeAddress) {
-			for _, prefix := range r.TypedSpec().Addresses {
-				f.addresses = append(f.addresses, prefix.Addr().Unmap())
-			}
-		})
-	})
-	reads.Go(func() error {
-		return read(ctx, s, hardware.NewSystemInformation(hardware.SystemInformationID), func(r *hardware.SystemInformation) { f.uuid = r.TypedSpec().UUID })
-	})
-	reads.Go(func() error {
 		return read(ctx, s, configres.NewMachineType(), func(r *configres.MachineType) { f.controlPlane = r.MachineType().IsControlPlane() })
 	})
-	reads.Go(func() error {
-		return read(ctx, s, timeres.NewStatus(), func(r *timeres.Status) { f.timeSynced = new(r.TypedSpec().Synced) })
-	})
-	reads.Go(func() error {
-		err := read(ctx, s, runtimeres.NewBootID(), func(r *runtimeres.BootID) { f.bootID = r.TypedSpec().BootID })
-		if errors.Is(err, ErrRefused) || errors.Is(err, ErrUnsupported) {
-			return nil // Talos before 1.14 does not have it
-		}
 
-		return err
-	})
+	if withDetails {
+		reads.Go(func() error { return s.readDetails(ctx, &f.details) })
+	}
 
 	err := reads.Wait()
 
 	return f, err
+}
+
+// readDetails does nothing if the details are known.
+func (s *session) readDetails(ctx context.Context, into *details) error {
+	if into.known {
+		return nil
+	}
+
+	*into = details{}
+
+	var reads errgroup.Group
+
+	reads.Go(func() error {
+		return read(ctx, s, network.NewHostnameStatus(network.NamespaceName, network.HostnameID), func(r *network.HostnameStatus) { into.hostname = r.TypedSpec().Hostname })
+	})
+	reads.Go(func() error {
+		return read(ctx, s, network.NewNodeAddress(network.NamespaceName, network.NodeAddressCurrentID), func(r *network.NodeAddress) {
+			for _, prefix := range r.TypedSpec().Addresses {
+				into.addresses = append(into.addresses, prefix.Addr().Unmap())
+			}
+		})
+	})
+	reads.Go(func() error {
+		return read(ctx, s, hardware.NewSystemInformation(hardware.SystemInformationID), func(r *hardware.SystemInformation) { into.uuid = r.TypedSpec().UUID })
+	})
+	reads.Go(func() error {
+		return read(ctx, s, timeres.NewStatus(), func(r *timeres.Status) { into.timeSynced = new(r.TypedSpec().Synced) })
+	})
+
+	err := reads.Wait()
+	into.known = err == nil
+
+	return err
+}
+
+func (s *session) readStatus(ctx context.Context, into *facts) error {
+	into.stage, into.ready, into.unmet = "", false, nil
+
+	return read(ctx, s, runtimeres.NewMachineStatus(), func(r *runtimeres.MachineStatus) {
+		into.stage, into.ready = r.TypedSpec().Stage.String(), r.TypedSpec().Status.Ready
+		for _, unmet := range r.TypedSpec().Status.UnmetConditions {
+			into.unmet = append(into.unmet, Unmet{Name: unmet.Name, Reason: unmet.Reason})
+		}
+	})
+}
+
+func (s *session) readBootID(ctx context.Context, into *facts) error {
+	err := read(ctx, s, runtimeres.NewBootID(), func(r *runtimeres.BootID) { into.bootID = r.TypedSpec().BootID })
+	if errors.Is(err, ErrRefused) || errors.Is(err, ErrUnsupported) {
+		return nil // Talos before 1.14 does not have it
+	}
+
+	return err
 }
 
 // read passes a resource to take, or does nothing if it does not exist.

@@ -21,6 +21,10 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 	var node hosts.Node
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
+		if err := s.readDetails(ctx, &s.facts.details); err != nil {
+			return err
+		}
+
 		node = hosts.Node{
 			Mode: hosts.Member, Version: reportable(s.facts.version), Platform: s.facts.platform, SystemUUID: reportable(s.facts.uuid), NodeName: s.facts.nodeName,
 		}

@@ -35,6 +35,7 @@ type session struct {
 	m     *Machine
 	route candidate
 	conn  *connection
+	role  role.Role
 
 	facts facts
 	proof proof
@@ -164,7 +165,7 @@ func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Ro
 		return nil, err
 	}
 
-	s := &session{nodes: n, m: m, route: route, conn: conn}
+	s := &session{nodes: n, m: m, route: route, conn: conn, role: of}
 
 	if err := s.verifyIdentity(ctx); err != nil {
 		s.close()
@@ -181,13 +182,22 @@ func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Ro
 
 // verifyIdentity reads and verifies the node's identity.
 func (s *session) verifyIdentity(ctx context.Context) error {
+	known := s.m.fallback()
+	nameSuffices := s.m.NodeName != "" && !known.has(s.route)
+
 	var err error
 
-	if s.facts, err = s.readFacts(ctx); err != nil {
+	// A reader observes the node, and needs the details anyway.
+	s.facts, err = s.readFacts(ctx, s.role == reader || !nameSuffices)
+	if err == nil && s.facts.nodeName == "" {
+		err = s.readDetails(ctx, &s.facts.details)
+	}
+
+	if err != nil {
 		return err
 	}
 
-	if known := s.m.fallback(); known.has(s.route) {
+	if known.has(s.route) {
 		if err := known.verify(s.facts); err != nil {
 			return err
 		}

@@ -2,7 +2,10 @@
 
 package talos
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that closes it. Only
 // the first call then proves that the node accepts a new connection. Use it for the calls of one reconcile.
@@ -11,6 +14,29 @@ func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	sharing.idle = &idleSession{}
 
 	return &sharing, sharing.idle.stop
+}
+
+// refresh brings what a reused session knows about its node up to date. The same boot ID shows that it is the same node.
+func (s *session) refresh(ctx context.Context) error {
+	if !s.reused {
+		return nil
+	}
+
+	// The boot ID is read last, so that it also vouches for the status.
+	var now facts
+	if err := s.readStatus(ctx, &s.facts); err != nil {
+		return err
+	}
+
+	if err := s.readBootID(ctx, &now); err != nil {
+		return err
+	}
+
+	if sameBoot := now.bootID != "" && now.bootID == s.facts.bootID; sameBoot {
+		return nil
+	}
+
+	return s.verifyIdentity(ctx)
 }
 
 // idleSession holds a session between two calls. A nil one holds none.

@@ -37,11 +37,8 @@ func (s *session) requireBoot(ctx context.Context, bootID string) error {
 }
 
 func (o Once) claim(ctx context.Context, s *session) error {
-	// What a shared session knows about the node may be older than a reboot.
-	if s.reused {
-		if err := s.verifyIdentity(ctx); err != nil {
-			return err
-		}
+	if err := s.refresh(ctx); err != nil {
+		return err
 	}
 
 	if err := s.requireBoot(ctx, o.BootID); err != nil {
