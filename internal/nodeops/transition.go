@@ -118,6 +118,9 @@ func (s State) End() State {
 	return s
 }
 
+// OutcomeSucceeded is the outcome of work with which the node is healthy.
+const OutcomeSucceeded = "Succeeded"
+
 // Outcome names the result of the work that has just ended.
 func (s State) Outcome(work Work) string {
 	switch {
@@ -128,7 +131,7 @@ func (s State) Outcome(work Work) string {
 	case s.History.Postponed != nil:
 		return "Postponed"
 	case s.History.Verified[work.Kind] == work.Signature:
-		return "Succeeded"
+		return OutcomeSucceeded
 	default:
 		return "Abandoned"
 	}

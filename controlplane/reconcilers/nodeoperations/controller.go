@@ -112,7 +112,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
 		For(&clusterv1.Cluster{}, specChanged).
 		Watches(&controlplanev1.TalosControlPlane{}, ownCluster).
-		Watches(&clusterv1.Machine{}, ownCluster, machineChanged).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.memory.noteMachine), machineChanged).
 		Watches(&corev1.ConfigMap{}, ownCluster).
 		Watches(&bootstrapv1.TalosClusterConfig{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace, specChanged).
@@ -137,7 +137,10 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		WatchesRawSource(&r.executor).
 		Complete(reconcile.Func(r.operate))
 
-	return errors.Join(schedulerErr, executorErr, mgr.Add(r.tasks))
+	// Adding an index to a cache that has not started waits for nothing.
+	indexErr := r.inputs.IndexControlPlanes(context.Background(), mgr.GetFieldIndexer())
+
+	return errors.Join(schedulerErr, executorErr, indexErr, mgr.Add(r.tasks))
 }
 
 type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
@@ -174,7 +177,7 @@ func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
 }
 
 func (r *Reconciler) clustersInNamespace(_ context.Context, object client.Object) []reconcile.Request {
-	return r.memory.matching(object.GetNamespace(), func(*connection) bool { return true })
+	return r.memory.noteInputs(object.GetNamespace(), func(*connection) bool { return true })
 }
 
 // referenced watches the Secrets or ConfigMaps that configs are rendered from.
@@ -182,7 +185,7 @@ func (r *Reconciler) referenced(kind string) source.Source {
 	var object client.Object = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}}
 
 	return source.Kind(r.Metadata, object, handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []reconcile.Request {
-		return r.memory.matching(changed.GetNamespace(), func(c *connection) bool {
+		return r.memory.noteInputs(changed.GetNamespace(), func(c *connection) bool {
 			return slices.Contains(c.referenced, machineconfig.ObjectKey{Kind: kind, Name: changed.GetName()})
 		})
 	}))

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -39,35 +40,40 @@ const (
 // poll reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
 // waits for a result from every node.
 func (o *operation) poll(ctx context.Context) {
-	hasNode := o.machine.Status.NodeRef.IsDefined()
-	if !hasNode {
+	if !o.machine.Status.NodeRef.IsDefined() {
 		o.findAddresses(ctx)
 	}
 
 	var err error
 
 	o.Node, err = o.readNode(ctx)
-	if err != nil {
-		o.Unreachable = "the node is unreachable: " + talos.Message(err)
+	o.evaluate(ctx, err)
+}
+
+// evaluate is the part of poll that follows the read.
+func (o *operation) evaluate(ctx context.Context, readErr error) {
+	if readErr != nil {
+		o.Unreachable = "the node is unreachable: " + talos.Message(readErr)
 		o.result = unknownResult(o.Unreachable)
 	} else if err := o.assess(ctx); err != nil {
 		o.Unassessed = "failed to read the node's desired state: " + err.Error()
 		o.result = unknownResult(o.Unassessed)
 	}
 
-	if !hasNode {
+	if !o.machine.Status.NodeRef.IsDefined() {
 		o.explainUnjoined(ctx)
 	}
 
 	o.Assessment = o.result.Assessment
 	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
 	o.result.ready = o.result.problem == ""
-	o.result.otherCA = errors.Is(err, talos.ErrOtherCA)
+	o.result.otherCA = errors.Is(readErr, talos.ErrOtherCA)
 	o.result.finalPoll = nil
 	o.result.revision = o.basis(o.machine)
 	o.result.last = o.State.History.Last
 
 	if o.shared.remember(o.machine.Name, o.result) {
+		o.shared.noteMachine(o.machine.Name)
 		o.scheduler.add(o.key, batchDelay)
 	}
 }
@@ -84,9 +90,11 @@ func (o *operation) readNode(ctx context.Context) (nodeops.Node, error) {
 	return o.nodes.Probe(ctx, o.machine.Name)
 }
 
-// keepFinalPoll stores the poll for the reconcile that the end of an operation triggers.
-func (o *operation) keepFinalPoll() {
+// keepFinalPoll assesses the node as its operation has left it, because the scheduler starts nothing until then. It stores the poll for
+// the reconcile that the end of the operation triggers.
+func (o *operation) keepFinalPoll(ctx context.Context) {
 	if o.Unreachable == "" && !o.Deleting {
+		o.evaluate(ctx, nil)
 		o.result.finalPoll = &timedPoll{node: o.Node, time: o.Now}
 		o.shared.remember(o.machine.Name, o.result)
 	}
@@ -129,26 +137,21 @@ func (o *operation) assess(ctx context.Context) error {
 		return err
 	}
 
-	// Only a node that has had a change has kept configs. They matter only if it is to get another one. If a patch is deleted before
-	// its operation ends, the inputs are the recorded ones again, and the config is not.
-	sameInputs := o.machine.Annotations[bootstrapv1.RunningFingerprintAnnotation] == subject.Fingerprint
-	sameConfig := o.machine.Annotations[bootstrapv1.RunningHashAnnotation] == nodeops.Hash(node.Active)
-	hadChange := o.State.History.Trial.Rollout != ""
-	mayChange := subject.TakeBack || !sameInputs || !sameConfig
+	var keptErr error
 
-	if hadChange && mayChange {
-		secret, err := o.readKept(ctx)
-		if err != nil {
-			return err
-		}
+	// Only a node that has had a change has kept configs.
+	if o.State.History.Trial.Rollout != "" {
+		subject.Kept = sync.OnceValue(func() (kept [][]byte) {
+			kept, keptErr = o.keptConfigs(ctx)
 
-		subject.Kept = configsIn(secret)
+			return kept
+		})
 	}
 
 	o.result.Assessment = assess.Assess(subject)
 	o.result.fingerprint = subject.Fingerprint
 
-	return nil
+	return keptErr
 }
 
 // assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.

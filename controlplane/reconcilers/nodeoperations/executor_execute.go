@@ -3,6 +3,7 @@
 package nodeoperations
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func (o *operation) execute(ctx context.Context, decision steps.Decision) error 
 		}
 
 		if wasRunning {
-			o.keepFinalPoll()
+			o.keepFinalPoll(ctx)
 		}
 
 		return errors.Join(o.completeUpdate(ctx), o.releaseNode(ctx))
@@ -50,7 +51,15 @@ func (o *operation) execute(ctx context.Context, decision steps.Decision) error 
 		o.inBackground(ctx, decision)
 
 		return nil
-	case steps.Rollback, steps.MoveVIP, steps.Try, steps.Confirm, steps.Undo, steps.Revert,
+	case steps.Confirm:
+		if err := o.act(ctx, decision); err != nil || !bytes.Equal(o.Node.Persistent, o.Node.Active) {
+			return err
+		}
+
+		o.evaluate(ctx, nil)
+
+		return o.execute(ctx, steps.Next(o.Operation))
+	case steps.Rollback, steps.MoveVIP, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
 	}
@@ -191,14 +200,20 @@ func (o *operation) try(ctx context.Context, next nodeops.State, timeout time.Du
 	return o.nodes.Try(ctx, o.machine.Name, o.Assessment.Config, previous, timeout, o.once(next))
 }
 
-// confirm requeues the Machine, because a confirmation changes nothing that a watch reports.
+// confirm persists the tried config. That changes nothing that a watch reports, so it arranges the next step: light work takes it at once
+// from the same poll, and other work is requeued.
 func (o *operation) confirm(ctx context.Context) error {
-	err := o.nodes.Confirm(ctx, o.machine.Name, o.Node.Active)
-	if err == nil {
+	if err := o.nodes.Confirm(ctx, o.machine.Name, o.Node.Active); err != nil {
+		return err
+	}
+
+	if o.State.Record.Work.Light() {
+		o.Node.Persistent = o.Node.Active
+	} else {
 		o.executor.add(client.ObjectKeyFromObject(o.machine), batchDelay)
 	}
 
-	return err
+	return nil
 }
 
 func (o *operation) pull(ctx context.Context) error {
@@ -322,23 +337,6 @@ func (o *operation) hasNodeChanges(ctx context.Context) bool {
 	err = cached.Get(ctx, client.ObjectKey{Name: o.nodeName(o.machine)}, node)
 
 	return err == nil && node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
-}
-
-// once makes storing the next state the precondition of a call. It checks the pause live, because a move copies the Machines right
-// after it has paused the Cluster.
-func (o *operation) once(next nodeops.State) talos.Once {
-	return talos.Once{BootID: o.Node.BootID, Claim: func(ctx context.Context) error {
-		live, err := o.scopeOf(ctx, o.APIReader, o.key)
-		if err != nil {
-			return err
-		}
-
-		if live == nil || live.paused() {
-			return errors.New("the Cluster is paused")
-		}
-
-		return o.save(ctx, next.At(next.Record.Step, o.Clock.Now()))
-	}}
 }
 
 func (o *operation) reboot(ctx context.Context, next nodeops.State) error {

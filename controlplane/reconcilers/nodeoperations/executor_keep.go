@@ -35,6 +35,15 @@ func (o *operation) readKept(ctx context.Context) (*corev1.Secret, error) {
 	return secret, nil
 }
 
+func (o *operation) keptConfigs(ctx context.Context) ([][]byte, error) {
+	secret, err := o.readKept(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return configsIn(secret), nil
+}
+
 func configsIn(secret *corev1.Secret) [][]byte {
 	var configs [][]byte
 

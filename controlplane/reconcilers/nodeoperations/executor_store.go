@@ -14,13 +14,16 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -31,33 +34,76 @@ const saveAttempts = 5
 // the Machine has been deleted meanwhile.
 func (o *operation) save(ctx context.Context, next nodeops.State) error {
 	for attempt := 1; ; attempt++ {
-		changed := o.machine.DeepCopy()
-		changed.Annotations = map[string]string{}
-		maps.Copy(changed.Annotations, o.machine.Annotations)
-		o.recordHop(changed.Annotations, next)
-
-		if o.lastKnown != "" {
-			changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
-		}
-
-		if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
-			return err
-		}
-
-		if maps.Equal(changed.Annotations, o.machine.Annotations) {
-			return nil
-		}
-
-		err := o.Client.Patch(ctx, changed, client.MergeFromWithOptions(o.machine, client.MergeFromWithOptimisticLock{}))
-		if err == nil {
-			o.announce(ctx, next)
-			o.machine, o.State = changed, next
-		}
-
+		err := o.write(ctx, next)
 		if !apierrors.IsConflict(err) || attempt == saveAttempts || !o.refresh(ctx) {
 			return err
 		}
 	}
+}
+
+// write stores a state, provided that nothing has changed the Machine since it was read.
+func (o *operation) write(ctx context.Context, next nodeops.State) error {
+	changed := o.machine.DeepCopy()
+	changed.Annotations = map[string]string{}
+	maps.Copy(changed.Annotations, o.machine.Annotations)
+	o.recordHop(changed.Annotations, next)
+
+	if o.lastKnown != "" {
+		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
+	}
+
+	if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
+		return err
+	}
+
+	if maps.Equal(changed.Annotations, o.machine.Annotations) {
+		return nil
+	}
+
+	if err := o.Client.Patch(ctx, changed, objects.IfUnchanged(o.machine)); err != nil {
+		return err
+	}
+
+	o.announce(ctx, next)
+	o.machine, o.State = changed, next
+
+	return nil
+}
+
+// once makes storing the next state the precondition of a call.
+func (o *operation) once(next nodeops.State) talos.Once {
+	return talos.Once{BootID: o.Node.BootID, Claim: func(ctx context.Context) error {
+		return o.claim(ctx, next.At(next.Record.Step, o.Clock.Now()))
+	}}
+}
+
+// claim stores the record of a call unless the Cluster is paused, because a move copies the Machines right after it has paused the
+// Cluster. Cluster API notes a pause on every Machine. Light work therefore trusts the cache while its Machine is unchanged.
+func (o *operation) claim(ctx context.Context, next nodeops.State) error {
+	if next.Record.Work.Light() && !conditions.IsTrue(o.machine, clusterv1.PausedCondition) {
+		if err := o.requireUnpaused(ctx, o.Client); err != nil {
+			return err
+		}
+
+		if err := o.write(ctx, next); !apierrors.IsConflict(err) {
+			return err
+		}
+	}
+
+	if err := o.requireUnpaused(ctx, o.APIReader); err != nil {
+		return err
+	}
+
+	return o.save(ctx, next)
+}
+
+func (o *operation) requireUnpaused(ctx context.Context, reader client.Reader) error {
+	current, err := o.scopeOf(ctx, reader, o.key)
+	if err == nil && (current == nil || current.paused()) {
+		return errors.New("the Cluster is paused")
+	}
+
+	return err
 }
 
 // refresh rereads the Machine, and reports whether the decision still holds for it.
@@ -151,15 +197,15 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
 	}
 
-	// One event is enough for a change that passes at its first healthy poll.
-	endsAtOnce := next.Record.Work.Light() && o.Proven
+	// A proven light change passes at its first healthy poll, and gets an event only if it does not.
+	routine := (before.Work.Light() || next.Record.Work.Light()) && o.Proven
 
 	switch {
 	case next.Record.Step == before.Step:
 		return
 	case o.State.Running():
 		stepDuration.WithLabelValues(string(before.Step)).Observe(o.Clock.Since(before.Since).Seconds())
-	case !endsAtOnce:
+	case !routine:
 		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
 	}
 
@@ -172,7 +218,11 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 	result := next.Outcome(before.Work)
 	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
 	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
-	event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+
+	passedAtOnce := routine && result == nodeops.OutcomeSucceeded && before.Step == nodeops.StepTry && before.Healthy.Since.IsZero()
+	if !passedAtOnce {
+		event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+	}
 }
 
 // recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that

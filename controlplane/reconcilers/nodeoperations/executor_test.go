@@ -89,7 +89,7 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 		"deleted":             {deleted, false},
 	}.check(t, func(o *operation) { o.State.History.Last = "last" }, func(o *operation) bool {
 		connect(t, o)
-		o.keepFinalPoll()
+		o.keepFinalPoll(t.Context())
 		_, err := o.readNode(t.Context())
 
 		return err == nil
@@ -308,28 +308,63 @@ func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
 	})
 }
 
-func TestKeptConfigsAreReadOnlyForANodeThatMayChangeAgain(t *testing.T) {
+func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
+	takenBack := func(o *operation) {
+		o.Verdict.FailedRollouts, o.Orders.TakeBack = map[string]bool{"rollout": true}, true
+	}
+
 	variants[bool]{
-		"unchanged":     {nil, false},
-		"other inputs":  {annotated(bootstrapv1.RunningFingerprintAnnotation), true},
-		"other config":  {annotated(bootstrapv1.RunningHashAnnotation), true},
-		"never changed": {all(annotated(bootstrapv1.RunningHashAnnotation), func(o *operation) { o.State.History.Trial.Rollout = "" }), false},
+		"no config work": {nil, false},
+		"taken back":     {takenBack, true},
+		"never changed":  {all(takenBack, func(o *operation) { o.State.History.Trial.Rollout = "" }), false},
 	}.check(t, func(o *operation) {
 		connect(t, o)
 
 		o.inputs = inputs.NewReader(o.Client, o.Client, o.Client)
+		o.Node.Version, o.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
 		o.config.Name, o.config.Status.ConfigContract, o.machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
 		must(errors.Join(o.Client.Create(t.Context(), o.config), o.assess(t.Context())))
 		NewWithT(t).Expect(o.result.generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}))
 
 		o.State.History.Trial.Rollout = "rollout"
-		o.machine.Annotations[bootstrapv1.RunningFingerprintAnnotation] = o.result.fingerprint
-		o.machine.Annotations[bootstrapv1.RunningHashAnnotation] = nodeops.Hash(nil)
 	}, func(o *operation) bool {
 		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // it can read nothing
 
 		return o.assess(t.Context()) != nil
 	})
+}
+
+func TestCallIsNotRecordedAfterAPauseThatTheCacheHasMissed(t *testing.T) {
+	var cached *clusterv1.Cluster
+
+	machineChanged := func(o *operation) { must(o.APIReader.(client.Client).Update(t.Context(), o.machine.DeepCopy())) }
+	cacheHasPause := func(*operation) { cached.Spec.Paused = new(true) }
+
+	variants[bool]{
+		"light work trusts the cache": {nil, true},
+		"cache has the pause":         {cacheHasPause, false},
+		"Machine has changed since":   {machineChanged, false},
+		"Machine reports the pause":   {hasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), false},
+		"other work":                  {at(nodeops.StepTry, restartWork), false},
+	}.check(t, func(o *operation) {
+		at(nodeops.StepTry, lightWork)(o)
+
+		o.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
+		cached, o.cluster.Spec.Paused = o.cluster.DeepCopy(), new(true)
+		must(errors.Join(o.Client.Create(t.Context(), o.cluster), o.Client.Create(t.Context(), o.tcp), o.Client.Create(t.Context(), o.machine)))
+
+		o.Client = interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
+			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+				if cluster, ok := object.(*clusterv1.Cluster); ok {
+					cached.DeepCopyInto(cluster)
+
+					return nil
+				}
+
+				return api.Get(ctx, key, object)
+			},
+		})
+	}, func(o *operation) bool { return o.claim(t.Context(), o.State) == nil })
 }
 
 func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {

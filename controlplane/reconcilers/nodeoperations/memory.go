@@ -9,11 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
@@ -50,11 +52,45 @@ type clusterMemory struct {
 	// baselines holds what the probes found before each Machine's last operation.
 	baselines map[string]*probeBaseline
 
+	// changes are those that the scheduler has yet to see.
+	changes changes
+
 	// The rest belongs to the scheduler.
+	pass                *keptPass
 	published, nextPass time.Time
 	lastNoResponse      time.Time
 	managerNode         string
 	vitals              timedVitals
+}
+
+// changes names the Machines whose object or result has changed. inputs is true if anything has that several Machines share.
+type changes struct {
+	machines sets.Set[string]
+	inputs   bool
+}
+
+func (c *clusterMemory) noteMachine(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.changes.machines.Insert(name)
+}
+
+func (c *clusterMemory) noteInputs() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.changes.inputs = true
+}
+
+func (c *clusterMemory) takeChanges() changes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	taken := c.changes
+	c.changes = changes{machines: sets.New[string]()}
+
+	return taken
 }
 
 func (c *clusterMemory) verdict() rolloutwatch.Verdict {
@@ -114,6 +150,7 @@ func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
 	if m.clusters[cluster] == nil {
 		m.clusters[cluster] = &clusterMemory{
 			results: map[string]result{}, unjoined: map[string]unjoinedNode{}, states: map[string]decodedState{}, baselines: map[string]*probeBaseline{},
+			changes: changes{machines: sets.New[string]()},
 		}
 	}
 
@@ -127,8 +164,24 @@ func (m *memory) forget(cluster client.ObjectKey) {
 	delete(m.clusters, cluster)
 }
 
-// matching returns requests for the Clusters of a namespace that match or have no connection yet.
-func (m *memory) matching(namespace string, match func(*connection) bool) []reconcile.Request {
+// noteMachine notes the change of a Machine, if its Cluster is served, and returns a request for that Cluster.
+func (m *memory) noteMachine(ctx context.Context, machine client.Object) []reconcile.Request {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	requests := objects.LabeledCluster(ctx, machine)
+
+	for _, request := range requests {
+		if cluster := m.clusters[request.NamespacedName]; cluster != nil {
+			cluster.noteMachine(machine.GetName())
+		}
+	}
+
+	return requests
+}
+
+// noteInputs notes new inputs in the Clusters of a namespace that match or have no connection yet, and returns requests for them.
+func (m *memory) noteInputs(namespace string, match func(*connection) bool) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -136,6 +189,8 @@ func (m *memory) matching(namespace string, match func(*connection) bool) []reco
 
 	for key, cluster := range m.clusters {
 		if c := cluster.connection.Load(); key.Namespace == namespace && (c == nil || match(c)) {
+			cluster.noteInputs()
+
 			requests = append(requests, reconcile.Request{NamespacedName: key})
 		}
 	}

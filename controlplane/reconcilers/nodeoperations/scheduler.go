@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// delayPerMachine sets the delay between two passes of the scheduler. A pass reads all Machines, so a delay that grows with their number
-// keeps its share of the CPU constant, however many of them change.
+// delayPerMachine sets the delay between two full passes of the scheduler. They read all Machines, so a delay that grows with their number
+// keeps their share of the CPU constant, however many Machines change.
 const delayPerMachine = 250 * time.Microsecond
 
 // schedule reconciles one Cluster.
@@ -40,6 +40,10 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		return ctrl.Result{}, nil
 	}
 
+	if wait := s.continuePass(ctx); wait > 0 {
+		return ctrl.Result{RequeueAfter: wait}, nil
+	}
+
 	if wait := time.Until(s.shared.nextPass); wait > 0 {
 		return ctrl.Result{RequeueAfter: wait}, nil
 	}
@@ -49,6 +53,8 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 
 func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: s.PollInterval}
+
+	s.shared.takeChanges()
 
 	v, err := s.observeCluster(ctx)
 	if err != nil {
@@ -83,9 +89,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	admissions, admitErr := s.admit(ctx, v)
 
-	// An urgent revert undoes this manager's own change, and must not wait for the API server.
-	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
-	if startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster) {
+	if s.mustYield(ctx, admissions) {
 		return poll, nil
 	}
 
@@ -99,8 +103,18 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	case v.stale:
 		return poll, nil
 	default:
+		s.keepPass(v)
+
 		return poll, s.rotateAndReport(ctx, v, schedule.NewPlan(admissions).WithHealth(&v.Input))
 	}
+}
+
+// mustYield reports whether new work would start although another manager holds the cluster. An urgent revert undoes this manager's own
+// change, and must not wait for the API server.
+func (s *scope) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
+	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
+
+	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster)
 }
 
 // admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
@@ -119,7 +133,7 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 
 	v.GatesOpenAt = s.gatesOpenAt()
 
-	admissions := schedule.Admit(v.Input)
+	admissions := v.admit()
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 
 	if starts || v.AwaitsOpenGates() {
@@ -152,11 +166,11 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 		return s.disruptionOf(read, v.objects[m.Name], m.Work(), disrupted).Check()
 	}
 
-	admissions = schedule.Admit(v.Input)
+	admissions = v.admit()
 
 	if i := slices.IndexFunc(admissions, func(a schedule.Admission) bool { return a.Granted && a.Machine.NeedsSnapshot() }); i >= 0 {
 		v.Checks.Snapshot = s.checkSnapshot(ctx, admissions[i].Machine)
-		admissions = schedule.Admit(v.Input)
+		admissions = v.admit()
 	}
 
 	return admissions, nil

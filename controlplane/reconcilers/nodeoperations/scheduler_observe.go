@@ -45,6 +45,15 @@ type clusterView struct {
 
 	// problem is why no node can be assessed.
 	problem error
+
+	// queue is that of the last call of admit.
+	queue *schedule.Queue
+}
+
+func (v *clusterView) admit() (admissions []schedule.Admission) {
+	admissions, v.queue = schedule.AdmitAndQueue(v.Input)
+
+	return admissions
 }
 
 func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) {

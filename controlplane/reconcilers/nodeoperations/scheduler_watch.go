@@ -74,6 +74,11 @@ func (s *scope) watchInterval() time.Duration {
 	return min(s.PollInterval, tolerance)
 }
 
+// vitalsLifetime is how long a reading of the vitals may be decided from.
+func (s *scope) vitalsLifetime() time.Duration {
+	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
+}
+
 // readVitals reuses a recent reading, because a large rollout causes many passes a second.
 func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	if v.Unused {
@@ -83,7 +88,7 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	last := s.shared.vitals
 	controlPlane := rolloutwatch.NeedsControlPlane(&v.Cluster)
 
-	recent := v.Now.Sub(last.time) < s.OperationTiming.Tolerance/samplesPerTolerance/2
+	recent := v.Now.Sub(last.time) < s.vitalsLifetime()
 	if recent && (last.controlPlane || !controlPlane) {
 		return last.Vitals
 	}

@@ -39,8 +39,9 @@ type Subject struct {
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
 
-	// Kept are the configs that the node ran before its last changes. They hold secrets.
-	Kept [][]byte
+	// Kept returns the configs that the node ran before its last changes. They hold secrets. It is nil if there are none, and called only
+	// if the node is to get another config.
+	Kept func() [][]byte
 
 	// TakeBack is true if the node must return to its last good config.
 	TakeBack bool

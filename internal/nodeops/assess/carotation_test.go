@@ -32,6 +32,8 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 		secret := nodeopstest.NewBundleSecret()
 		s := subjectAt(secret, controlPlane)
 
+		var earlier [][]byte
+
 		for phase := range 3 {
 			secret = nodeopstest.NextCAPhase(secret, "1")
 			s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(secret)
@@ -41,7 +43,8 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 				t.Fatalf("control plane %t, phase %d: work %+v, problem %v", controlPlane, phase+1, work, got.Problem)
 			}
 
-			s.Kept, s.Node.Active = append(s.Kept, s.Node.Active), got.Config
+			earlier = append(earlier, s.Node.Active)
+			s.Kept, s.Node.Active = keeping(earlier...), got.Config
 
 			if !assess.Assess(*s).InSync {
 				t.Fatalf("control plane %t, phase %d: one operation is not enough", controlPlane, phase+1)
@@ -88,7 +91,7 @@ func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 
 	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), true)
 	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
-	s.Kept, s.TakeBack = [][]byte{lastGood}, true
+	s.Kept, s.TakeBack = keeping(lastGood), true
 
 	got := assess.Assess(*s)
 	newKey := base64.StdEncoding.EncodeToString(s.Input.Bundle.Certs.OS.Key)

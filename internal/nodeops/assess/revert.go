@@ -11,10 +11,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
+func (a *assessor) kept() [][]byte {
+	if a.Kept == nil {
+		return nil
+	}
+
+	return a.Kept()
+}
+
 // reverts reports whether a stage only puts back values of a kept config. A later stage need not, so that a patch that waits for a reboot
 // does not hold up the deletion of a harmful one.
 func (a *assessor) reverts(stage configchange.Changes, desired configchange.Config) bool {
-	return slices.ContainsFunc(a.Kept, func(kept []byte) bool {
+	return slices.ContainsFunc(a.kept(), func(kept []byte) bool {
 		previous, err := configchange.Parse(kept)
 
 		return err == nil && stage.Restore(desired, previous)
@@ -65,7 +73,7 @@ func (a *assessor) takeBack() {
 }
 
 func (a *assessor) lastGood() (configchange.Config, bool) {
-	for _, kept := range append([][]byte{a.Node.Active}, a.Kept...) {
+	for _, kept := range append([][]byte{a.Node.Active}, a.kept()...) {
 		if nodeops.Hash(kept) == a.History.Trial.Previous {
 			config, err := configchange.Parse(kept)
 

@@ -25,7 +25,7 @@ func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
 		t.Errorf("without the kept config: work %q, irreversible %q", got.Work.Summary, got.Irreversible)
 	}
 
-	s.Kept = [][]byte{good}
+	s.Kept = keeping(good)
 
 	if got := assess.Assess(*s); !got.Work.TakesBack() || got.InSync || !bytes.Equal(got.Config, good) {
 		t.Errorf("with the kept config: work %+v, in sync %t", got.Work, got.InSync)
@@ -37,3 +37,5 @@ func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
 		t.Errorf("afterwards: taken back %t, work %+v", got.TakenBack, got.Work)
 	}
 }
+
+func keeping(configs ...[]byte) func() [][]byte { return func() [][]byte { return configs } }

@@ -48,26 +48,44 @@ type Admission struct {
 
 // Admit returns a decision for each Machine, in the order in which they will go.
 func Admit(input Input) []Admission {
+	admissions, _ := AdmitAndQueue(input)
+
+	return admissions
+}
+
+// AdmitAndQueue is Admit that also returns the Queue of those that wait for a slot, or nil if none does.
+func AdmitAndQueue(input Input) ([]Admission, *Queue) {
 	s := newScheduler(&input)
 	admissions := make([]Admission, len(s.queue))
+	queue := &Queue{scheduler: s, waits: map[string]bool{}}
 
 	for i, m := range s.queue {
-		admissions[i].Machine = m.Machine
+		admissions[i] = s.admit(m)
 
-		if m.Leased || m.Deleting || !m.Work().Pending() {
-			continue
-		}
-
-		admissions[i].Blocker = s.firstBlocker(m)
-
-		if !admissions[i].Blocker.Blocks() {
-			admissions[i].Granted = true
-
-			s.hold(m)
+		if admissions[i].Blocker == noFreeSlot {
+			queue.waiting, queue.waits[m.Name] = append(queue.waiting, m), true
 		}
 	}
 
-	return admissions
+	if len(queue.waiting) == 0 {
+		return admissions, nil
+	}
+
+	return admissions, queue
+}
+
+func (s *scheduler) admit(m queued) Admission {
+	if m.Leased || m.Deleting || !m.Work().Pending() {
+		return Admission{Machine: m.Machine}
+	}
+
+	if blocker := s.firstBlocker(m); blocker.Blocks() {
+		return Admission{Machine: m.Machine, Blocker: blocker}
+	}
+
+	s.hold(m)
+
+	return Admission{Machine: m.Machine, Granted: true}
 }
 
 // firstBlocker returns the result of the first precondition that blocks the Machine's work, or the zero value.
@@ -152,9 +170,11 @@ type scheduler struct {
 	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
 	controlPlaneRestarting, controlPlaneReverting string
 
+	// light holds the workers that occupy one of the slots for light work.
+	light map[string]bool
+
 	all       usage
 	pools     map[string]*usage
-	light     int
 	disrupted []string
 	windows   map[string]nodeops.Blocker
 }
@@ -162,7 +182,8 @@ type scheduler struct {
 func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
-		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
+		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
+		light: map[string]bool{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
 	}
 
 	s.sole = s.SoleControlPlane()
@@ -284,7 +305,7 @@ func (s *scheduler) hold(m queued) {
 	case m.ControlPlane:
 		s.holdControlPlane(m)
 	case light && !m.Deleting:
-		s.light++
+		s.light[m.Name] = true
 	default:
 		for _, u := range s.usages(m) {
 			u.holders++

@@ -284,17 +284,15 @@ func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
 	}
 }
 
+var noFreeSlot = nodeops.Queued("other workers go first")
+
 func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	if m.ControlPlane {
 		return nodeops.Blocker{}
 	}
 
 	if m.Work().Light() || m.urgentWithoutReboot() {
-		if s.light >= MaxLightOperations {
-			return nodeops.Queued("other workers go first")
-		}
-
-		return nodeops.Blocker{}
+		return blockIf(len(s.light) >= MaxLightOperations, noFreeSlot)
 	}
 
 	if blocker := s.all.admits(m, s.Spec.MaxUnavailableWorkers); blocker.Blocks() || m.Settings.PoolMaxUnavailable == nil {

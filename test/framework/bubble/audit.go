@@ -148,6 +148,7 @@ func (a *audit) Eventf(regarding, _ runtime.Object, eventType, reason, _, note s
 		outcome, _, _ := strings.Cut(message, ":")
 		a.Log(machine.Name, "ends: "+outcome)
 	default:
+		a.Add(machine.Name, reason, 1)
 		a.Log(machine.Name, "  event "+reason)
 	}
 }
@@ -327,6 +328,12 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 	name := machine.Name
 	givenUp := before.Abort && before.Record.Stuck && before.Record.Step == nodeops.StepAfterHook
 	unpaired := a.has(name, string(nodeops.HookBeforeDrain)) && !a.has(name, Succeeded(nodeops.HookAfterReboot))
+
+	// Routine work has no events.
+	after := stateOf(machine)
+	if outcome := after.Outcome(before.Record.Work); outcome == nodeops.OutcomeSucceeded && !a.has(name, "OperationStarted") {
+		a.Log(name, "ends: "+outcome)
+	}
 
 	a.Never(a.Add(name, earlierInstalls, 0)+1 < a.Installs(name), "a second install on %s deletes its rollback image", name)
 	a.Never(unpaired && !givenUp, "the operation on %s ends without its second hook", name)

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -88,10 +89,10 @@ func newManagementAPI() client.WithWatch {
 			kind := nodeopstest.Must(apiutil.GVKForObject(list, scheme))
 			kind.Kind = strings.TrimSuffix(kind.Kind, "List")
 			resource, _ := meta.UnsafeGuessKindToResource(kind)
-			selector := (&client.ListOptions{LabelSelector: labels.Everything()}).ApplyOptions(options).LabelSelector
+			selectors := (&client.ListOptions{LabelSelector: labels.Everything(), FieldSelector: fields.Everything()}).ApplyOptions(options)
 
 			items := nodeopstest.Must(meta.ExtractList(nodeopstest.Must(tracker.List(resource, kind, metav1.NamespaceAll))))
-			items = slices.DeleteFunc(items, func(item runtime.Object) bool { return !selector.Matches(labels.Set(item.(client.Object).GetLabels())) })
+			items = slices.DeleteFunc(items, func(item runtime.Object) bool { return !selects(selectors, item.(client.Object)) })
 			slices.SortFunc(items, func(a, b runtime.Object) int {
 				return cmp.Compare(a.(client.Object).GetName(), b.(client.Object).GetName())
 			})
@@ -100,6 +101,19 @@ func newManagementAPI() client.WithWatch {
 		},
 		Apply: apply, SubResourceApply: applyConditions, SubResourcePatch: patchStatus,
 	}).Build()
+}
+
+// indexes holds the client.IndexerFunc of each field that a manager has indexed.
+var indexes sync.Map
+
+func selects(selectors *client.ListOptions, object client.Object) bool {
+	for _, field := range selectors.FieldSelector.Requirements() {
+		if index, known := indexes.Load(field.Field); known && !slices.Contains(index.(client.IndexerFunc)(object), field.Value) {
+			return false
+		}
+	}
+
+	return selectors.LabelSelector.Matches(labels.Set(object.GetLabels()))
 }
 
 // informers is a cache that reads live, and watches the fake API.
@@ -116,6 +130,12 @@ func (i *informers) Get(ctx context.Context, key client.ObjectKey, object client
 
 func (i *informers) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	return i.api.List(ctx, list, options...)
+}
+
+func (*informers) IndexField(_ context.Context, _ client.Object, field string, index client.IndexerFunc) error {
+	indexes.Store(field, index)
+
+	return nil
 }
 
 func (i *informers) GetInformer(ctx context.Context, object client.Object, _ ...cache.InformerGetOption) (cache.Informer, error) {

@@ -68,9 +68,8 @@ func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
 		c.applied("sysctl", 5)
 		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "TRY", "NO_REBOOT")))
 
-		c.Eventually(func() int { return c.countEvents("OperationEnded") }).Should(BeNumerically(">=", 5))
-		c.Expect(c.countEvents("OperationStarted")).To(BeNumerically("<", c.countEvents("OperationEnded")),
-			"a change that has passed on another node gets one event")
+		c.Eventually(func() int { return c.countEvents("OperationEnded") }).Should(BeNumerically(">=", 1))
+		c.Expect(c.countEvents("OperationStarted")).To(BeNumerically("<", 5), "a change that has passed on another node gets no event")
 	})
 	c.Step("report and repair drift", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ReportConfigChanges })
