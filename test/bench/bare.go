@@ -4,13 +4,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"time"
 
-	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
-	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,11 +17,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/scale"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 // bareLoop is the baseline that the bootstrap manager is compared with. It performs the same renders and writes with no cache, watch,
@@ -168,33 +163,4 @@ func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *
 	config.Status.RenderedHash, config.Status.DataSecretName = rendered.Hash, config.Name
 
 	return l.writer.Status().Patch(ctx, config, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-}
-
-// bareRollout is the baseline for a patch rollout. With the manager's concurrency, it patches each worker's Machine, connects to the node
-// and applies its config, and patches the Machine again. Stop the manager first, or its reaction to the patches slows the loop.
-func (o *operations) bareRollout(ctx context.Context) (time.Duration, error) {
-	clients := make([]*talosclient.Client, len(o.workers))
-
-	for i, node := range o.workers {
-		var err error
-		if clients[i], err = stage.Talos(ctx, o.Client, o.key, node.Address()); err != nil {
-			return 0, err
-		}
-	}
-
-	start := time.Now()
-	err := scale.Each(ctx, len(o.workers), schedule.MaxLightOperations, func(ctx context.Context, i int) error {
-		node := o.workers[i]
-		machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: o.key.Namespace, Name: node.Name()}}
-
-		beginErr := o.Client.Patch(ctx, machine, mergePatch(`{"metadata":{"annotations":{"bare":"running"}}}`))
-		_, applyErr := clients[i].ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{
-			Data: node.Config(), Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT,
-		})
-		endErr := o.Client.Patch(ctx, machine, mergePatch(`{"metadata":{"annotations":{"bare":null}}}`))
-
-		return errors.Join(beginErr, applyErr, endErr, clients[i].Close())
-	})
-
-	return time.Since(start), err
 }

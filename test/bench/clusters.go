@@ -243,7 +243,7 @@ func (w *clusters) steady(ctx context.Context, intervals int) ([]result, error) 
 
 	return []result{
 		limited(name+"writes", float64(len(writes)), units, 0, strings.Join(writes[:min(len(writes), shownWrites)], ", ")),
-		limited(name+"max probes per node", float64(most), units, float64(intervals+1), "one per minute expected"),
+		limited(name+"max polls per node", float64(most), units, float64(intervals+1), "one per minute expected"),
 	}, nil
 }
 

@@ -20,7 +20,7 @@ import (
 const maxFleetMegabytes = 300
 
 // measureFleet measures the manager with one large cluster, at rest and with a change pending on every worker. The Machines are
-// paused and their nodes run no kubelet, so that Cluster API and the simulation fit on one host. Ichor probes and assesses them as usual.
+// paused and their nodes run no kubelet, so that Cluster API and the simulation fit on one host. Ichor polls and assesses them as usual.
 func measureFleet(ctx context.Context, s sizes) ([]result, error) {
 	return withOperations(ctx, 1, func(o *operations) (results []result, err error) {
 		world, err := talossim.New(talossim.Options{})
@@ -50,15 +50,8 @@ func measureFleet(ctx context.Context, s sizes) ([]result, error) {
 	})
 }
 
-// measureRest counts the manager's API writes and node probes during one health check interval in which nothing changes.
+// measureRest counts the manager's API writes and polls during one health check interval in which nothing changes.
 func (o *operations) measureRest(ctx context.Context, world *talossim.World) ([]result, error) {
-	probes := func() (total int) {
-		for _, node := range world.Nodes() {
-			total += node.CallCount("Version")
-		}
-
-		return total
-	}
 	writes := func() (int, error) {
 		requests, err := o.Requests(installation.ControlPlane.User())
 
@@ -67,14 +60,14 @@ func (o *operations) measureRest(ctx context.Context, world *talossim.World) ([]
 
 	settleErr := scale.Pause(ctx, healthInterval/4)
 	writesBefore, beforeErr := writes()
-	probesBefore := probes()
+	pollsBefore := countPolls(world.Nodes())
 	pauseErr := scale.Pause(ctx, healthInterval)
-	probed, nodes := probes()-probesBefore, len(world.Nodes())-1
+	polls, nodes := countPolls(world.Nodes())-pollsBefore, len(world.Nodes())-1
 	writesAfter, err := writes()
 
 	return []result{
 		limited(fmt.Sprintf("%d nodes at rest: writes", nodes), float64(writesAfter-writesBefore), units, 0, ""),
-		limited(fmt.Sprintf("%d nodes at rest: probes per node and interval", nodes), float64(probed)/float64(nodes), units, 1, ""),
+		limited(fmt.Sprintf("%d nodes at rest: polls per node and interval", nodes), float64(polls)/float64(nodes), units, 1, ""),
 	}, errors.Join(settleErr, beforeErr, pauseErr, err)
 }
 

@@ -46,7 +46,7 @@ type sizes struct {
 	volumes, storageRounds int
 	storageWait            time.Duration
 
-	// workers is the number of nodes in the "operations" benchmark. fleet is the number in the "rollouts", "fleet" and "hosts" benchmarks.
+	// workers is the number of nodes in the "operations" benchmark. fleet is the number in the larger ones.
 	workers, fleet int
 
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
@@ -65,7 +65,7 @@ type sizes struct {
 	// scenarioRounds is the number of runs in the "scenario" part.
 	scenarioRounds int
 
-	// profiles is the directory for heap profiles from the "memory" part and CPU profiles from "rollouts". Empty disables them.
+	// profiles is the directory for heap profiles from the "memory" part and CPU profiles of rollouts. Empty disables them.
 	profiles string
 }
 
@@ -87,6 +87,7 @@ var parts = []part{
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
 	{"rollouts", measureRollouts},
+	{"upgrades", measureUpgrades},
 	{"fleet", measureFleet},
 	{"snapshot", measureSnapshot},
 	{"clusters", measureClusters},
@@ -116,7 +117,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, fleet, snapshot, clusters, hosts, adopt, nodes, scenario, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, snapshot, clusters, hosts, adopt, nodes, scenario, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -126,7 +127,7 @@ func main() {
 	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
 	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
-	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts: directory to write pprof profiles to")
+	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts, upgrades: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.adoptFiles, "adopt-files", 50, "adopt: number of config files, which is compared with ten times as many")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
@@ -134,7 +135,7 @@ func main() {
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet, hosts, ui: number of nodes")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, hosts, ui: number of nodes; rollouts also runs half and five times as many")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")

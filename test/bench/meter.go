@@ -12,6 +12,8 @@ import (
 
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // meter measures what the control-plane manager spends on a rollout.
@@ -24,13 +26,55 @@ type meter struct {
 	profiles string
 }
 
-// usage is the cost of a rollout. The CPU time and the writes to the management cluster are the manager's, per worker.
-type usage struct {
-	took, cpu time.Duration
-	writes    float64
+// withFleet runs a measurement in a cluster with that many workers, all but one of which are light.
+func withFleet(ctx context.Context, options stage.Options, workers int, profiles string, measure func(*meter) error) error {
+	_, err := withOperationsIn(ctx, options, 1, func(o *operations) (_ []result, err error) {
+		world, err := talossim.New(talossim.Options{})
+		if err != nil {
+			return nil, err
+		}
+
+		defer func() { err = errors.Join(err, world.Close()) }()
+
+		m := &meter{operations: o, profiles: profiles}
+		if m.diagnostics, err = installation.NewDiagnostics(ctx, o.Client); err != nil {
+			return nil, err
+		}
+
+		if err := errors.Join(o.IdleCAPICore(ctx), o.addLightWorkers(ctx, world, workers-1, nil)); err != nil {
+			return nil, err
+		}
+
+		return nil, measure(m)
+	})
+
+	return err
 }
 
-func (u usage) String() string { return fmt.Sprintf("%v of CPU time, %.1f writes", u.cpu, u.writes) }
+// usage is the cost of a rollout.
+type usage struct {
+	took time.Duration
+
+	// cpu, the requests to the management cluster and the polls of the nodes are the manager's, per worker.
+	cpu                  time.Duration
+	writes, reads, polls float64
+
+	// peakMegabytes is the manager's peak RSS since its start.
+	peakMegabytes float64
+}
+
+func (u usage) String() string {
+	return fmt.Sprintf("%v (per node: %v of CPU time, %.1f writes, %.1f live reads, %.1f polls)", u.took.Round(time.Millisecond), u.cpu, u.writes, u.reads, u.polls)
+}
+
+// countPolls counts the calls with which each poll begins.
+func countPolls(nodes []*talossim.Node) (total int) {
+	for _, node := range nodes {
+		total += node.CallCount("Version")
+	}
+
+	return total
+}
 
 func (m *meter) measure(ctx context.Context, name string, rollout func() error) (usage, error) {
 	reader, err := m.FollowRequests(installation.ControlPlane.User())
@@ -45,21 +89,25 @@ func (m *meter) measure(ctx context.Context, name string, rollout func() error) 
 		go m.profile(profiling, name)
 	}
 
+	pollsBefore := countPolls(m.workers)
 	start := time.Now()
 	before, beforeErr := scale.ProcessorTime(m.ControlPlane.PID())
 	rolloutErr := rollout()
 	after, afterErr := scale.ProcessorTime(m.ControlPlane.PID())
 	took := time.Since(start)
+	polls := countPolls(m.workers) - pollsBefore
 	requests, err := reader.Next()
+	memory, memoryErr := scale.MemoryOf(m.ControlPlane.PID())
 
+	perWorker := func(count int) float64 { return float64(count) / float64(len(m.workers)) }
+	writes := countWrites(requests)
 	used := usage{
-		took:   took,
-		cpu:    ((after - before) / time.Duration(len(m.workers))).Round(time.Millisecond / 10),
-		writes: float64(countWrites(requests)) / float64(len(m.workers)),
+		took: took, cpu: ((after - before) / time.Duration(len(m.workers))).Round(time.Millisecond / 10),
+		writes: perWorker(writes), reads: perWorker(len(requests) - writes), polls: perWorker(polls), peakMegabytes: float64(memory.Peak) / megabyte,
 	}
-	progress("%s of %d workers: %v; per node: %v", name, len(m.workers), took.Round(time.Millisecond), used)
+	progress("%s of %d workers: %v", name, len(m.workers), used)
 
-	return used, errors.Join(beforeErr, rolloutErr, afterErr, err, reader.Close())
+	return used, errors.Join(beforeErr, rolloutErr, afterErr, err, memoryErr, reader.Close())
 }
 
 // profile writes consecutive CPU profiles until ctx ends. go tool pprof merges them.

@@ -22,7 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -42,10 +41,12 @@ type operations struct {
 	workers []*talossim.Node
 }
 
-// withManager starts a management cluster for one measurement.
+// withManager starts a management cluster for one measurement. The control-plane manager is the current one unless the options name another.
 func withManager(ctx context.Context, options stage.Options, measure func(*operations) ([]result, error)) (results []result, err error) {
-	if options.ControlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
-		return nil, err
+	if options.ControlPlaneProgram == "" {
+		if options.ControlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
+			return nil, err
+		}
 	}
 
 	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}
@@ -60,8 +61,12 @@ func withManager(ctx context.Context, options stage.Options, measure func(*opera
 
 // withOperations is withManager with a cluster whose workers have joined.
 func withOperations(ctx context.Context, workers int, measure func(*operations) ([]result, error)) ([]result, error) {
+	return withOperationsIn(ctx, stage.Options{}, workers, measure)
+}
+
+func withOperationsIn(ctx context.Context, options stage.Options, workers int, measure func(*operations) ([]result, error)) ([]result, error) {
 	// The Nodes of these simulated workers have no kubelet to send heartbeats.
-	options := stage.Options{Audit: true, Machines: machines.Options{NodeMonitorGrace: time.Hour}}
+	options.Audit, options.Machines.NodeMonitorGrace = true, time.Hour
 
 	return withManager(ctx, options, func(o *operations) ([]result, error) {
 		objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}

@@ -8,133 +8,151 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/test/framework/installation"
-	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const (
-	// The goal and the limit for a patch rollout's duration, as a multiple of the baseline's. The rollout currently misses the goal;
-	// docs/performance.md has the causes.
-	patchRatioGoal  = 2
-	patchRatioLimit = 4
+	// rolloutsBaseline is the release that the manager is compared with.
+	rolloutsBaseline = "fbea7bf1"
 
-	maxUpgradeGrowth = 1.5
+	// The goal and the limit for a patch rollout's duration, as a multiple of the bare loop's.
+	patchRatioGoal  = 2
+	patchRatioLimit = 2.75
+
+	// maxPatchGrowth limits the manager's CPU time per node in a cluster that is patchGrowth times as large.
+	maxPatchGrowth = 1.3
+	patchGrowth    = 10
+
+	// memoryPerWorker is the control-plane manager's shipped GOMEMLIMIT in KiB, divided by the 1,000 workers that it is meant for.
+	memoryPerWorker = 410
 )
 
-// rollouts holds the measurements of the patch rollout and the upgrade of one cluster.
-type rollouts struct {
+// patchRollout holds the measurements of one rollout, from the moment that the first node has confirmed the patch.
+type patchRollout struct {
+	usage
+
 	workers int
 
-	// patch is the duration of the patch rollout, from the moment that the first node has confirmed the patch. bare is the duration of the
-	// baseline, bareRollout.
-	patch, bare   time.Duration
-	patchUsage    usage
-	upgradeUsage  usage
-	peakMegabytes float64
+	// bare and required are the durations of bareRollout and requiredRollout.
+	bare, required time.Duration
 }
 
-// measureRollouts measures rolling out a config patch and a Talos upgrade to all workers, in a large cluster and in one a tenth of its
-// size.
+// measureRollouts measures rolling out a config patch to all workers: against an earlier release, against two loops, and in two more sizes.
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
-	small, err := runRollouts(ctx, s.fleet/10, s.profiles)
+	released, err := harness.BuildProviderRevision(ctx, "controlplane", rolloutsBaseline)
 	if err != nil {
 		return nil, err
 	}
 
-	large, err := runRollouts(ctx, s.fleet, s.profiles)
-	if err != nil {
-		return nil, err
-	}
-
-	growth := fmt.Sprintf("upgrade, %d to %d workers: ", small.workers, large.workers)
-	before, after := small.upgradeUsage, large.upgradeUsage
-
-	return []result{
-		informational(fmt.Sprintf("patch on %d workers", small.workers), small.patchRatio(), times, small.patchNote()),
-		limited(fmt.Sprintf("patch on %d workers", large.workers), large.patchRatio(), times, patchRatioGoal, large.patchNote()).failsAbove(patchRatioLimit),
-		informational(fmt.Sprintf("patch on %d workers, after the first node", large.workers), large.patch.Seconds(), second, ""),
-		limited(growth+"CPU time per node", float64(after.cpu)/float64(before.cpu), times, maxUpgradeGrowth,
-			fmt.Sprintf("%v and %v", before.cpu, after.cpu)),
-		limited(growth+"writes per node", after.writes/before.writes, times, maxUpgradeGrowth,
-			fmt.Sprintf("%.1f and %.1f", before.writes, after.writes)),
-		limited(fmt.Sprintf("rollouts on %d workers: peak memory", large.workers), large.peakMegabytes, mega, maxFleetMegabytes, ""),
-	}, nil
+	return compareRollouts(ctx, released, s)
 }
 
-func (r *rollouts) patchRatio() float64 { return float64(r.patch) / float64(r.bare) }
+// compareRollouts is measureRollouts with the binary of the release.
+func compareRollouts(ctx context.Context, released string, s sizes) ([]result, error) {
+	before, now := &patchRollout{workers: s.fleet}, &patchRollout{workers: s.fleet}
+	small, large := &patchRollout{workers: s.fleet / 2}, &patchRollout{workers: s.fleet / 2 * patchGrowth}
+	moreMemory := fmt.Sprintf("GOMEMLIMIT=%dKiB", memoryPerWorker*max(large.workers, 1000))
 
-func (r *rollouts) patchNote() string {
-	return fmt.Sprintf("%v, bare loop %v; per node: %v", r.patch.Round(time.Millisecond), r.bare.Round(time.Millisecond), r.patchUsage)
-}
+	for _, run := range []struct {
+		options stage.Options
+		rollout *patchRollout
+	}{
+		{stage.Options{ControlPlaneProgram: released}, before}, {stage.Options{}, now},
+		{stage.Options{}, small}, {stage.Options{ControlPlaneEnv: []string{moreMemory}}, large},
+	} {
+		err := withFleet(ctx, run.options, run.rollout.workers, s.profiles, func(m *meter) error {
+			if err := run.rollout.measure(ctx, m); err != nil || run.rollout != now {
+				return err
+			}
 
-func runRollouts(ctx context.Context, workers int, profiles string) (*rollouts, error) {
-	r := &rollouts{workers: workers}
-
-	_, err := withOperations(ctx, 1, func(o *operations) (_ []result, err error) {
-		world, err := talossim.New(talossim.Options{})
+			return now.measureLoops(ctx, m)
+		})
 		if err != nil {
 			return nil, err
 		}
+	}
 
-		defer func() { err = errors.Join(err, world.Close()) }()
+	name := fmt.Sprintf("patch on %d workers: ", s.fleet)
+	growth := fmt.Sprintf("patch, %d to %d workers: ", small.workers, large.workers)
+	against := func(other time.Duration) float64 { return float64(now.took) / float64(other) }
 
-		m := &meter{operations: o, profiles: profiles}
-		if m.diagnostics, err = installation.NewDiagnostics(ctx, o.Client); err != nil {
-			return nil, err
-		}
-
-		if err := errors.Join(o.IdleCAPICore(ctx), o.addLightWorkers(ctx, world, workers-1, nil)); err != nil {
-			return nil, err
-		}
-
-		if err := r.measurePatch(ctx, m); err != nil {
-			return nil, err
-		}
-
-		return nil, r.measureUpgrade(ctx, m)
-	})
-
-	return r, err
+	return []result{
+		limited(name+"against the bare loop", against(now.bare), times, patchRatioGoal,
+			fmt.Sprintf("%v against %v", now.usage, now.bare.Round(time.Millisecond))).failsAbove(patchRatioLimit),
+		informational(name+"against the required calls", against(now.required), times, now.required.Round(time.Millisecond).String()),
+		limited(name+"against "+rolloutsBaseline, against(before.took), times, 1, before.usage.String()),
+		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, fmt.Sprintf("%.0f MB at %s", before.peakMegabytes, rolloutsBaseline)),
+		limited(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, maxPatchGrowth,
+			fmt.Sprintf("%v, and %v", small.usage, large.usage)).noisy(),
+		limited(growth+"peak memory", large.peakMegabytes/small.peakMegabytes, times, patchGrowth,
+			fmt.Sprintf("%.0f and %.0f MB", small.peakMegabytes, large.peakMegabytes)),
+	}, nil
 }
 
-func (r *rollouts) measurePatch(ctx context.Context, m *meter) error {
+func (r *patchRollout) measure(ctx context.Context, m *meter) (err error) {
+	stopCanaries, err := m.runCanaries(ctx)
+	if err != nil {
+		return err
+	}
+
+	defer func() { err = errors.Join(err, stopCanaries()) }()
+
+	confirmed := firstConfirmation(m.workers)
+
 	if err := m.create(ctx, m.sysctlPatch()...); err != nil {
 		return err
 	}
 
-	// A node has confirmed the patch once its stored config has the value, because a config in try mode is not written to disk.
-	confirmed := func(n *talossim.Node) bool { return bytes.Contains(n.Config(), []byte(sysctlValue)) }
-
-	err := wait.PollUntilContextTimeout(ctx, bootPoll, operationsTimeout, true, func(context.Context) (bool, error) {
-		return slices.ContainsFunc(m.workers, confirmed), nil
-	})
-	if err != nil {
-		return fmt.Errorf("wait for the first node to pass: %w", err)
+	select {
+	case <-confirmed:
+	case <-time.After(operationsTimeout):
+		return errors.New("no node has confirmed the patch")
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 
-	r.patchUsage, err = m.measure(ctx, "patch", func() error {
+	r.usage, err = m.measure(ctx, "patch", func() error {
 		return m.awaitPlan(ctx, func(s schedule.Summary) bool { return s.UpToDate == s.Total })
 	})
 	if err != nil {
 		return err
 	}
 
-	if slices.ContainsFunc(m.workers, func(n *talossim.Node) bool { return !confirmed(n) }) {
+	// A config in try mode is not written to disk.
+	if slices.ContainsFunc(m.workers, func(n *talossim.Node) bool { return !bytes.Contains(n.Config(), []byte(sysctlValue)) }) {
 		return errors.New("the plan is up to date, but a worker lacks the patch")
 	}
 
-	r.patch = r.patchUsage.took
-	if err := errors.Join(r.recordPeak(m), m.StopControlPlane()); err != nil {
+	return m.requirePassedCanary(ctx)
+}
+
+// firstConfirmation returns a channel that is closed when any node is told to keep a config.
+func firstConfirmation(nodes []*talossim.Node) <-chan struct{} {
+	confirmed := make(chan struct{})
+	confirm := sync.OnceFunc(func() { close(confirmed) })
+
+	for _, node := range nodes {
+		node.OnCall(func(_ context.Context, _ string, request any) {
+			if apply, ok := request.(*machineapi.ApplyConfigurationRequest); ok && apply.GetMode() == machineapi.ApplyConfigurationRequest_NO_REBOOT {
+				confirm()
+			}
+		})
+	}
+
+	return confirmed
+}
+
+// measureLoops stops the manager, whose reaction to the writes would slow the loops.
+func (r *patchRollout) measureLoops(ctx context.Context, m *meter) (err error) {
+	if err := m.StopControlPlane(); err != nil {
 		return err
 	}
 
@@ -142,59 +160,8 @@ func (r *rollouts) measurePatch(ctx context.Context, m *meter) error {
 		return err
 	}
 
-	progress("patch: %s", r.patchNote())
-
-	return m.restartManager(ctx)
-}
-
-// restartManager starts the manager, and waits until it has probed all workers.
-func (o *operations) restartManager(ctx context.Context) error {
-	probes := map[*talossim.Node]int{}
-	for _, node := range o.workers {
-		probes[node] = node.CallCount("Version")
-	}
-
-	if err := o.StartControlPlane(ctx); err != nil {
-		return err
-	}
-
-	_, err := o.awaitWorkers(ctx, func(n *talossim.Node) bool { return n.CallCount("Version") > probes[n] })
-
-	return errors.Join(err, scale.Pause(ctx, 2*time.Second))
-}
-
-func (r *rollouts) measureUpgrade(ctx context.Context, m *meter) error {
-	controlPlane := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: m.key.Namespace, Name: "cp"}}
-	budgetErr := m.Client.Patch(ctx, controlPlane, mergePatch(`{"spec":{"nodeOperations":{"maxUnavailableWorkers":"10%"}}}`))
-
-	workload, err := stage.Kubernetes(ctx, m.Client, m.key)
-	if err := errors.Join(budgetErr, err); err != nil {
-		return err
-	}
-
-	group, ctx := errgroup.WithContext(ctx)
-	upgrading, stop := context.WithCancel(ctx)
-
-	// Skip the first worker, whose own kubelet reports its boots.
-	group.Go(func() error { return reportBoots(upgrading, workload, m.workers[1:]) })
-	group.Go(func() (err error) {
-		defer stop()
-
-		r.upgradeUsage, err = m.measure(ctx, "upgrade", func() error {
-			_, err := m.upgradeWorkers(ctx)
-
-			return err
-		})
-
-		return err
-	})
-
-	return errors.Join(group.Wait(), r.recordPeak(m))
-}
-
-func (r *rollouts) recordPeak(m *meter) error {
-	memory, err := scale.MemoryOf(m.ControlPlane.PID())
-	r.peakMegabytes = max(r.peakMegabytes, float64(memory.Peak)/megabyte)
+	r.required, err = m.requiredRollout(ctx)
+	progress("bare loop: %v; required calls: %v", r.bare.Round(time.Millisecond), r.required.Round(time.Millisecond))
 
 	return err
 }

@@ -139,6 +139,20 @@ func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
+// The "rollouts" benchmark compares the manager with itself here. Without -long, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged
+// rolls out a patch to more workers than there are slots.
+func TestRolloutBenchmarkRunsTheCanaryAndBothLoops(t *testing.T) {
+	tier.OnlyLong(t)
+
+	t.Parallel()
+
+	g := NewWithT(t)
+
+	results, err := compareRollouts(t.Context(), "", sizes{fleet: 4})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(results).To(HaveEach(WithTransform(func(r result) float64 { return r.measured }, BeNumerically(">", 0))))
+}
+
 func TestDurationsOfPassingRunsAreParsedFromGoTestOutput(t *testing.T) {
 	g := NewWithT(t)
 

@@ -76,6 +76,9 @@ type Components struct {
 	// DefaultTiming runs an in-process manager with its default intervals and timeouts, for real machines.
 	DefaultTiming bool
 
+	// ExtraEnv overrides the environment variables of a manager that is a process of its own.
+	ExtraEnv []string
+
 	provider Provider
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -138,7 +139,8 @@ func (c Components) StartProcess(ctx context.Context, cluster *harness.Managemen
 	}
 
 	return cluster.StartProvider(ctx, harness.ProviderOptions{
-		Name: c.provider.Account, Program: program, Kubeconfig: installed.Kubeconfig, Webhooks: installed.Webhooks, Args: args, Env: env,
+		Name: c.provider.Account, Program: program, Kubeconfig: installed.Kubeconfig, Webhooks: installed.Webhooks, Args: args,
+		Env: slices.Concat(env, c.ExtraEnv),
 	})
 }
 

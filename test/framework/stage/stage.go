@@ -58,6 +58,9 @@ type Options struct {
 
 	// ControlPlaneProgram is a control-plane manager binary from harness.BuildProvider. If it is empty, the manager runs in-process.
 	ControlPlaneProgram string
+
+	// ControlPlaneEnv overrides the environment variables of that program.
+	ControlPlaneEnv []string
 }
 
 // Stage is a test environment: a management cluster with all providers running. The caller must call Stop.
@@ -192,6 +195,8 @@ func (s *Stage) RestartManager(ctx context.Context, provider installation.Provid
 	if wrap != nil {
 		return errors.New("the requests of a control-plane manager that is a process of its own cannot be wrapped")
 	}
+
+	components.ExtraEnv = s.options.ControlPlaneEnv
 
 	if s.ControlPlane, err = components.StartProcess(ctx, s.ManagementCluster, s.options.ControlPlaneProgram); err == nil {
 		s.running[provider.Account] = s.ControlPlane.Stop
