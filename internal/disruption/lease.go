@@ -75,7 +75,7 @@ func Granted(before, after client.Object) []string {
 	previous, previousOK := before.(*corev1.ConfigMap)
 	current, currentOK := after.(*corev1.ConfigMap)
 
-	if !previousOK || !currentOK || current.Name != Name(current.Labels[clusterv1.ClusterNameLabel]) {
+	if !previousOK || !currentOK || !isLease(current) {
 		return nil
 	}
 
@@ -88,6 +88,32 @@ func Granted(before, after client.Object) []string {
 	}
 
 	return machines
+}
+
+func isLease(object client.Object) bool {
+	return object.GetName() == Name(object.GetLabels()[clusterv1.ClusterNameLabel])
+}
+
+// OnlyWorkerOperationsChanged reports whether an object is a lease whose two versions differ only in the in-place operations of workers.
+func OnlyWorkerOperationsChanged(before, after client.Object) bool {
+	return isLease(after) && maps.Equal(withoutWorkerOperations(before), withoutWorkerOperations(after))
+}
+
+// withoutWorkerOperations keeps the entries that cannot be decoded.
+func withoutWorkerOperations(object client.Object) map[string]string {
+	lease, ok := object.(*corev1.ConfigMap)
+	if !ok {
+		return nil
+	}
+
+	entries := maps.Clone(lease.Data)
+	maps.DeleteFunc(entries, func(_, value string) bool {
+		var entry Entry
+
+		return json.Unmarshal([]byte(value), &entry) == nil && !entry.ControlPlane && entry.Operation != Deletion
+	})
+
+	return entries
 }
 
 // NewConfigMap returns an empty ConfigMap that the Cluster owns and the control-plane manager caches.

@@ -34,3 +34,24 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 		check.EqualIn(t, name, test.want, slices.Sorted(slices.Values(Granted(test.before, test.after))))
 	}
 }
+
+func TestOperationsOfWorkersAreToldFromOtherChangesOfTheLease(t *testing.T) {
+	cluster := &clusterv1.Cluster{}
+	cluster.Name = "c"
+
+	for entry, want := range map[string]bool{
+		`{"operation":"id"}`:                     true,
+		`{"operation":"id","controlPlane":true}`: false,
+		`{"operation":"delete"}`:                 false,
+		`?`:                                      false,
+	} {
+		empty, held := NewConfigMap(cluster, Name("c")), NewConfigMap(cluster, Name("c"))
+		held.Data = map[string]string{"m": entry}
+
+		check.EqualIn(t, "acquired "+entry, want, OnlyWorkerOperationsChanged(empty, held))
+		check.EqualIn(t, "released "+entry, want, OnlyWorkerOperationsChanged(held, empty))
+	}
+
+	plan := NewConfigMap(cluster, "c-plan")
+	check.EqualIn(t, "another ConfigMap", false, OnlyWorkerOperationsChanged(plan, plan))
+}

@@ -34,20 +34,15 @@ type pass struct {
 }
 
 func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
+	// Set before the read, so that no later change of the lease is missed.
+	r.evacuating.Store(seen.key, true)
+
 	lease, err := r.readLease(ctx, seen)
-	if err != nil {
+	if err != nil || len(seen.deleted) == 0 {
 		r.evacuating.Delete(seen.key)
 
 		return err
 	}
-
-	if len(seen.deleted) == 0 {
-		r.evacuating.Delete(seen.key)
-
-		return nil
-	}
-
-	r.evacuating.Store(seen.key, true)
 
 	deletions, identities := make([]storage.Deletion, len(seen.deleted)), make([]nodelookup.Identity, len(seen.deleted))
 

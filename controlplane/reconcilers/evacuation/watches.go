@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -45,7 +46,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
 		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
-		Watches(&corev1.ConfigMap{}, byLabel).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.evacuatingCluster)).
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
 		WatchesRawSource(source.Func(r.watchLonghorn)).
 		Complete(r)
@@ -54,6 +55,15 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	}
 
 	return nil
+}
+
+// evacuatingCluster returns the Cluster of a lease if it has pending deletions. Nothing else depends on the lease.
+func (r *Reconciler) evacuatingCluster(ctx context.Context, lease client.Object) []reconcile.Request {
+	return slices.DeleteFunc(objects.LabeledCluster(ctx, lease), func(request reconcile.Request) bool {
+		_, found := r.evacuating.Load(request.NamespacedName)
+
+		return !found
+	})
 }
 
 // machineChanged ignores the steps of node operations, because each reconcile reads all Machines. The lease reports their start and end.

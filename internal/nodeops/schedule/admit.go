@@ -115,6 +115,10 @@ type queued struct {
 	*nodeops.Machine
 
 	tier int
+
+	// pending and postponedUntil spare the sort their methods, which copy the work.
+	pending        bool
+	postponedUntil time.Time
 }
 
 // class groups the work that goes in one order. Classes do not wait for each other, so that a config change can unblock a reboot.
@@ -200,7 +204,8 @@ func newScheduler(input *Input) *scheduler {
 	}
 
 	for i := range s.Machines {
-		s.queue[i] = queued{&s.Machines[i], s.tierOf(&s.Machines[i])}
+		m := &s.Machines[i]
+		s.queue[i] = queued{Machine: m, tier: s.tierOf(m), pending: m.Work().Pending(), postponedUntil: m.PostponedUntil()}
 	}
 
 	slices.SortFunc(s.queue, inOrder)
@@ -237,10 +242,10 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 // before it fills with workloads.
 func inOrder(a, b queued) int {
 	return cmp.Or(
-		trueFirst(a.Leased, b.Leased), trueFirst(a.Work().Pending(), b.Work().Pending()), trueFirst(a.Unavailable, b.Unavailable),
+		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
 		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
 		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
-		a.PostponedUntil().Compare(b.PostponedUntil()), trueFirst(b.HoldsVIP, a.HoldsVIP),
+		a.postponedUntil.Compare(b.postponedUntil), trueFirst(b.HoldsVIP, a.HoldsVIP),
 		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
 	)
 }
