@@ -22,7 +22,7 @@ const EtcdLostAnnotation = "controlplane.ichor.maesh.dev/etcd-lost"
 
 // ServedElsewhereAnnotation on the TalosControlPlane records an endpoint, such as "10.0.0.10:6443", at which an API server
 // signed by the cluster CA responded before etcd was bootstrapped. It blocks bootstrap while the Cluster has that
-// endpoint, even if it is unreachable. Remove it to confirm that the server is permanently gone; Ichor probes once more
+// endpoint, even if it is unreachable. Remove it to confirm that the server is permanently gone; Ichor checks once more
 // before bootstrapping.
 const ServedElsewhereAnnotation = "controlplane.ichor.maesh.dev/served-elsewhere"
 
