@@ -31,6 +31,9 @@ type operation struct {
 	config  *bootstrapv1.TalosConfig
 	lease   *disruption.Lease
 
+	// polled is when the poll of the node began.
+	polled time.Time
+
 	// lastKnown is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
 	lastKnown string
 

@@ -46,6 +46,7 @@ func (o *operation) poll(ctx context.Context) {
 
 	var err error
 
+	o.polled = o.Now
 	o.Node, err = o.readNode(ctx)
 	o.evaluate(ctx, err)
 }
@@ -93,9 +94,11 @@ func (o *operation) readNode(ctx context.Context) (nodeops.Node, error) {
 // keepFinalPoll assesses the node as its operation has left it, because the scheduler starts nothing until then. It stores the poll for
 // the reconcile that the end of the operation triggers.
 func (o *operation) keepFinalPoll(ctx context.Context) {
-	if o.Unreachable == "" && !o.Deleting {
+	current := o.Clock.Since(o.polled) < finalPollLifetime
+
+	if current && o.Unreachable == "" && !o.Deleting {
 		o.evaluate(ctx, nil)
-		o.result.finalPoll = &timedPoll{node: o.Node, time: o.Now}
+		o.result.finalPoll = &timedPoll{node: o.Node, time: o.polled}
 		o.shared.remember(o.machine.Name, o.result)
 	}
 }

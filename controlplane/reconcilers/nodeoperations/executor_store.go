@@ -78,14 +78,16 @@ func (o *operation) once(next nodeops.State) talos.Once {
 }
 
 // claim stores the record of a call unless the Cluster is paused, because a move copies the Machines right after it has paused the
-// Cluster. Cluster API notes a pause on every Machine. Light work therefore trusts the cache while its Machine is unchanged.
+// Cluster. For light work on a worker, the live read before its grant suffices, unless the cache or the Machine shows a change.
 func (o *operation) claim(ctx context.Context, next nodeops.State) error {
-	if next.Record.Work.Light() && !conditions.IsTrue(o.machine, clusterv1.PausedCondition) {
+	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(o.machine)
+
+	if lightOnWorker && !conditions.IsTrue(o.machine, clusterv1.PausedCondition) {
 		if err := o.requireUnpaused(ctx, o.Client); err != nil {
 			return err
 		}
 
-		if err := o.write(ctx, next); !apierrors.IsConflict(err) {
+		if err := o.write(ctx, next); !apierrors.IsConflict(err) || !o.refresh(ctx) {
 			return err
 		}
 	}
@@ -95,15 +97,6 @@ func (o *operation) claim(ctx context.Context, next nodeops.State) error {
 	}
 
 	return o.save(ctx, next)
-}
-
-func (o *operation) requireUnpaused(ctx context.Context, reader client.Reader) error {
-	current, err := o.scopeOf(ctx, reader, o.key)
-	if err == nil && (current == nil || current.paused()) {
-		return errors.New("the Cluster is paused")
-	}
-
-	return err
 }
 
 // refresh rereads the Machine, and reports whether the decision still holds for it.

@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
@@ -87,7 +88,8 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 		"running":             {at(nodeops.StepTry, lightWork), false},
 		"unreachable":         {unreachable, false},
 		"deleted":             {deleted, false},
-	}.check(t, func(o *operation) { o.State.History.Last = "last" }, func(o *operation) bool {
+		"old":                 {func(o *operation) { o.polled = testTime.Add(-finalPollLifetime) }, false},
+	}.check(t, func(o *operation) { o.State.History.Last, o.polled = "last", testTime }, func(o *operation) bool {
 		connect(t, o)
 		o.keepFinalPoll(t.Context())
 		_, err := o.readNode(t.Context())
@@ -346,6 +348,7 @@ func TestCallIsNotRecordedAfterAPauseThatTheCacheHasMissed(t *testing.T) {
 		"Machine has changed since":   {machineChanged, false},
 		"Machine reports the pause":   {hasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), false},
 		"other work":                  {at(nodeops.StepTry, restartWork), false},
+		"control plane":               {onControlPlane, false},
 	}.check(t, func(o *operation) {
 		at(nodeops.StepTry, lightWork)(o)
 
@@ -364,7 +367,12 @@ func TestCallIsNotRecordedAfterAPauseThatTheCacheHasMissed(t *testing.T) {
 				return api.Get(ctx, key, object)
 			},
 		})
-	}, func(o *operation) bool { return o.claim(t.Context(), o.State) == nil })
+	}, func(o *operation) bool {
+		grant := schedule.Admission{Granted: true, Machine: &nodeops.Machine{State: o.State}}
+		NewWithT(t).Expect(o.mustYield(t.Context(), []schedule.Admission{grant})).To(BeTrue(), "no further work is granted")
+
+		return o.claim(t.Context(), o.State) == nil
+	})
 }
 
 func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {

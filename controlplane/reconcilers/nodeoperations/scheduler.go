@@ -109,9 +109,14 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 }
 
-// mustYield reports whether new work would start although another manager holds the cluster. An urgent revert undoes this manager's own
-// change, and must not wait for the API server.
+// mustYield reports whether work would start although the Cluster may be paused, or another manager holds the cluster. An urgent revert
+// undoes this manager's own change, and must not wait for the workload cluster's API server.
 func (s *scope) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
+	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
+	if starts && s.requireUnpaused(ctx, s.APIReader) != nil {
+		return true
+	}
+
 	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
 
 	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.cluster)

@@ -87,6 +87,16 @@ func (r *Reconciler) scopeOf(ctx context.Context, reader client.Reader, key clie
 
 func (s *scope) paused() bool { return annotations.IsPaused(s.cluster, s.tcp) }
 
+// requireUnpaused reads the Cluster and its TalosControlPlane again.
+func (s *scope) requireUnpaused(ctx context.Context, reader client.Reader) error {
+	current, err := s.scopeOf(ctx, reader, s.key)
+	if err == nil && (current == nil || current.paused()) {
+		return errors.New("the Cluster is paused")
+	}
+
+	return err
+}
+
 func (s *scope) deleting() bool {
 	return !s.cluster.DeletionTimestamp.IsZero() || !s.tcp.DeletionTimestamp.IsZero()
 }
