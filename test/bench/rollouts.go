@@ -65,8 +65,10 @@ func compareRollouts(ctx context.Context, released string, s sizes) ([]result, e
 		options stage.Options
 		rollout *patchRollout
 	}{
-		{stage.Options{ControlPlaneProgram: released}, before}, {stage.Options{}, now},
-		{stage.Options{}, small}, {stage.Options{ControlPlaneEnv: []string{moreMemory}}, large},
+		{stage.Options{ControlPlaneProgram: released}, before},
+		{stage.Options{}, now},
+		{stage.Options{}, small},
+		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large},
 	} {
 		err := withFleet(ctx, run.options, run.rollout.workers, s.profiles, func(m *meter) error {
 			if err := run.rollout.measure(ctx, m); err != nil || run.rollout != now {

@@ -10,12 +10,10 @@ import (
 	"maps"
 	"reflect"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
-	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -24,7 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // saveAttempts bounds the retries after unrelated writes to the Machine.
@@ -168,54 +165,6 @@ func (o *operation) completeUpdate(ctx context.Context) error {
 	}
 
 	return o.Client.Patch(ctx, machine, client.MergeFrom(o.machine))
-}
-
-// announce reports a stored transition in the log, in events and in metrics.
-func (o *operation) announce(ctx context.Context, next nodeops.State) {
-	before := o.State.Record
-	event := func(eventType, reason, message string) {
-		o.Recorder.Eventf(o.machine, nil, eventType, reason, "Operate", "%s", prose.ShortenTo(message, maxEventNote))
-	}
-
-	if next.Failed() && next.Failure.Message != o.State.Failure.Message {
-		event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
-	}
-
-	checksEnded := (before.Step == nodeops.StepTry || before.Step == nodeops.StepVerify) && next.Record.Step != before.Step
-	if skipped := o.Health.Skipped(); checksEnded && skipped != "" {
-		event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
-	}
-
-	if warning := next.History.Warning; warning != "" && warning != o.State.History.Warning {
-		event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
-	}
-
-	// A proven light change passes at its first healthy poll, and gets an event only if it does not.
-	routine := (before.Work.Light() || next.Record.Work.Light()) && o.Proven
-
-	switch {
-	case next.Record.Step == before.Step:
-		return
-	case o.State.Running():
-		stepDuration.WithLabelValues(string(before.Step)).Observe(o.Clock.Since(before.Since).Seconds())
-	case !routine:
-		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
-	}
-
-	if next.Running() {
-		ctrl.LoggerFrom(ctx).Info("Starting a step of the node operation", "operation", next.Record.Work.Summary, "step", next.Record.Step)
-
-		return
-	}
-
-	result := next.Outcome(before.Work)
-	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
-	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
-
-	passedAtOnce := routine && result == nodeops.OutcomeSucceeded && before.Step == nodeops.StepTry && before.Healthy.Since.IsZero()
-	if !passedAtOnce {
-		event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
-	}
 }
 
 // recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that

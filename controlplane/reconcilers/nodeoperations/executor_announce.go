@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// announce reports a stored transition in the log, in events and in metrics.
+func (o *operation) announce(ctx context.Context, next nodeops.State) {
+	o.announceWarnings(next)
+
+	before := o.State.Record
+
+	// A proven light change passes at its first healthy poll, and gets an event only if it does not.
+	routine := (before.Work.Light() || next.Record.Work.Light()) && o.Proven
+
+	switch {
+	case next.Record.Step == before.Step:
+		return
+	case o.State.Running():
+		stepDuration.WithLabelValues(string(before.Step)).Observe(o.Clock.Since(before.Since).Seconds())
+	case !routine:
+		o.event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
+	}
+
+	if next.Running() {
+		ctrl.LoggerFrom(ctx).Info("Starting a step of the node operation", "operation", next.Record.Work.Summary, "step", next.Record.Step)
+
+		return
+	}
+
+	result := next.Outcome(before.Work)
+	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
+	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
+
+	passedAtOnce := routine && result == nodeops.OutcomeSucceeded && before.Step == nodeops.StepTry && before.Healthy.Since.IsZero()
+	if !passedAtOnce {
+		o.event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+	}
+}
+
+func (o *operation) announceWarnings(next nodeops.State) {
+	if next.Failed() && next.Failure.Message != o.State.Failure.Message {
+		o.event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
+	}
+
+	step := o.State.Record.Step
+
+	checksEnded := (step == nodeops.StepTry || step == nodeops.StepVerify) && next.Record.Step != step
+	if skipped := o.Health.Skipped(); checksEnded && skipped != "" {
+		o.event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
+	}
+
+	if warning := next.History.Warning; warning != "" && warning != o.State.History.Warning {
+		o.event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
+	}
+}
+
+func (o *operation) event(eventType, reason, message string) {
+	o.Recorder.Eventf(o.machine, nil, eventType, reason, "Operate", "%s", prose.ShortenTo(message, maxEventNote))
+}
