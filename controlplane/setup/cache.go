@@ -28,6 +28,8 @@ func cached() map[client.Object]cache.ByObject {
 	return map[client.Object]cache.ByObject{
 		&corev1.Secret{}:    launch.Secrets(isOfCluster),
 		&corev1.ConfigMap{}: {Label: labels.SelectorFromSet(labels.Set{disruption.Label: ""})},
+		// Machines are indexed before the cache starts, so their CRD must be served by then.
+		&clusterv1.Machine{}: {},
 		// CRDs are cluster-scoped, so the namespace selector must not apply.
 		definition: {Field: fields.Everything()},
 	}
