@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -161,7 +161,7 @@ func (c Components) Webhooks() []*unstructured.Unstructured {
 	var found []*unstructured.Unstructured
 
 	for _, object := range c.Others {
-		if object.GroupVersionKind().Group == admissionregistrationv1.GroupName {
+		if strings.HasSuffix(object.GetKind(), "WebhookConfiguration") {
 			found = append(found, object.DeepCopy())
 		}
 	}
