@@ -184,6 +184,7 @@ func run(ctx context.Context, only string, s sizes) error {
 		// After an error the other measurements still run, because repeating the whole benchmark takes long.
 		measured, err := each.measure(ctx, s)
 		if err != nil {
+			progress("%s failed: %v", each.name, err)
 			failures = append(failures, fmt.Errorf("%s: %w", each.name, err))
 
 			continue

@@ -27,9 +27,10 @@ const (
 	patchRatioGoal  = 2
 	patchRatioLimit = 2.75
 
-	// maxPatchGrowth limits the manager's CPU time per node in a cluster that is patchGrowth times as large.
-	maxPatchGrowth = 1.3
-	patchGrowth    = 10
+	// The goal and the limit for the growth of the manager's CPU time per node, in a cluster that is patchGrowth times as large.
+	patchGrowthGoal  = 1.3
+	patchGrowthLimit = 2.75
+	patchGrowth      = 10
 
 	// memoryPerWorker is the control-plane manager's shipped GOMEMLIMIT in KiB, divided by the 1,000 workers that it is meant for.
 	memoryPerWorker = 410
@@ -63,21 +64,15 @@ func compareRollouts(ctx context.Context, released string, s sizes) ([]result, e
 
 	for _, run := range []struct {
 		options stage.Options
-		rollout *patchRollout
+		workers int
+		measure func(context.Context, *meter) error
 	}{
-		{stage.Options{ControlPlaneProgram: released}, before},
-		{stage.Options{}, now},
-		{stage.Options{}, small},
-		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large},
+		{stage.Options{ControlPlaneProgram: released}, before.workers, before.measure}, // it keeps no record of a passed canary
+		{stage.Options{}, now.workers, now.measureWithLoops},
+		{stage.Options{}, small.workers, small.measureWithCanary},
+		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large.workers, large.measureWithCanary},
 	} {
-		err := withFleet(ctx, run.options, run.rollout.workers, s.profiles, func(m *meter) error {
-			if err := run.rollout.measure(ctx, m); err != nil || run.rollout != now {
-				return err
-			}
-
-			return now.measureLoops(ctx, m)
-		})
-		if err != nil {
+		if err := withFleet(ctx, run.options, run.workers, s.profiles, func(m *meter) error { return run.measure(ctx, m) }); err != nil {
 			return nil, err
 		}
 	}
@@ -92,8 +87,8 @@ func compareRollouts(ctx context.Context, released string, s sizes) ([]result, e
 		informational(name+"against the required calls", against(now.required), times, now.required.Round(time.Millisecond).String()),
 		limited(name+"against "+rolloutsBaseline, against(before.took), times, 1, before.usage.String()),
 		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, fmt.Sprintf("%.0f MB at %s", before.peakMegabytes, rolloutsBaseline)),
-		limited(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, maxPatchGrowth,
-			fmt.Sprintf("%v, and %v", small.usage, large.usage)).noisy(),
+		limited(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, patchGrowthGoal,
+			fmt.Sprintf("%v, and %v", small.usage, large.usage)).failsAbove(patchGrowthLimit),
 		limited(growth+"peak memory", large.peakMegabytes/small.peakMegabytes, times, patchGrowth,
 			fmt.Sprintf("%.0f and %.0f MB", small.peakMegabytes, large.peakMegabytes)),
 	}, nil
@@ -133,6 +128,15 @@ func (r *patchRollout) measure(ctx context.Context, m *meter) (err error) {
 		return errors.New("the plan is up to date, but a worker lacks the patch")
 	}
 
+	return nil
+}
+
+// measureWithCanary fails if the rollout has left out the canary.
+func (r *patchRollout) measureWithCanary(ctx context.Context, m *meter) error {
+	if err := r.measure(ctx, m); err != nil {
+		return err
+	}
+
 	return m.requirePassedCanary(ctx)
 }
 
@@ -152,8 +156,12 @@ func firstConfirmation(nodes []*talossim.Node) <-chan struct{} {
 	return confirmed
 }
 
-// measureLoops stops the manager, whose reaction to the writes would slow the loops.
-func (r *patchRollout) measureLoops(ctx context.Context, m *meter) (err error) {
+// measureWithLoops stops the manager after the rollout, because its reaction to the writes would slow the loops.
+func (r *patchRollout) measureWithLoops(ctx context.Context, m *meter) (err error) {
+	if err := r.measureWithCanary(ctx, m); err != nil {
+		return err
+	}
+
 	if err := m.StopControlPlane(); err != nil {
 		return err
 	}
