@@ -18,7 +18,7 @@ var version = "unknown"
 
 // gcPercent is the default for GOGC. Most of the live heap is caches, which do not need room to double. At 25, the
 // manager is a fifth slower.
-const gcPercent = 32
+const gcPercent = 30
 
 func main() {
 	if os.Getenv("GOGC") == "" {

@@ -158,9 +158,8 @@ func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *
 		return err
 	}
 
-	before := config.DeepCopy()
 	l.status.DeepCopyInto(&config.Status)
 	config.Status.RenderedHash, config.Status.DataSecretName = rendered.Hash, config.Name
 
-	return l.writer.Status().Patch(ctx, config, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	return l.writer.Status().Update(ctx, config)
 }

@@ -31,7 +31,7 @@ import (
 // RBAC permissions. Cached kinds do not need get.
 //
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs;talosclusterconfigs;talosconfigpatches;talosstorages,verbs=list;watch
-// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs/status,verbs=patch
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs/status,verbs=patch;update
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines;machinepools,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch

@@ -147,7 +147,7 @@ func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 		"GET talosstorages",
 		"GET talosconfigpatches",
 		"POST secrets",
-		"PATCH talosconfigs/second/status",
+		"PUT talosconfigs/second/status",
 	}))
 
 	before = len(traffic.in(w.namespace))

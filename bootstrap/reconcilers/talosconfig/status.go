@@ -18,7 +18,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -160,7 +159,7 @@ func failed(in renderInputs, err error) (outcome, error) {
 	return outcome{}, err
 }
 
-// report writes the status, if it changed, in one patch.
+// report writes the status, if it changed.
 func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.TalosConfig, done outcome, fault error) error {
 	// Nothing new is known, so keep the previous status.
 	if done == (outcome{}) {
@@ -204,13 +203,13 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 		r.recordFault(before, config)
 	}
 
-	return r.patchStatus(ctx, before, config)
+	return r.updateStatus(ctx, config)
 }
 
-// patchStatus writes conditions and fields in one request. Cluster API's patch helper uses two, to merge conditions from
-// several writers. This status has one writer, and the optimistic lock detects any other.
-func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv1.TalosConfig) error {
-	err := r.Client.Status().Patch(ctx, config, objects.IfUnchanged(before))
+// updateStatus replaces the status, which costs the API server less than merging a patch. This status has one writer, and the
+// resource version detects any other.
+func (r *Reconciler) updateStatus(ctx context.Context, config *bootstrapv1.TalosConfig) error {
+	err := r.Client.Status().Update(ctx, config)
 
 	switch {
 	case err == nil:
@@ -229,7 +228,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv
 		r.recordStatusRejected(config, err)
 	}
 
-	return fmt.Errorf("patch the status: %w", err)
+	return fmt.Errorf("update the status: %w", err)
 }
 
 func setCondition(config *bootstrapv1.TalosConfig, conditionType string, v verdict) {

@@ -196,7 +196,7 @@ func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 
 			for _, write := range []string{
 				"POST secrets/c-talos", "POST secrets/c-sa", "POST secrets/c-talosconfig", "POST secrets/w-1", "POST secrets/pool",
-				"PATCH secrets/pool", "PATCH talosconfigs/w-1/status",
+				"PATCH secrets/pool", "PUT talosconfigs/w-1/status",
 			} {
 				w.Expect(given()).To(ContainElement(write))
 			}

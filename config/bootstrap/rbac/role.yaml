@@ -48,7 +48,6 @@ rules:
   resources:
   - talosclusterconfigs/status
   - talosconfigpatches/status
-  - talosconfigs/status
   verbs:
   - patch
 - apiGroups:
@@ -59,6 +58,13 @@ rules:
   - list
   - patch
   - watch
+- apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
+  - talosconfigs/status
+  verbs:
+  - patch
+  - update
 - apiGroups:
   - cluster.x-k8s.io
   resources:

@@ -185,7 +185,7 @@ func (w *tenant) withoutPatches() {
 }
 
 func (w *tenant) withoutStatus() {
-	give := w.take("talosconfigs/status", "patch")
+	give := w.take("talosconfigs/status", "update")
 	w.machine("w-4")
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)))
 
