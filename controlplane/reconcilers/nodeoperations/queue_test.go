@@ -14,6 +14,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -22,14 +23,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // The first worker proves a change, the next ones fill all slots, and w9, the last by name, waits in the queue.
 const queueWorkers = 1 + schedule.MaxLightOperations + 1
 
+// The tries of all slots outlast two readings of the vitals, but not the interval at which the plan is written.
+const (
+	queueTolerance = 2 * time.Second
+	tryDuration    = 150 * time.Millisecond
+)
+
 // tries counts the calls that try a config on a worker.
 type tries struct {
-	count atomic.Int64
+	count, ofQueued atomic.Int64
 
 	// atSecond runs before the second one, when all slots have just been filled.
 	atSecond atomic.Pointer[func()]
@@ -45,37 +53,73 @@ func countTries(c *bubble.Cluster) *tries {
 				return
 			}
 
+			if node.Name() == "w9" {
+				t.ofQueued.Add(1)
+			}
+
 			if run := t.atSecond.Load(); t.count.Add(1) == 2 && run != nil {
 				(*run)()
 			}
 
-			time.Sleep(50 * time.Millisecond) //nolint:forbidigo // The manager's watches overtake the call.
+			time.Sleep(tryDuration) //nolint:forbidigo // The manager's watches overtake the call.
 		})
 	}
 
 	return t
 }
 
-// countListsBeforeGrants returns how often the manager had listed all Machines when one of them got its first lease entry.
-func countListsBeforeGrants(c *bubble.Cluster) func(machine string) any {
-	var (
-		lists  atomic.Int64
-		before sync.Map
-	)
+// unawareCache serves the Nodes during an outage, as Cluster API's cache does until its own probes have failed.
+type unawareCache struct {
+	clustercache.ClusterCache
+
+	nodes client.Reader
+}
+
+func (c unawareCache) GetReader(context.Context, client.ObjectKey) (client.Reader, error) {
+	return c.nodes, nil
+}
+
+// lists counts how often the manager has listed all Machines.
+type lists struct {
+	count atomic.Int64
+
+	// atGrant holds the count at which each Machine got its first lease entry.
+	atGrant sync.Map
+}
+
+func (l *lists) beforeGrant(machine string) any {
+	count, _ := l.atGrant.Load(machine)
+
+	return count
+}
+
+// within returns a channel with the number of lists from now until a time has passed.
+func (l *lists) within(duration time.Duration) <-chan int64 {
+	before, counted := l.count.Load(), make(chan int64, 1)
+	time.AfterFunc(duration, func() { counted <- l.count.Load() - before })
+
+	return counted
+}
+
+func restartCountingLists(c *bubble.Cluster) *lists {
+	l := &lists{}
 
 	c.RestartManagerWith(func(r *nodeoperations.Reconciler) {
+		r.OperationTiming.Tolerance = queueTolerance
+		r.OperationTiming.Watch = r.OperationTiming.Settle // no rollout is blamed for what happens during the next
+		r.ClusterCache = unawareCache{r.ClusterCache, c.Kubernetes}
 		r.Client = interceptor.NewClient(r.Client.(client.WithWatch), interceptor.Funcs{
 			List: func(ctx context.Context, api client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 				_, ofMachines := list.(*clusterv1.MachineList)
 				if indexed := (&client.ListOptions{}).ApplyOptions(options).FieldSelector != nil; ofMachines && !indexed {
-					lists.Add(1)
+					l.count.Add(1)
 				}
 
 				return api.List(ctx, list, options...)
 			},
 			Update: func(ctx context.Context, api client.WithWatch, object client.Object, options ...client.UpdateOption) error {
 				for _, machine := range disruption.Granted(&corev1.ConfigMap{}, object) {
-					before.LoadOrStore(machine, lists.Load())
+					l.atGrant.LoadOrStore(machine, l.count.Load())
 				}
 
 				return api.Update(ctx, object, options...)
@@ -83,18 +127,12 @@ func countListsBeforeGrants(c *bubble.Cluster) func(machine string) any {
 		})
 	})
 
-	return func(machine string) any {
-		count, _ := before.Load(machine)
-
-		return count
-	}
+	return l
 }
 
 func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 	bubble.Shape{Workers: queueWorkers}.Run(t, func(c *bubble.Cluster) {
-		const lastSlot = queueWorkers - 1
-
-		listsBefore := countListsBeforeGrants(c)
+		listed := restartCountingLists(c)
 		tried, setOpen := countTries(c), useGate(c)
 		patch := func(name string) {
 			c.Patch(name, "w", fmt.Sprintf(`{kind: SysctlConfig, sysctlConfig: {params: {vm.%s: "1"}}}`, name))
@@ -104,11 +142,27 @@ func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = mode })
 		}
 
+		var listsInOutage <-chan int64
+
+		beginOutage := func() {
+			c.Network.EndpointDown.Store(true)
+
+			listsInOutage = listed.within(2 * tryDuration)
+		}
+
+		undo := func(name string) func() {
+			return func() {
+				c.Node("w1").SetFaults(talossim.Faults{})
+				c.Network.EndpointDown.Store(false)
+				c.DeletePatch(name)
+			}
+		}
+
 		setOpen(true)
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.Mode = controlplanev1.CanaryPodDisabled })
 		patch("first")
 		c.Converge()
-		c.Expect(listsBefore("w9")).To(Equal(listsBefore("w8")), "the scheduler reads only the Machines that have changed")
+		c.Expect(listed.beforeGrant("w9")).To(Equal(listed.beforeGrant("w8")), "the scheduler reads only the Machines that have changed")
 
 		for _, test := range []struct {
 			name, reason string
@@ -118,16 +172,21 @@ func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 			{"lock", controlplanev1.MachineLockedReason, func() { c.Lock("w9") }, func() { c.Unlock("w9") }},
 			{"mode", controlplanev1.PlanOnlyReason, func() { setMode(controlplanev1.PlanOnlyMode) }, func() { setMode("") }},
 			{"input", controlplanev1.ConfigInvalidReason, func() { c.Patch("invalid", "w9", invalidSysctl) }, func() { c.DeletePatch("invalid") }},
+			{"node", controlplanev1.OperationFailedReason, func() { c.Node("w1").SetFaults(talossim.Faults{NodeNotReady: true}) }, undo("node")},
+			{"endpoint", controlplanev1.OperationFailedReason, beginOutage, undo("endpoint")},
 		} {
 			tried.count.Store(0)
+			tried.ofQueued.Store(0)
 			tried.atSecond.Store(&test.stop)
 			patch(test.name)
 			c.Reports(test.reason)
-			c.Expect(tried.count.Load()).To(BeNumerically("<=", lastSlot), test.name)
+			c.Expect(tried.ofQueued.Load()).To(BeZero(), test.name)
 			tried.atSecond.Store(nil)
 			test.resume()
 			c.Converge()
 		}
+
+		c.Expect(listsInOutage).To(Receive(BeNumerically(">", 0)), "the next reading of the vitals ends the kept pass")
 	})
 }
 

@@ -96,16 +96,10 @@ func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) 
 }
 
 func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[string]result) {
-	nodes, err := s.workloadNodes(ctx)
+	nodes, err := s.nodesByName(ctx)
 	v.Disconnected = err != nil
 	v.ControlPlaneChanging = s.controlPlaneChanging(v.all)
 	v.Unused = s.neverServed(v.all)
-
-	byName := make(map[string]*corev1.Node, len(nodes))
-	for i := range nodes {
-		byName[nodes[i].Name] = &nodes[i]
-	}
-
 	v.Machines = make([]nodeops.Machine, 0, len(v.all))
 
 	kubelets := map[string]bool{}
@@ -126,7 +120,7 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 			return a.Address == s.cluster.Spec.ControlPlaneEndpoint.Host
 		})
 
-		v.addHealth(&m, results[m.Name], byName[m.NodeName])
+		v.addHealth(&m, results[m.Name], nodes[m.NodeName])
 
 		if m.Work().Component != "" {
 			m.Skew = s.checkSkew(object, kubelets)
@@ -141,6 +135,17 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 	}
 
 	v.markManager(s.shared.managerNode)
+}
+
+func (s *scope) nodesByName(ctx context.Context) (map[string]*corev1.Node, error) {
+	nodes, err := s.workloadNodes(ctx)
+
+	byName := make(map[string]*corev1.Node, len(nodes))
+	for i := range nodes {
+		byName[nodes[i].Name] = &nodes[i]
+	}
+
+	return byName, err
 }
 
 // addHealth combines the last poll of a node with its Node, which may be nil.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/rolloutwatch"
 )
 
 // refillDelay lets one write of the lease serve several Machines.
@@ -28,11 +29,10 @@ var errOutdated = errors.New("more than the progress of light work has changed")
 // keptPass is what remains of a full pass after which light work waits for slots. Until anything else changes, the scheduler reads only
 // the Machines that have changed, and hands their slots on.
 type keptPass struct {
-	queue    *schedule.Queue
-	lease    *disruption.Lease
-	settings string
+	*clusterView
 
-	nextRefill, expires time.Time
+	settings          string
+	began, nextRefill time.Time
 }
 
 // settings identifies what users set on the Cluster and its TalosControlPlane.
@@ -43,35 +43,72 @@ func (s *scope) settings() string {
 	return fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.cluster.Annotations, s.tcp.Generation, annotations)
 }
 
-// keepPass keeps a pass for as long as its vitals count.
 func (s *scope) keepPass(v *clusterView) {
 	if v.queue != nil {
-		s.shared.pass = &keptPass{queue: v.queue, lease: v.lease, settings: s.settings(), expires: s.shared.vitals.time.Add(s.vitalsLifetime())}
+		s.shared.pass = &keptPass{clusterView: v, settings: s.settings(), began: v.Now}
 	}
 }
 
-// continuePass returns how long the kept pass remains valid, or zero if a full pass is due.
+// continuePass returns when to continue the kept pass at the latest, or zero if a full pass is due.
 func (s *scope) continuePass(ctx context.Context) time.Duration {
-	pass, now := s.shared.pass, s.Clock.Now()
-
-	if pass == nil || !now.Before(pass.expires) {
-		s.shared.pass = nil
-
+	pass := s.shared.pass
+	if pass == nil {
 		return 0
 	}
 
-	if now.Before(pass.nextRefill) {
-		return pass.nextRefill.Sub(now)
+	if wait := pass.nextRefill.Sub(s.Clock.Now()); wait > 0 {
+		return wait
 	}
 
-	if err := s.refill(ctx, pass); err != nil {
+	err := s.watchAgain(ctx, pass)
+	if err == nil {
+		err = s.refill(ctx, pass)
+	}
+
+	if err != nil {
 		ctrl.LoggerFrom(ctx).V(4).Info("Reading all Machines again", "reason", err)
 		s.shared.pass = nil
 
 		return 0
 	}
 
-	return pass.expires.Sub(now)
+	return max(s.vitalsLifetime()-s.Clock.Since(s.shared.vitals.time), batchDelay)
+}
+
+// watchAgain repeats the rollout watch once its vitals have expired. It fails unless the nodes' health and the verdict are as before.
+func (s *scope) watchAgain(ctx context.Context, pass *keptPass) error {
+	if s.Clock.Since(s.shared.vitals.time) < s.vitalsLifetime() {
+		return nil
+	}
+
+	fullPassDue := s.Clock.Since(pass.began) >= s.PollInterval || s.untilPublishing(len(pass.Machines)) <= 0
+	if fullPassDue {
+		return errOutdated
+	}
+
+	nodes, err := s.nodesByName(ctx)
+	if err != nil {
+		return err
+	}
+
+	for i := range pass.Machines {
+		before := &pass.Machines[i]
+		now := nodeops.Machine{Deleting: before.Deleting}
+		pass.addHealth(&now, s.shared.result(before.Name), nodes[before.NodeName])
+
+		if now.Unavailable != before.Unavailable || now.Unhealthy != before.Unhealthy {
+			return errOutdated
+		}
+	}
+
+	pass.Now = s.Clock.Now()
+	pass.Vitals = s.readVitals(ctx, pass.clusterView)
+
+	if verdict := rolloutwatch.Watch(pass.Cluster, pass.Verdict.Symptoms); !reflect.DeepEqual(verdict, pass.Verdict) {
+		return errOutdated
+	}
+
+	return nil
 }
 
 // refill releases the lease entries of finished operations, and grants as many new ones.

@@ -73,14 +73,18 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan schedule.Plan) 
 	return s.publish(ctx, plan)
 }
 
+// untilPublishing returns how long a plan with that many rows must wait if only its details have changed.
+func (s *scope) untilPublishing(rows int) time.Duration {
+	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.shared.published)
+}
+
 func (s *scope) publish(ctx context.Context, plan schedule.Plan) error {
 	summary, err := disruption.ReadSummary(ctx, s.Client, s.cluster)
 	if err != nil {
 		return err
 	}
 
-	interval := max(publishInterval, time.Duration(len(plan.Nodes))*publishPerNode)
-	if wait := interval - s.Clock.Since(s.shared.published); wait > 0 && summary.Reason == plan.Reason {
+	if wait := s.untilPublishing(len(plan.Nodes)); wait > 0 && summary.Reason == plan.Reason {
 		s.scheduler.add(s.key, wait)
 
 		return nil
