@@ -205,14 +205,15 @@ verify-clean:
 GO_TEST = go test -vet=off -ldflags='-s -w'
 # The race detector needs its own build of every dependency, so make test uses it only on these concurrent packages.
 RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./internal/talos
-# One line per tested package: its path, then the imports of its tests.
-LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
+# One line per tested package that is not in SKIP_PACKAGES: its path, then the imports of its tests.
+LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... \
+	$(foreach p,$(SKIP_PACKAGES:./%=%),| grep -v '^[^ ]*/ichor/$(p) ')
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
 SCENARIO_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation)
 VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
 # Suites that have a target of their own, or that only make test-long runs.
-SEPARATE_PACKAGES = /test/(integration/(hosts|up)|realtalos|stress)$$
+SEPARATE_PACKAGES = /test/(demo|framework/graceful|integration/(hosts|up)|realtalos|stress)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
 SLOW_PACKAGES = /test/(bench|e2e|stories/(availability|controlplane)|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|nodeoperations|operations|ui))$$
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
@@ -221,13 +222,13 @@ ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/t
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
-	$(MAKE) test-unit
-	$(MAKE) test-integration
+	$(MAKE) test-unit SKIP_PACKAGES='$(RACE_PACKAGES)'
+	$(MAKE) test-integration SKIP_PACKAGES='$(RACE_PACKAGES)'
 	$(MAKE) test-race
 
 .PHONY: test-unit
 test-unit: ## Run the tests that need no test tools
-	$(GO_TEST) $$($(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | cut -d ' ' -f 1) $(TESTFLAGS)
+	$(GO_TEST) $$($(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)') $(TESTFLAGS)
 
 .PHONY: test-integration
 test-integration: test-tools ## Run the suites that start servers, one at a time
