@@ -23,10 +23,12 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -256,6 +258,14 @@ func (c *cluster) createEmptyPool() {
 		builder.Workers(clusterName, emptyPool, 0).Label("pool", emptyPool),
 		builder.Patch(clusterName, emptyPool, builder.Sysctl("vm.overcommit_memory", "2")).Pool("pool", emptyPool),
 	)
+}
+
+// recordsKnownRules reports whether the release that created the cluster has listed its rules, which then block a new Machine.
+func (c *cluster) recordsKnownRules() bool {
+	bundle := &corev1.Secret{}
+	c.get(c, bundle, secrets.BundleName(clusterName))
+
+	return metav1.HasAnnotation(bundle.ObjectMeta, bootstrapv1.KnownRulesAnnotation)
 }
 
 // scaleUpEmptyPool waits until the pool's first Machine has bootstrap data.

@@ -29,7 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494", "Comma-separated Git revisions of Ichor to upgrade from")
+var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494,fbea7bf1", "Comma-separated Git revisions of Ichor to upgrade from")
 
 const newerTalos = "v1.14.2"
 
@@ -40,6 +40,8 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 		t.Run(revision, func(t *testing.T) {
 			c := newCluster(t, checkout(t, revision))
 			c.createEmptyPool()
+
+			ruleIsNewer := !c.recordsKnownRules()
 
 			// Choose the scenario by whether the old release supports node operations. If it does, it has enabled them on the cluster that
 			// it just created.
@@ -59,8 +61,10 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 				c.Expect(node).To(And(HaveField("Machine", before[name].Machine), HaveField("BootID", before[name].BootID)), name)
 			}
 
-			t.Log("Scale up the pool whose patch a newer rule rejects")
-			c.scaleUpEmptyPool()
+			if ruleIsNewer {
+				t.Log("Scale up the pool whose patch a newer rule rejects")
+				c.scaleUpEmptyPool()
+			}
 		})
 	}
 }
