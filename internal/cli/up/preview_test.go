@@ -118,6 +118,17 @@ func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) 
 	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"worker (on-worker)"}, consent.Installs: {"spare"}}))
 }
 
+func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{
+		stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1)),
+		left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}},
+	}
+
+	g.Expect(newPreview(c, false, healthy(), nil)).Error().To(MatchError(ContainSubstring("add --prune")))
+	g.Expect(newPreview(c, true, healthy(), nil)).NotTo(BeNil())
+}
+
 func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
 	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
 		for _, prune := range []bool{false, true} {

@@ -20,8 +20,6 @@ import (
 	"github.com/onsi/gomega/gbytes"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/cli/local"
@@ -58,7 +56,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, installed, talossim.Options{Kubernetes: true}, 3, 1)
-	worker := l.nodes["lab-worker-1"]
+	l.write("sysctl.yaml", sysctlPatch)
 
 	interrupted := l.startUp("--yes")
 	l.Eventually(interrupted.output).Should(gbytes.Say(`lab-cp-\d: `))
@@ -66,31 +64,16 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.Expect(l.exits(interrupted, 1)).To(MatchRegexp(`(?s)interrupted.*Unfinished:\n +lab-`))
 	l.Expect(l.Processes()).To(BeEmpty())
 	l.up(0, "--yes")
-
-	// The up command applies a change that disrupts no node, such as a sysctl, without asking for confirmation.
-	l.write("sysctl.yaml", sysctlPatch)
-
-	watching := l.startUp("--take-back-period=12s")
-	l.Eventually(watching.output).Should(gbytes.Say("(?s)Create TalosConfigPatch default/sysctl.*Watching the config change"))
-	l.losesItsNetwork()
-	l.exits(watching, 0)
-	l.Expect(string(worker.Config())).To(ContainSubstring("vm.swappiness"))
-
-	before := l.changes()
-
-	l.remove("sysctl.yaml")
-	l.Expect(l.up(0)).To(And(ContainSubstring("has no changes"), ContainSubstring("TalosConfigPatch default/sysctl is no longer in lab/sysctl.yaml")))
-	l.Expect(l.changes()).To(Equal(before))
-
-	l.up(0, "--prune")
-	l.Expect(string(worker.Config())).NotTo(ContainSubstring("vm.swappiness"))
+	l.replacesAPatchWithoutAQuestion()
 
 	// CI has the story api-server-crashes-without-a-manager, and kills up during an upgrade.
 	if tier.Long() {
 		l.resumesAChangeThatTalosHasUndone()
 	}
 
-	l.upgradesKubernetes()
+	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
+	l.upgradesAlthoughKilled()
+	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
 
 	l.Expect(l.succeeds("diff", "--dir", folder)).To(And(ContainSubstring("up is not running"), ContainSubstring("0 of 4 change")))
 	l.succeeds("validate", "--dir", folder)
@@ -102,11 +85,22 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.Expect(l.calls("Reset")).To(BeZero(), "the hosts are retained")
 }
 
-func (l *lab) upgradesKubernetes() {
-	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
-	l.up(0, "--yes")
-	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
-	l.Expect(l.calls("Reset")).To(BeZero(), "the worker is updated in place")
+// replacesAPatchWithoutAQuestion needs no confirmation, because a sysctl disrupts no node.
+func (l *lab) replacesAPatchWithoutAQuestion() {
+	worker, before := l.nodes["lab-worker-1"], l.changes()
+
+	l.remove("sysctl.yaml")
+	l.Expect(l.up(0)).To(And(ContainSubstring("has no changes"), ContainSubstring("TalosConfigPatch default/sysctl is no longer in lab/sysctl.yaml")))
+	l.Expect(l.changes()).To(Equal(before))
+	l.Expect(string(worker.Config())).To(ContainSubstring("vm.swappiness"))
+
+	l.write("cache.yaml", strings.NewReplacer("name: sysctl", "name: cache", "vm.swappiness", "vm.vfs_cache_pressure").Replace(sysctlPatch))
+
+	watching := l.startUp("--prune", "--take-back-period=12s")
+	l.Eventually(watching.output).Should(gbytes.Say("(?s)Create TalosConfigPatch default/cache.*Watching the config change"))
+	l.losesItsNetwork()
+	l.exits(watching, 0)
+	l.Expect(string(worker.Config())).To(And(ContainSubstring("vm.vfs_cache_pressure"), Not(ContainSubstring("vm.swappiness"))))
 }
 
 // losesItsNetwork cuts the workstation off for longer than any node may be unreachable after a change.
@@ -158,9 +152,12 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l := newLab(t, installed, talossim.Options{Kubernetes: true}, 1, 2)
 
 	l.rejectsBadInput()
-	l.up(0, "--yes")
-	l.removesTheHostOfADeletedFile()
+	l.Expect(l.up(0, "--yes")).To(And(
+		ContainSubstring("ERASES"), ContainSubstring("lab-worker-1: Up to date"),
+		MatchRegexp(`KUBECONFIG=\S+ +# expires on 2.*\n.*TALOSCONFIG=\S+ +# expires on 2`)))
 	l.hasNothingToDoOnAnyComputer()
+	l.declinesToOverwriteAndFormat()
+	l.overwritesAndRemovesTheHostOfADeletedFile()
 
 	before := l.changes()
 
@@ -169,9 +166,6 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	declined := l.up(2)
 	l.Expect(declined).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
 	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Withdrew the request"))
-
-	l.write("volume.yaml", volumePatch)
-	l.Expect(l.up(0, "--dry-run")).To(And(MatchRegexp(`FORMAT, for a volume on lab-worker-2 .*: /dev/vdb, .* serial lab-worker-2-b\n`), Not(ContainSubstring("/dev/vda"))))
 	l.Expect(l.changes()).To(Equal(before))
 
 	l.edit("cluster.yaml", `host: "`+l.endpoint, `host: "lab.invalid`)
@@ -201,26 +195,37 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.Expect(l.changes()).To(Equal(before))
 }
 
+func endsWithoutAManagementCluster() OmegaMatcher {
+	return And(ContainSubstring("All nodes are up to date"), Not(ContainSubstring(starting)))
+}
+
 // hasNothingToDoOnAnyComputer leaves the state of a second computer.
 func (l *lab) hasNothingToDoOnAnyComputer() {
-	quick := And(ContainSubstring("All nodes are up to date"), Not(ContainSubstring(starting)))
-
-	l.Expect(l.up(0)).To(quick)
+	l.Expect(l.up(0)).To(endsWithoutAManagementCluster())
 	l.Expect(os.RemoveAll(l.state())).To(Succeed())
-	l.Expect(l.up(0, "--dry-run")).To(quick)
-	l.Expect(l.kubernetesNodes()).To(HaveLen(2), "it has written the kubeconfig")
+	l.Expect(l.up(0, "--dry-run")).To(endsWithoutAManagementCluster())
+	l.Expect(l.kubernetesNodes()).To(HaveLen(3), "it has written the kubeconfig")
 
-	stored := &corev1.Secret{}
-	l.Expect(l.workload().Get(l.t.Context(), client.ObjectKey{Namespace: "kube-system", Name: "ichor-holder"}, stored)).To(Succeed())
-	l.Expect(new(local.State).Decode(stored.Data["state"])).Error().To(HaveOccurred(), "the copy is encrypted")
+	stored, err := l.storedState()
+	l.Expect(err).NotTo(HaveOccurred())
+	l.Expect(new(local.State).Decode(stored)).Error().To(HaveOccurred(), "the copy is encrypted")
+}
 
+// declinesToOverwriteAndFormat leaves a config on lab-worker-2 that was changed by hand.
+func (l *lab) declinesToOverwriteAndFormat() {
 	worker := l.nodes["lab-worker-2"]
-	good := worker.Config()
-	l.applyByHand(worker, bytes.Replace(good, []byte("\nmachine:\n"), []byte("\nmachine:\n    sysfs: {a.b: c}\n"), 1))
+	l.applyByHand(worker, bytes.Replace(worker.Config(), []byte("\nmachine:\n"), []byte("\nmachine:\n    sysfs: {a.b: c}\n"), 1))
+	l.write("volume.yaml", volumePatch)
 
-	l.Expect(l.up(2)).To(ContainSubstring("May overwrite a config that was changed from elsewhere, on lab-worker-2"))
-	l.Expect(l.up(0, "--yes")).To(ContainSubstring("May overwrite"))
-	l.Expect(string(worker.Config())).NotTo(ContainSubstring("sysfs"))
+	before := l.changes()
+
+	l.Expect(l.up(2)).To(And(
+		ContainSubstring("May overwrite a config that was changed from elsewhere, on lab-worker-2"),
+		MatchRegexp(`FORMAT, for a volume on lab-worker-2 .*: /dev/vdb, .* serial lab-worker-2-b\n`),
+		Not(ContainSubstring("/dev/vda")),
+		ContainSubstring("--yes")))
+	l.Expect(l.changes()).To(Equal(before))
+	l.remove("volume.yaml")
 }
 
 func (l *lab) applyByHand(node *talossim.Node, config []byte) {
@@ -279,15 +284,18 @@ func (l *lab) rejectsBadInput() {
 	l.Expect(l.changes()).To(BeZero())
 }
 
-func (l *lab) removesTheHostOfADeletedFile() {
+func (l *lab) overwritesAndRemovesTheHostOfADeletedFile() {
 	removed, kept := l.nodes["lab-worker-1"], l.nodes["lab-worker-2"]
 
 	l.remove("host-lab-worker-1.yaml")
 	l.edit("cluster.yaml", "replicas: 2", "replicas: 1")
-	l.Expect(l.up(1, "--yes")).To(ContainSubstring("add --prune"))
 
-	l.Expect(l.up(0, "--yes", "--prune")).To(And(ContainSubstring("ERASES, to reset lab-worker-1"), Not(MatchRegexp("this run also|annotate"))))
+	l.Expect(l.up(0, "--yes", "--prune")).To(And(
+		ContainSubstring("May overwrite"), ContainSubstring("ERASES, to reset lab-worker-1"), Not(MatchRegexp("this run also|annotate"))))
 	l.Expect(removed.Maintenance()).To(BeTrue())
 	l.Expect(removed.CallCount("ApplyConfiguration")).To(Equal(1), "it keeps its patches until it is reset")
 	l.Expect(kept.CallCount("Reset")).To(BeZero())
+	l.Expect(string(kept.Config())).NotTo(ContainSubstring("sysfs"))
+	l.Expect(l.kubernetesNodes()).To(HaveLen(2))
+	l.Expect(l.up(0)).To(endsWithoutAManagementCluster())
 }

@@ -31,36 +31,55 @@ import (
 
 const nextTalos = "v1.14.1"
 
-// The test is not parallel, because four API servers use both cores of a small host.
-func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
-	l := newLab(t, unpacked, talossim.Options{Full: true}, 3, 1)
+// The test is not parallel, because its real API servers use both cores of a small host.
+func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
+	l := newFullLab(t)
 
-	output := l.up(0, "--yes")
-	l.Expect(output).To(And(ContainSubstring("ERASES"), ContainSubstring("lab-worker-1: Up to date")))
-	l.Expect(output).To(MatchRegexp(`KUBECONFIG=\S+ +# expires on 2.*\n.*TALOSCONFIG=\S+ +# expires on 2`))
-	l.Expect(l.kubernetesNodes()).To(HaveLen(4))
+	watch := l.startUp("--yes", "--watch")
+	l.Eventually(watch.output).Should(gbytes.Say("All nodes are up to date"))
+	l.Expect(l.kubernetesNodes()).To(HaveLen(len(l.nodes)))
 	l.Expect(os.Stat(l.state())).To(HaveField("Mode()", os.ModeDir|0o700))
 	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))
 
-	l.upgradesAlthoughKilled()
-
-	watch := l.startUp("--watch")
-	l.Eventually(watch.output).Should(gbytes.Say("All nodes are up to date"))
 	l.listensOnlyOnLoopback()
 	l.Expect(l.exits(l.startUp(), 2)).To(ContainSubstring("is in use by 'up' in process %d", watch.Process.Pid))
 	l.refusesAnotherComputer()
-	l.Expect(l.succeeds("plan", "--dir", folder)).To(ContainSubstring("4 of 4 nodes are up to date"))
+	l.Expect(l.succeeds("plan", "--dir", folder)).To(l.allUpToDate())
 	l.succeeds("etcd", "snapshot", "--dir", folder, "snapshot")
 
 	l.movesIntoItself(watch)
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
 }
 
+// newFullLab returns hosts with real etcd members and API servers. In the long form, the CLI comes from a release archive, and has
+// already created and upgraded the cluster. CI has TestArchiveHasTheCLIWithItsComponentsAndAChecksum, and upgrades the cluster of
+// TestUpAppliesEditsToTheManifestFolder.
+func newFullLab(t *testing.T) *lab {
+	t.Helper()
+
+	if !tier.Long() {
+		return newLab(t, installed, talossim.Options{Full: true}, 1, 1)
+	}
+
+	l := newLab(t, unpackArchive(t), talossim.Options{Full: true}, 3, 1)
+	l.up(0, "--yes")
+	l.upgradesAlthoughKilled()
+
+	return l
+}
+
+func (l *lab) allUpToDate() OmegaMatcher {
+	return ContainSubstring("%d of %[1]d nodes are up to date", len(l.nodes))
+}
+
 func (l *lab) upgradesAlthoughKilled() {
 	l.edit("cluster.yaml", "version: "+site.BootTalos, "version: "+nextTalos)
 
-	l.Expect(l.up(2)).To(And(ContainSubstring("Reboots lab-cp-1, lab-cp-2, lab-cp-3, lab-worker-1"), ContainSubstring("--yes")))
-	l.Expect(l.calls(installMethod)).To(BeZero())
+	// CI has TestDisruptiveChangesNeedConfirmation, and declines other disruptions in TestUpRejectsBadInputAndRecoversFromLostState.
+	if tier.Long() {
+		l.Expect(l.up(2)).To(And(ContainSubstring("Reboots lab-cp-1, lab-cp-2, lab-cp-3, lab-worker-1"), ContainSubstring("--yes")))
+		l.Expect(l.calls(installMethod)).To(BeZero())
+	}
 
 	l.killAt(installMethod, "lab-cp-1", "lab-cp-2", "lab-cp-3")
 
@@ -83,6 +102,8 @@ func (l *lab) upgradesAlthoughKilled() {
 }
 
 func (l *lab) refusesAnotherComputer() {
+	l.Eventually(l.storedState).ShouldNot(BeEmpty())
+
 	other := l.Command(l.t.Context(), upArguments("--yes")...)
 	other.Env = append(other.Env, "XDG_STATE_HOME="+filepath.Join(l.Home, "other"))
 
@@ -186,11 +207,11 @@ func (l *lab) movesIntoItself(watch *command) {
 
 	l.Eventually(func(g Gomega) {
 		plan, _ := site.CLI("plan", "--kubeconfig", itself.KubeconfigPath())
-		g.Expect(plan).To(ContainSubstring("4 of 4 nodes are up to date"))
+		g.Expect(plan).To(l.allUpToDate())
 
 		hosts := &infrastructurev1.TalosHostList{}
 		g.Expect(itself.Client.List(ctx, hosts)).To(Succeed())
-		g.Expect(hosts.Items).To(And(HaveLen(4), HaveEach(HaveField("Status.Phase", infrastructurev1.HostProvisioned))))
+		g.Expect(hosts.Items).To(And(HaveLen(len(l.nodes)), HaveEach(HaveField("Status.Phase", infrastructurev1.HostProvisioned))))
 	}).Should(Succeed())
 
 	// The new holder has recorded itself, and keeps a computer without a state out too.

@@ -17,7 +17,7 @@ import (
 )
 
 // The test must build the earlier releases. Without -long, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's state file,
-// and TestUpFromAReleaseArchiveCreatesASelfHostedCluster resumes an upgrade after a kill.
+// and TestUpAppliesEditsToTheManifestFolder resumes an upgrade after a kill.
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -48,8 +48,8 @@ const (
 	timeout = 5 * time.Minute
 )
 
-// installed is the directory that make install produces, and unpacked is a copy extracted from a release archive.
-var installed, unpacked string
+// installed is the directory that make install produces.
+var installed string
 
 func TestMain(m *testing.M) { harness.Exit(run(m)) }
 
@@ -66,31 +66,31 @@ func run(m *testing.M) (code int, err error) {
 
 	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
 
-	if err := install(context.Background(), dir); err != nil {
+	installed = filepath.Join(dir, runtime.GOOS+"_"+runtime.GOARCH)
+
+	if err := errors.Join(os.Chmod(dir, 0o755), workstation.Install(context.Background(), installed)); err != nil {
 		return 1, err
 	}
 
 	return m.Run(), nil
 }
 
-// install builds the binaries and packs them into a release archive. It uses default build flags, because a static build as for a release
-// would recompile every dependency.
-func install(ctx context.Context, dir string) error {
-	platform := runtime.GOOS + "_" + runtime.GOARCH
-	installed, unpacked = filepath.Join(dir, platform), filepath.Join(dir, "unpacked")
+// unpackArchive packs the installed binaries into a release archive, and returns a directory with its content. A static build as for a
+// release would recompile every dependency.
+func unpackArchive(t *testing.T) string {
+	t.Helper()
+
+	g, dir := NewWithT(t), filepath.Dir(installed)
+	archive := filepath.Join(dir, "clusterctl-ichor_"+workstation.Version+"_"+filepath.Base(installed)+".tar.gz")
+	unpacked := filepath.Join(dir, "unpacked")
 
 	root, err := tools.RepositoryRoot()
-	if err := errors.Join(err, os.Chmod(dir, 0o755), os.Mkdir(unpacked, 0o755), workstation.Install(ctx, installed)); err != nil {
-		return err
-	}
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(packaging.WriteArchives(dir, release.Options{Root: root, Version: workstation.Version, Output: dir})).To(Succeed())
+	g.Expect(os.MkdirAll(unpacked, 0o755)).To(Succeed())
+	g.Expect(exec.CommandContext(t.Context(), "tar", "-xzf", archive, "-C", unpacked).Run()).To(Succeed())
 
-	if err := packaging.WriteArchives(dir, release.Options{Root: root, Version: workstation.Version, Output: dir}); err != nil {
-		return err
-	}
-
-	archive := filepath.Join(dir, "clusterctl-ichor_"+workstation.Version+"_"+platform+".tar.gz")
-
-	return exec.CommandContext(ctx, "tar", "-xzf", archive, "-C", unpacked).Run()
+	return unpacked
 }
 
 // lab is a user's workstation with simulated bare-metal hosts.
@@ -345,6 +345,14 @@ func (l *lab) workload() client.Client {
 	l.Expect(err).NotTo(HaveOccurred())
 
 	return c
+}
+
+// storedState returns the cluster's copy of the state.
+func (l *lab) storedState() ([]byte, error) {
+	stored := &corev1.Secret{}
+	err := l.workload().Get(l.t.Context(), client.ObjectKey{Namespace: "kube-system", Name: "ichor-holder"}, stored)
+
+	return stored.Data["state"], err
 }
 
 func (l *lab) kubernetesNodes() []corev1.Node {

@@ -110,7 +110,7 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 	}
 }
 
-// test/integration/up runs the real CLI from such an archive.
+// With -long, test/integration/up runs the real CLI from such an archive.
 func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
 	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
 	placeholder(t, filepath.Join(binaries, hostPlatform, cli))
