@@ -14,6 +14,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // childDirectory makes the re-executed test binary run a management cluster until it is killed.
@@ -35,6 +36,8 @@ func TestMain(m *testing.M) {
 }
 
 func TestKilledTestProcessLeavesNoServerRunning(t *testing.T) {
+	tier.OnlyLong(t) // TestUpAppliesEditsToTheManifestFolder kills a process that has started the same servers.
+
 	g := NewWithT(t)
 	dir := filepath.Join(t.TempDir(), "management")
 	child := exec.CommandContext(t.Context(), os.Args[0])

@@ -15,6 +15,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -26,6 +27,7 @@ func TestKilledTestLeavesNoProcesses(t *testing.T) {
 	if dir := os.Getenv(orphanDirectory); dir != "" {
 		panicOnRequest(t, dir)
 	}
+	tier.OnlyLong(t) // TestUpAppliesEditsToTheManifestFolder kills a process that has started its servers with package process too.
 	tests := map[string]struct {
 		end  func(g *WithT, child *exec.Cmd, input io.Writer)
 		exit string
