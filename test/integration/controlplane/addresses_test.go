@@ -18,6 +18,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/ipamsim"
 )
@@ -60,9 +61,9 @@ func (s *scenario) addressed(workers int) map[string]string {
 }
 
 func TestMachineDeploymentScalesWithAddressesFromAPool(t *testing.T) {
-	s := parallel(t)
+	s, few, many := parallel(t), tier.Pick(1, 2), tier.Pick(2, 5)
 	s.Watch.Pause(invariants.Disturbances) // Cluster API deletes several workers at once.
-	s.Create(s.addressPatch(), clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", 2).Config(ipamsim.Claim))
+	s.Create(s.addressPatch(), clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", int32(few)).Config(ipamsim.Claim))
 	s.settled(1)
 
 	s.Step("a Machine without its address waits, and the patch stays valid", func() {
@@ -75,26 +76,26 @@ func TestMachineDeploymentScalesWithAddressesFromAPool(t *testing.T) {
 		s.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "addresses", "Valid", metav1.ConditionTrue)
 	})
 
-	first := s.addressed(2)
+	first := s.addressed(few)
 
-	s.scaleWorkers(5)
-	five := s.addressed(5)
+	s.scaleWorkers(int32(many))
+	all := s.addressed(many)
 
 	for claim, address := range first {
-		s.Expect(five).To(HaveKeyWithValue(claim, address))
+		s.Expect(all).To(HaveKeyWithValue(claim, address))
 	}
 
 	s.Step("node operations render what the nodes have booted with", func() {
 		s.Eventually(func(g Gomega) {
 			patch := &bootstrapv1.TalosConfigPatch{}
 			g.Expect(s.Client.Get(s.Ctx, s.Key("addresses"), patch)).To(Succeed())
-			g.Expect(patch.Status.Machines.Applied).To(HaveValue(BeEquivalentTo(5)))
+			g.Expect(patch.Status.Machines.Applied).To(HaveValue(BeEquivalentTo(many)))
 		}).Should(Succeed())
 		s.Plans(controlplanev1.PlanUpToDateReason)
 	})
 
-	s.scaleWorkers(2)
-	s.Expect(slices.Collect(maps.Values(five))).To(ContainElements(slices.Collect(maps.Values(s.addressed(2)))))
+	s.scaleWorkers(int32(few))
+	s.Expect(slices.Collect(maps.Values(all))).To(ContainElements(slices.Collect(maps.Values(s.addressed(few)))))
 
 	s.DeleteCluster()
 	s.Eventually(func() (map[string]string, error) { return ipamsim.Allocate(s.Ctx, s.Client, s.Namespace) }).Should(BeEmpty())

@@ -23,8 +23,11 @@ import (
 func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 	s := parallel(t)
 
+	const controlPlanes = 3
+
+	hosts := tier.Pick[int32](4, 5)
 	metal := builder.Sim{
-		Fidelity: infrav1.FidelityFull, Hosts: 5,
+		Fidelity: infrav1.FidelityFull, Hosts: hosts,
 		MachineSpec: infrav1.SimMachineSpec{ProvisionedWhen: infrav1.ProvisionedWhenNodeRegistered},
 	}
 
@@ -32,8 +35,8 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 
 	s.Step("create", func() {
 		s.Create(
-			builder.Cluster(play.Cluster).On(metal).ControlPlane(replaced(metal.MachineSpec, 3)),
-			builder.Workers(play.Cluster, "workers", 2).On(metal),
+			builder.Cluster(play.Cluster).On(metal).ControlPlane(replaced(metal.MachineSpec, controlPlanes)),
+			builder.Workers(play.Cluster, "workers", hosts-controlPlanes).On(metal),
 		)
 		before = s.settled(3)
 		s.available()
@@ -54,7 +57,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 			workers.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
 			workers.Spec.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
 		})
-		s.Eventually(func() []clusterv1.Machine { return s.Machines(5) }).Should(HaveEach(HaveField("Spec.Version", "v1.36.2")))
+		s.Eventually(func() []clusterv1.Machine { return s.Machines(int(hosts)) }).Should(HaveEach(HaveField("Spec.Version", "v1.36.2")))
 		s.available()
 	})
 	s.Step("upgrade Talos in place", func() {
@@ -62,7 +65,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 			return // CI has the story upgrade.
 		}
 
-		machines, config := names(s.Machines(5)), &bootstrapv1.TalosClusterConfig{}
+		machines, config := names(s.Machines(int(hosts))), &bootstrapv1.TalosClusterConfig{}
 		s.Patch(config, play.Cluster, func() { config.Spec.Talos.Version, config.Spec.Talos.Installer.Platform = "v1.14.2", "metal" })
 
 		for _, name := range machines {
@@ -70,7 +73,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 		}
 
 		s.settled(3)
-		s.Expect(names(s.Machines(5))).To(ConsistOf(machines))
+		s.Expect(names(s.Machines(int(hosts)))).To(ConsistOf(machines))
 	})
 	s.DeleteCluster()
 }

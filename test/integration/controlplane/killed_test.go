@@ -80,9 +80,12 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 			manager.Release()
 			s.settled(3)
 			s.recorded()
+			s.Eventually(s.ControlPlaneMachines).Should(HaveEach(HaveField("Annotations",
+				And(HaveKey(controlplanev1.EtcdMembersAnnotation), HaveKey(controlplanev1.PreTerminateHookAnnotation)))))
 
 			// Leftovers of an interrupted Machine creation are deleted after two minutes. Waiting for that in two runs is enough.
-			if run < sweeps {
+			// CI has TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay.
+			if run < sweeps && tier.Long() {
 				s.tidy(3)
 			}
 
@@ -190,7 +193,7 @@ func (s *scenario) isUp(replicas int32) bool {
 	return tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason && up != nil && *up == replicas
 }
 
-// tidy waits until the leftovers of interrupted Machine creations are gone and all Machines have their pre-terminate hook.
+// tidy waits until the leftovers of interrupted Machine creations are gone.
 func (s *scenario) tidy(replicas int) {
 	s.t.Helper()
 
@@ -198,11 +201,6 @@ func (s *scenario) tidy(replicas int) {
 		for _, list := range []client.ObjectList{&bootstrapv1.TalosConfigList{}, &infrav1.SimMachineList{}} {
 			g.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
 			g.Expect(list).To(HaveField("Items", HaveLen(replicas)))
-		}
-
-		for _, machine := range s.ControlPlaneMachines() {
-			g.Expect(machine.Annotations).To(HaveKey(controlplanev1.EtcdMembersAnnotation))
-			g.Expect(machine.Annotations).To(HaveKey(controlplanev1.PreTerminateHookAnnotation))
 		}
 	}).Should(Succeed())
 }

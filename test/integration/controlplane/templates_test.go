@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -67,7 +68,8 @@ const theirs = "infrastructure.cluster.x-k8s.io"
 
 // The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
 // and its control plane comes up. Simulated machines replace those of other providers. Templates that are only rendered are left to
-// TestProviderTemplatesRenderWhatTheirProvidersNeed.
+// TestProviderTemplatesRenderWhatTheirProvidersNeed. CI boots only the default template, and submits the others as a dry run: that test
+// validates their machine configs, and TestClassVariablesReachTheMachineConfigs boots the topology.
 func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	t.Parallel()
 
@@ -95,6 +97,13 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 
 			objects := s.generate(file, variables)
 
+			boots := tier.Long() || filepath.Base(file) == "cluster-template.yaml"
+			options := []client.CreateOption{client.FieldValidation(metav1.FieldValidationStrict)}
+
+			if !boots {
+				options = append(options, client.DryRunAll)
+			}
+
 			if filepath.Base(file) == "cluster-template-topology.yaml" {
 				s.class("Light", nil)
 			}
@@ -111,11 +120,13 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 				}
 
 				object := simulated(object)
-				s.Expect(s.Client.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
+				s.Expect(s.Client.Create(s.Ctx, object, options...)).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 			}
 
-			s.comesUp()
-			s.DeleteCluster()
+			if boots {
+				s.comesUp()
+				s.DeleteCluster()
+			}
 		})
 	}
 }
@@ -164,6 +175,7 @@ func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 	s.Expect(config).To(ContainSubstring("factory.talos.dev/metal-installer/"), "what is installed is for the platform that the template says")
 	s.Expect(config).To(ContainSubstring(`vm.max_map_count: "262144"`))
 
+	s.rejectsASkippedMinor("v1.38.0")
 	s.DeleteCluster()
 }
 

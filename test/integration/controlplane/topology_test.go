@@ -31,6 +31,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -42,55 +43,49 @@ var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
 func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestTopologyUpgradePassesThroughEachMinor and TestClassVariablesReachTheMachineConfigs.
+
 	s := parallel(t)
 	s.class("Light", nil)
 	s.Create(ofClass(ladder[0], "v1.14.0"))
 	s.awaitControlPlane()
 	s.bootstrappedOnce()
 
-	tcp := s.ControlPlane()
-	s.Expect(tcp.Spec.Version).To(Equal(ladder[0]))
-	s.Expect(tcp.Spec.Replicas).To(HaveValue(BeEquivalentTo(1)))
-	s.Expect(tcp.Spec.Rollout.Strategy.Type).To(Equal(controlplanev1.RollingUpdateRollout), "a variable of the class")
-	s.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceMachineName), "the template in the class")
-
-	machine := play.Get(s, s.ControlPlaneMachines()[0].Name, &infrav1.SimMachine{})
-	s.Expect(machine.Spec.Image).To(HaveSuffix(":v1.14.0"), "the Talos that the topology says")
-
+	s.followsTheClass()
 	s.untouched()
 
 	s.otherTemplates()
-	s.Eventually(func(g Gomega) {
-		tcp = s.ControlPlane()
-		g.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceInfrastructureMachineName))
-		g.Expect(s.workerTemplate(g).Spec.Template.Spec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceInfrastructureMachineName))
-	}).Should(Succeed())
 
-	// Without a list of versions in the class, Cluster API allows only one minor at a time.
-	err := s.topology(func(topology *clusterv1.Topology) { topology.Version = ladder[2] })
-	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
-	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
+	s.rejectsASkippedMinor(ladder[2])
 
 	s.DeleteCluster()
 }
 
-// The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the workers. New templates in
-// the class then replace all machines again.
+// The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the workers, which also get a
+// patch. New templates in the class then replace all machines again.
 //
 // contract: a chained upgrade passes through each version, and status.versions signals when the next version and the workers can proceed.
 func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
 	s := parallel(t)
 	s.class("Full", func(class *clusterv1.ClusterClass) { class.Spec.KubernetesVersions = ladder })
-	s.Create(ofClass(ladder[0], "v1.14.1"))
+	s.Create(ofClass(ladder[0], "v1.14.0"), mapCountPatch())
 	s.awaitControlPlane()
 	s.settled(1)
+	s.followsTheClass()
+
 	before := s.workers(ladder[0], nil)
 
 	story := s.follow()
-	s.Expect(s.topology(func(topology *clusterv1.Topology) { topology.Version = ladder[2] })).To(Succeed())
+	s.Expect(s.topology(func(topology *clusterv1.Topology) {
+		topology.Version = ladder[2]
+		patchWorkers(topology)
+	})).To(Succeed())
+
 	after := s.workers(ladder[2], before)
+	s.runsFromANewTemplate(after[0])
 	s.settled(1)
 	s.untouched()
+	s.Expect(s.workers(ladder[2], nil)).To(Equal(after), "the rollout ends")
 
 	s.Expect(story()).To(Equal([]string{
 		"the control plane should run v1.34.4", "the control plane runs v1.34.4", "workers should run v1.34.4",
@@ -114,6 +109,29 @@ func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
 	s.untouched()
 
 	s.DeleteCluster()
+}
+
+// followsTheClass checks a new cluster of ofClass, with the first version of the ladder and Talos v1.14.0.
+func (s *scenario) followsTheClass() {
+	s.t.Helper()
+
+	tcp := s.ControlPlane()
+	s.Expect(tcp.Spec.Version).To(Equal(ladder[0]))
+	s.Expect(tcp.Spec.Replicas).To(HaveValue(BeEquivalentTo(1)))
+	s.Expect(tcp.Spec.Rollout.Strategy.Type).To(Equal(controlplanev1.RollingUpdateRollout), "a variable of the class")
+	s.Expect(tcp.Spec.TalosConfigSpec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceMachineName), "the template in the class")
+
+	machine := play.Get(s, s.ControlPlaneMachines()[0].Name, &infrav1.SimMachine{})
+	s.Expect(machine.Spec.Image).To(HaveSuffix(":v1.14.0"), "the Talos that the topology says")
+}
+
+// rejectsASkippedMinor needs a class without a list of versions. Cluster API then allows only one minor at a time.
+func (s *scenario) rejectsASkippedMinor(version string) {
+	s.t.Helper()
+
+	err := s.topology(func(topology *clusterv1.Topology) { topology.Version = version })
+	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
+	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
 }
 
 // class creates the ClusterClass in templates/ and its templates, for machines of the given fidelity. The control plane gets the name that
@@ -227,6 +245,10 @@ func (s *scenario) otherTemplates() {
 		class.Spec.ControlPlane.TemplateRef.Name = controlPlane.Name
 		class.Spec.Workers.MachineDeployments[0].Bootstrap.TemplateRef.Name = worker.Name
 	})
+	s.Eventually(func(g Gomega) {
+		g.Expect(s.ControlPlane().Spec.TalosConfigSpec.Hostname).To(Equal(source))
+		g.Expect(s.workerTemplate(g).Spec.Template.Spec.Hostname).To(Equal(source))
+	}).Should(Succeed())
 }
 
 // workerTemplate returns the workers' TalosConfigTemplate.

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -36,7 +37,7 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 
 	// Pause the invariant that limits disrupted Machines, because Cluster API deletes several workers at once.
 	s.Watch.Pause(invariants.Disturbances)
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", 10))
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", tier.Pick[int32](2, 10)))
 	s.settled(1)
 
 	before, token := s.workers(builder.KubernetesVersion, nil), s.machineToken()
@@ -47,7 +48,7 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 
 	s.Step("scale down", func() {
 		identities := s.dataSecrets(s)
-		s.scaleWorkers(2)
+		s.scaleWorkers(tier.Pick[int32](1, 2))
 
 		for _, name := range s.workers(builder.KubernetesVersion, nil) {
 			s.Expect(s.dataSecrets(s)).To(HaveKeyWithValue(name, identities[name]), "a remaining Machine keeps its Secret")
@@ -118,6 +119,8 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 // contract: a TalosConfigTemplate works in a ClusterClass: the topology controller's dry runs are accepted, and only a change creates a new
 // template.
 func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestTopologyUpgradePassesThroughEachMinor.
+
 	s := parallel(t)
 	s.class("InMemory", nil)
 	s.Create(ofClass(builder.KubernetesVersion, builder.TalosVersion), mapCountPatch())
@@ -127,14 +130,26 @@ func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
 	before := s.workers(builder.KubernetesVersion, nil)
 	s.untouched()
 
-	s.Expect(s.topology(func(topology *clusterv1.Topology) {
-		topology.Variables = append(topology.Variables, clusterv1.ClusterVariable{
-			Name: "workerPatches", Value: apiextensionsv1.JSON{Raw: []byte(`[{"name": "map-count"}]`)},
-		})
-	})).To(Succeed())
+	s.Expect(s.topology(patchWorkers)).To(Succeed())
 
 	after := s.workers(builder.KubernetesVersion, before)
-	s.Expect(s.configOf(after[0])).To(ContainSubstring(mapCount))
+	s.runsFromANewTemplate(after[0])
+
+	s.untouched()
+	s.Expect(s.workers(builder.KubernetesVersion, nil)).To(Equal(after), "the rollout ends")
+	s.DeleteCluster()
+}
+
+func patchWorkers(topology *clusterv1.Topology) {
+	topology.Variables = append(topology.Variables, clusterv1.ClusterVariable{
+		Name: "workerPatches", Value: apiextensionsv1.JSON{Raw: []byte(`[{"name": "map-count"}]`)},
+	})
+}
+
+// runsFromANewTemplate checks the result of patchWorkers.
+func (s *scenario) runsFromANewTemplate(worker string) {
+	s.t.Helper()
+	s.Expect(s.configOf(worker)).To(ContainSubstring(mapCount))
 
 	templates := &bootstrapv1.TalosConfigTemplateList{}
 	s.Eventually(func() ([]bootstrapv1.TalosConfigTemplate, error) {
@@ -142,10 +157,6 @@ func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
 
 		return templates.Items, err
 	}).Should(HaveLen(2), "the old template is deleted with its MachineSet")
-
-	s.untouched()
-	s.Expect(s.workers(builder.KubernetesVersion, nil)).To(Equal(after), "the rollout ends")
-	s.DeleteCluster()
 }
 
 const poolLabel = "node.cluster.x-k8s.io/pool"
