@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -32,28 +33,32 @@ import (
 // namespace is where the tests install Longhorn. It differs from Longhorn's default, so that the adapter has to discover it.
 const namespace = "storage"
 
+// realCRDs names the variable with the directory of Longhorn's CRDs.
+const realCRDs = "ICHOR_LONGHORN_CRDS"
+
 func TestAdapterWorksWithSimulatedCRDs(t *testing.T) {
+	if os.Getenv(realCRDs) != "" {
+		tier.OnlyLong(t) // TestAdapterWorksWithRealCRDs runs the same steps.
+	}
+
 	t.Parallel()
 
-	g, cluster := NewWithT(t), harness.ForTest(t, harness.Options{})
 	crds, err := longhornsim.CRDs()
-	g.Expect(err).NotTo(HaveOccurred())
-
-	t.Run("absence", func(t *testing.T) { testAbsence(t, cluster, crds[len(crds)-1].DeepCopy()) })
-	testAdapter(t, cluster, crds)
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+	testAdapter(t, crds)
 }
 
 func TestAdapterWorksWithRealCRDs(t *testing.T) {
 	t.Parallel()
 
-	dir := os.Getenv("ICHOR_LONGHORN_CRDS")
+	dir := os.Getenv(realCRDs)
 	if dir == "" {
-		t.Skip("set ICHOR_LONGHORN_CRDS to a directory with Longhorn's CRDs")
+		t.Skipf("set %s to a directory with Longhorn's CRDs", realCRDs)
 	}
 
 	crds, err := harness.ReadCRDs(dir)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
-	testAdapter(t, harness.ForTest(t, harness.Options{}), crds)
+	testAdapter(t, crds)
 }
 
 // check runs `clusterctl ichor storage check` and returns its exit status and output.
@@ -64,7 +69,7 @@ func check(kubeconfig, node string) string {
 	return fmt.Sprintf("%d %s%s", code, out, errOut)
 }
 
-func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apiextensionsv1.CustomResourceDefinition) {
+func testAbsence(t *testing.T, cluster *harness.ManagementCluster) {
 	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
 	reasons := func() []storage.Reason {
 		return longhorn.Source{Reader: c, Config: cluster.Config()}.Read(ctx, namespace).Reboot(storage.Request{Node: "a"}).Reasons
@@ -79,6 +84,10 @@ func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apie
 	}})).To(Succeed())
 	g.Expect(reasons()).To(ConsistOf(storage.ReasonUnreadable))
 
+	crds, err := longhornsim.CRDs()
+	g.Expect(err).NotTo(HaveOccurred())
+
+	volumes := crds[len(crds)-1].DeepCopy()
 	volumes.Spec.Versions[0].Name = "v9"
 	g.Expect(cluster.InstallCRDs(ctx, volumes)).To(Succeed())
 	g.Expect(reasons()).To(ConsistOf(storage.ReasonUnknownVersion))
@@ -122,7 +131,10 @@ func (f fixture) scheduling(name string) longhorn.Scheduling {
 	return longhorn.Scheduling{AllowScheduling: node.Spec.AllowScheduling, EvictionRequested: node.Spec.EvictionRequested}
 }
 
-func testAdapter(t *testing.T, cluster *harness.ManagementCluster, crds []*apiextensionsv1.CustomResourceDefinition) {
+func testAdapter(t *testing.T, crds []*apiextensionsv1.CustomResourceDefinition) {
+	cluster := harness.ForTest(t, harness.Options{})
+	t.Run("absence", func(t *testing.T) { testAbsence(t, cluster) })
+
 	f := fixture{WithT: NewWithT(t), ctx: t.Context()}
 	f.must(cluster.InstallCRDs(f.ctx, crds...))
 
