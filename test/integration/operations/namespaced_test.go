@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package installation_test
+package operations_test
 
 import (
-	"path/filepath"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -29,7 +28,6 @@ func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			root := filepath.Join("..", "..", "..")
 
 			whole, err := installation.Build(t.Context(), root, test.provider.Directory+"/default")
 			g.Expect(err).NotTo(HaveOccurred())
