@@ -33,7 +33,7 @@ func scalesAndDeletes(t *testing.T, home *clusterctl.World) {
 	w.nodes(*machines + 1)
 	w.describes()
 
-	few := *machines / 10
+	few := max(1, *machines/10)
 
 	w.scale(few)
 	w.workersRun(few)

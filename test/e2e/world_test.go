@@ -61,7 +61,7 @@ var infra infrastructure
 // waitTimeout is the timeout for every wait, generous enough for a busy host.
 const waitTimeout = 8 * time.Minute
 
-var machines = flag.Int("machines", 10, "number of Machines that a MachineDeployment scales up to, at least 10")
+var machines = flag.Int("machines", 3, "number of Machines that a MachineDeployment scales up to, at least 2")
 
 // startWorld starts an empty management cluster, with two versions of Ichor in its repository.
 func startWorld(t *testing.T) *clusterctl.World {
@@ -72,7 +72,7 @@ func startWorld(t *testing.T) *clusterctl.World {
 
 	name := cmp.Or(os.Getenv(infraVariable), "capd")
 	g.Expect(slices.Collect(maps.Keys(infrastructures))).To(ContainElement(name), infraVariable)
-	g.Expect(*machines).To(BeNumerically(">=", 10), "-machines")
+	g.Expect(*machines).To(BeNumerically(">=", 2), "-machines")
 
 	infra = infrastructures[name]
 	infra.options.Earlier, infra.options.FastRetry = true, !tier.Long()

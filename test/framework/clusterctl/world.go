@@ -180,6 +180,11 @@ func (w *World) images(ctx context.Context, providers []provider, options Option
 		}
 
 		for _, provider := range own {
+			// Init installs the latest version of an infrastructure provider.
+			if options.Earlier && version == EarlierVersion && provider.Type == "InfrastructureProvider" {
+				continue
+			}
+
 			image := pods.Image{}
 
 			if image.Program, err = harness.BuildProviderVersion(ctx, root, provider.Package, version); err != nil {
