@@ -167,10 +167,13 @@ func (r *running) upgrade(version string) {
 }
 
 func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
-	for _, shape := range []struct {
+	shapes := []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
-	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.13.9", nextTalos, 13, tier.Pick(1, 3), tier.Pick(1, 5)}, {"v1.14.0", nextTalos, 14, 1, 1}} {
+	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.13.9", nextTalos, 13, 3, 5}, {"v1.14.0", nextTalos, 14, 1, 1}}
+
+	// For the later versions, CI has TestOneVersionEditUpgradesAllAdoptedNodes and TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot.
+	for _, shape := range tier.Pick(shapes[:1], shapes) {
 		t.Run(shape.from, func(t *testing.T) {
 			t.Parallel()
 
@@ -182,13 +185,14 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	}
 }
 
-func TestOneVersionEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
+// One edit upgrades Kubernetes, and another one Talos.
+func TestOneVersionEditUpgradesAllAdoptedNodes(t *testing.T) {
 	t.Parallel()
 
 	const next = "v1.35.4"
 
 	// Syncing Talos' manifests needs server-side apply.
-	r := newRunning(t, infrav1.FidelityFull, "v1.13.9", 13, 1, 2)
+	r := newRunning(t, infrav1.FidelityFull, "v1.13.9", 13, 1, tier.Pick(1, 2))
 	r.writeManifests()
 	r.takeOver(1)
 	r.enableNodeOperations()
@@ -201,13 +205,11 @@ func TestOneVersionEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
 	}
 
 	r.UpToDate(len(r.nodes))
+	r.upgrade(nextTalos)
 }
 
-func TestAdoptFailsUnlessItCanReadEveryNode(t *testing.T) {
-	t.Parallel()
-
-	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", 13, 3, 1)
-
+// failsUnlessItReadsEveryNode needs three control-plane nodes and a worker.
+func (r *running) failsUnlessItReadsEveryNode() {
 	rejects := func(want string, as role.Role, addresses ...string) {
 		r.Eventually(func(g Gomega) {
 			output, exit := r.adopt(as, addresses...)
@@ -222,12 +224,14 @@ func TestAdoptFailsUnlessItCanReadEveryNode(t *testing.T) {
 
 	r.nodes[firstWorker].SetFaults(talossim.Faults{Unreachable: true})
 	rejects(`node `+r.addresses[3]+`: is unreachable`, role.Admin, r.addresses...)
+	r.nodes[firstWorker].SetFaults(talossim.Faults{})
 }
 
-func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
+func TestAdoptionNeedsEveryNodeAndItsManifestsApplyInAnyOrder(t *testing.T) {
 	t.Parallel()
 
 	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", 13, 3, 1)
+	r.Step("adopt fails unless it can read every node", r.failsUnlessItReadsEveryNode)
 	r.writeManifests()
 
 	holds := func(machines int, reason string, files ...string) {

@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -65,7 +66,7 @@ func (l *lab) expectExclusiveClaims() {
 }
 
 func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
-	const hosts = 8
+	hosts, released := tier.Pick(4, 8), tier.Pick([]string{"h0"}, []string{"h0", "h1", "h2"})
 
 	l := newLab(t, infrav1.FidelityLight)
 
@@ -74,17 +75,17 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 
 	defer func() { l.Expect(stop()).To(Succeed()) }()
 
-	l.compete(hosts, hosts+4)
+	l.compete(hosts, hosts+len(released)+1)
 	l.Eventually(l.holders).Should(HaveLen(hosts))
 	l.Steady()
 	l.expectExclusiveClaims()
 
 	old := l.holders()
-	for _, host := range []string{"h0", "h1", "h2"} {
+	for _, host := range released {
 		l.StartDeletion(&clusterv1.Machine{}, old[host])
 	}
 
-	for _, host := range []string{"h0", "h1", "h2"} {
+	for _, host := range released {
 		l.Eventually(l.holders).Should(HaveKeyWithValue(host, Not(Equal(old[host]))))
 	}
 

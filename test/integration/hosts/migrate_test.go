@@ -240,7 +240,8 @@ func TestMigrationSurvivesAnInterruptionOrARollbackAtEachStep(t *testing.T) {
 
 	o.inSingleSteps((*migrate.Journal).Rollback)
 
-	for steps := range stored.Steps {
+	// CI rolls back from every fourth step. Each single step is still interrupted and undone above, and applied below.
+	for steps := 0; steps < len(stored.Steps); steps += tier.Pick(4, 1) {
 		o.Eventually(o.wiring).Should(Equal(before), "before a run of %d steps", steps)
 		o.undisturbed()
 
@@ -250,6 +251,7 @@ func TestMigrationSurvivesAnInterruptionOrARollbackAtEachStep(t *testing.T) {
 		o.mustMigrate("--rollback")
 	}
 
+	o.Eventually(o.wiring).Should(Equal(before), "after the last rollback")
 	o.Expect(migrate.Begin(o.Ctx, o.Client, &stored.Plan)).Error().NotTo(HaveOccurred())
 	o.inSingleSteps((*migrate.Journal).Apply)
 	o.finish(1)
@@ -342,12 +344,13 @@ func TestMigrationTakesTheKubernetesVersionFromNodesThatTalosctlHasUpgraded(t *t
 	o.Expect(o.wiring()).To(And(ContainSubstring(upgraded), Not(ContainSubstring(talosctl.Kubernetes))))
 }
 
-// The test checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because that is the danger
+// The end checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because that is the danger
 // that migrate --finish protects against.
-func TestDeletingTheOldControlPlaneByHandDeletesTheMachines(t *testing.T) {
+func TestMigrationRejectsObstaclesAndDeletingTheOldControlPlaneDeletesTheMachines(t *testing.T) {
 	t.Parallel()
 
 	o := newOld(t, 13, 1, patchedSpecs)
+	o.Step("migrate rejects what it cannot take over", o.rejectsObstacles)
 	o.mustMigrate("--apply")
 
 	defer o.Watch.Pause(invariants.Leaves)()
@@ -358,13 +361,10 @@ func TestDeletingTheOldControlPlaneByHandDeletesTheMachines(t *testing.T) {
 	o.Eventually(o.machineUIDs).ShouldNot(HaveKey(o.ControlPlaneMachines()[0].Name))
 }
 
-func TestMigrationRejectsClustersThatItCannotTakeOver(t *testing.T) {
-	t.Parallel()
-
-	o := newOld(t, 13, 1, patchedSpecs)
-
+// rejectsObstacles adds one obstacle after another, and then removes them all.
+func (o *old) rejectsObstacles() {
 	rejects := func(want string) {
-		t.Helper()
+		o.T.Helper()
 
 		output, exit := o.migrate("--apply")
 		o.Expect(fmt.Sprint(exit, output)).To(MatchRegexp("^1.*" + want))
@@ -385,4 +385,9 @@ func TestMigrationRejectsClustersThatItCannotTakeOver(t *testing.T) {
 
 	withClass := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Topology: clusterv1.Topology{Version: talosctl.Kubernetes}}}
 	o.Expect(migrate.Prepare(o.Ctx, o.Client, withClass, migrate.Options{})).Error().To(MatchError(ContainSubstring("uses a ClusterClass")))
+
+	o.Delete(&clusterv1.MachinePool{}, "pool")
+	o.Delete(&bootstrapv1.TalosConfigPatch{}, cluster+"-cluster")
+	o.Patch(config, config.GetName(), func() { unstructured.RemoveNestedField(config.Object, "spec", "restrictJoin") })
+	o.awaitMigratable()
 }

@@ -5,8 +5,10 @@ package hosts_test
 import (
 	"context"
 	"io"
+	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,6 +28,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+// lateKubelet delays a kubelet until the test has kept its Node from being linked.
+var lateKubelet = tier.ByClock(time.Minute, 20*time.Second)
 
 // forwardTalosAPI returns another address that leads to a node's Talos API.
 func forwardTalosAPI(t *testing.T, node *talossim.Node) string {
@@ -58,8 +63,6 @@ func forwardTalosAPI(t *testing.T, node *talossim.Node) string {
 }
 
 func TestHostIsProvisionedAndReleased(t *testing.T) {
-	tier.AlsoReal(t)
-
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -145,40 +148,50 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 	t.Parallel()
 
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		policy  infrastructurev1.ReleasePolicy
 		change  func(*corev1.Node)
 		deleted bool
 	}{
-		"reset":               {infrastructurev1.ReleaseReset, func(*corev1.Node) {}, true},
-		"retained":            {infrastructurev1.ReleaseRetain, func(*corev1.Node) {}, false},
-		"another provider ID": {infrastructurev1.ReleaseReset, func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := newLab(t, infrav1.FidelityInMemory)
-			flags := []string{"--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", 1)}
-			l.nodes[firstWorker].DelayNextKubelet(time.Minute)
-			l.Apply(l.Init(flags...))
-			l.HostIs(firstWorker, provisioned, infrastructurev1.ProvisionedReason)
+		firstWorker:  {infrastructurev1.ReleaseReset, func(*corev1.Node) {}, true},
+		secondWorker: {infrastructurev1.ReleaseRetain, func(*corev1.Node) {}, false},
+		"c-worker-3": {infrastructurev1.ReleaseReset, func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, false},
+	}
 
-			l.Annotate(&infrastructurev1.TalosHost{}, firstWorker, clusterv1.PausedAnnotation, "")
-			machine := l.removeWorker(firstWorker, 0)
+	l, machines := newLab(t, infrav1.FidelityInMemory), map[string]string{}
+	flags := []string{"--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", len(tests))}
 
-			workload, node := l.Workload(), &corev1.Node{}
-			getNode := func() error { return workload.Get(l.Ctx, client.ObjectKey{Name: firstWorker}, node) }
-			l.Eventually(getNode).WithTimeout(2 * time.Minute).Should(Succeed())
+	for host := range tests {
+		l.nodes[host].DelayNextKubelet(lateKubelet)
+	}
 
-			before := client.MergeFrom(node.DeepCopy())
-			test.change(node)
-			l.Expect(workload.Patch(l.Ctx, node, before)).To(Succeed())
+	l.Apply(l.Init(flags...))
 
-			l.editHost(firstWorker, func(host *infrastructurev1.TalosHost) {
-				host.Spec.Release.Policy = test.policy
-				delete(host.Annotations, clusterv1.PausedAnnotation)
-			})
-			l.Gone(&clusterv1.Machine{}, machine)
-			l.Expect(apierrors.IsNotFound(getNode())).To(Equal(test.deleted))
+	for host := range tests {
+		l.HostIs(host, provisioned, infrastructurev1.ProvisionedReason)
+		l.Annotate(&infrastructurev1.TalosHost{}, host, clusterv1.PausedAnnotation, "")
+		machines[host] = l.MachineOn(host)
+	}
+
+	l.scaleWorkers(0)
+
+	workload := l.Workload()
+
+	for _, host := range slices.Sorted(maps.Keys(tests)) {
+		test, node := tests[host], &corev1.Node{}
+		getNode := func() error { return workload.Get(l.Ctx, client.ObjectKey{Name: host}, node) }
+		l.Eventually(getNode).WithTimeout(2 * time.Minute).Should(Succeed())
+
+		before := client.MergeFrom(node.DeepCopy())
+		test.change(node)
+		l.Expect(workload.Patch(l.Ctx, node, before)).To(Succeed())
+
+		l.editHost(host, func(host *infrastructurev1.TalosHost) {
+			host.Spec.Release.Policy = test.policy
+			delete(host.Annotations, clusterv1.PausedAnnotation)
 		})
+		l.Gone(&clusterv1.Machine{}, machines[host])
+		l.Expect(apierrors.IsNotFound(getNode())).To(Equal(test.deleted), host)
 	}
 }
 

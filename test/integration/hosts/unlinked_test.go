@@ -56,7 +56,7 @@ func TestHostWithALastReplicaIsRetainedIfNoHookHoldsItsMachine(t *testing.T) {
 // deleteUnlinkedWorkerWithALastReplica lets a worker join while nothing links its Node. It returns once its evacuation has stalled.
 func (l *lab) deleteUnlinkedWorkerWithALastReplica() (_ *scenario.Longhorn, machine string) {
 	flags := []string{"--endpoint", l.endpoint, "--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", 2)}
-	l.nodes[firstWorker].DelayNextKubelet(time.Minute)
+	l.nodes[firstWorker].DelayNextKubelet(lateKubelet)
 	l.Apply(l.Init(flags...))
 	l.HostIs(firstWorker, provisioned, infrastructurev1.ProvisionedReason)
 
