@@ -5,6 +5,8 @@ package bubble
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"strings"
 	"sync"
 
 	. "github.com/onsi/gomega"
@@ -15,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // LonghornSim is a simulated Longhorn on all nodes.
@@ -82,6 +85,17 @@ func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) Longho
 // StallRebuilds stops or resumes all rebuilds.
 func (l LonghornSim) StallRebuilds(stall bool) {
 	Must(l.SetFaults(l.c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall }))
+}
+
+// Forbid denies or allows the manager's requests for Longhorn's objects.
+func (l LonghornSim) Forbid(forbidden bool) {
+	l.c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
+		if forbidden && strings.HasPrefix(r.URL.Path, "/apis/longhorn.io/") {
+			return http.StatusForbidden
+		}
+
+		return 0
+	})
 }
 
 // RemoveISCSI keeps longhorn-manager from starting after the node's next boot.

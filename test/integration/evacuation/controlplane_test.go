@@ -12,35 +12,28 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// hyperconverged creates three control-plane nodes that hold all three replicas of a volume. It has no TalosStorage.
-func hyperconverged(t *testing.T) (*env, []string) {
-	e := newEnv(t)
+// Three control-plane nodes hold all three replicas of a volume. The cluster has no TalosStorage.
+func TestControlPlaneDeletionAndRolloutKeepVolumesReadable(t *testing.T) {
+	t.Parallel()
+	e, tcp := newEnv(t), &controlplanev1.TalosControlPlane{}
 	e.Create(withControlPlane(3))
 	e.Settled(3)
 	cp, _ := e.joined(3)
 	e.installLonghorn(false, cp...)
 	e.must(e.longhorn.Create(e.Ctx, volume("data", cp...)))
 
-	return e, cp
-}
+	// The rollout leaves out the replacement of the deleted Machine.
+	beforeDeletion := metav1.Now()
 
-func TestControlPlaneDeletionKeepsVolumesReadable(t *testing.T) {
-	t.Parallel()
-	e, cp := hyperconverged(t)
-
-	e.Delete(&clusterv1.Machine{}, cp[0])
-	e.Settled(3)
-	e.finish()
-}
-
-func TestControlPlaneRolloutKeepsVolumesReadable(t *testing.T) {
-	t.Parallel()
-	e, cp := hyperconverged(t)
-	tcp := &controlplanev1.TalosControlPlane{}
+	e.Step("a deleted Machine is replaced", func() {
+		e.Delete(&clusterv1.Machine{}, cp[0])
+		e.Settled(3)
+		e.redundant()
+	})
 
 	e.Step("without a spare host no Machine is deleted", func() {
 		e.Patch(tcp, "cp", func() {
-			tcp.Spec.Rollout.After = metav1.Now()
+			tcp.Spec.Rollout.After = beforeDeletion
 			tcp.Spec.Rollout.Strategy.Type, tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = controlplanev1.RollingUpdateRollout, new(int32(0))
 		})
 		e.Plans(controlplanev1.StorageUnsafeReason, "claim default/data", "add a storage node", "delete.strategy: WaitHealthy")

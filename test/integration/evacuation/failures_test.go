@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
@@ -37,23 +38,27 @@ func threeWorkers(t *testing.T) *env {
 	return e
 }
 
+// serveEngines makes Longhorn unreadable if served is "false".
+func (e *env) serveEngines(served string) {
+	e.must(e.longhorn.Client().Patch(e.Ctx, &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "engines.longhorn.io"}},
+		client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":`+served+`}]`))))
+}
+
 func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name.
+
 	t.Parallel()
 	e := threeWorkers(t)
-	serveEngines := func(served string) {
-		e.must(e.longhorn.Client().Patch(e.Ctx, &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "engines.longhorn.io"}},
-			client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":`+served+`}]`))))
-	}
 
 	e.longhorn.StallRebuilds(true)
 
 	e.Step("unreadable Longhorn blocks", func() {
-		serveEngines("false")
+		e.serveEngines("false")
 		e.storageStatus("StorageSafe", "Unknown LonghornUnreadable")
 		e.StartDeletion(&clusterv1.Machine{}, "w1")
 		e.evacuation("w1", "Unknown StorageUnknown: Cannot read Longhorn.*Engine.longhorn.io")
 		e.untouched("w1")
-		serveEngines("true")
+		e.serveEngines("true")
 		e.evacuation("w1", "False Evacuating")
 	})
 
@@ -85,6 +90,8 @@ func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 }
 
 func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name.
+
 	e := threeWorkers(t)
 	done := func() bool {
 		_, err := e.machine("w1")
@@ -125,6 +132,8 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 }
 
 func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name.
+
 	t.Parallel()
 	e := newEnv(t)
 	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))

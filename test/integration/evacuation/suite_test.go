@@ -160,9 +160,8 @@ func (e *env) deleteVolume(name string) {
 	e.must(e.longhorn.Client().Delete(e.Ctx, &lh.Volume{ObjectMeta: metav1.ObjectMeta{Namespace: e.longhorn.Namespace(), Name: name}}))
 }
 
-// finish checks that the volumes have all their replicas and were always readable, except those named lost-*. It then deletes the
-// Cluster, which its volumes must not prevent.
-func (e *env) finish() {
+// redundant checks that the volumes have all their replicas and were always readable, except those named lost-*.
+func (e *env) redundant() {
 	e.Eventually(e.lease).Should(BeEmpty())
 	e.Eventually(func(g Gomega) {
 		state, err := e.longhorn.State(e.Ctx)
@@ -175,6 +174,11 @@ func (e *env) finish() {
 		}
 	}).Should(Succeed())
 	e.Expect(e.longhorn.Violations()).NotTo(ContainElement(Not(ContainSubstring("volume lost-"))))
+}
+
+// finish checks the volumes. It then deletes the Cluster, which they must not prevent.
+func (e *env) finish() {
+	e.redundant()
 	e.must(e.longhorn.Stop())
 	e.DeleteCluster()
 }

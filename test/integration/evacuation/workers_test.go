@@ -15,6 +15,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -81,16 +82,24 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 
 func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
-	e, md := newEnv(t), &clusterv1.MachineDeployment{}
-	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", 5))
-	cp, w := e.joined(6)
+	e, md, replicas := newEnv(t), &clusterv1.MachineDeployment{}, tier.Pick(3, 5)
+	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", int32(replicas)))
+	cp, w := e.joined(1 + replicas)
 	e.installLonghorn(true, w...)
 	e.createVolumes(cp[0], w)
-	e.must(e.longhorn.Create(e.Ctx, volume("others", w[3], w[4])))
+	e.must(e.longhorn.Create(e.Ctx, volume("others", w[replicas-2:]...)))
 
-	e.Patch(md, "md", func() { md.Spec.Rollout.After = metav1.Now() })
+	e.Step("the rollout waits while Longhorn is unreadable", func() {
+		e.serveEngines("false")
+		e.storageStatus("StorageSafe", "Unknown LonghornUnreadable")
+		e.Patch(md, "md", func() { md.Spec.Rollout.After = metav1.Now() })
+		e.Eventually(func() []clusterv1.Machine { return scenario.List(e, &clusterv1.MachineList{}).Items }).Should(ContainElement(
+			HaveField("Status.Conditions", ContainElement(HaveField("Message", MatchRegexp("Cannot read Longhorn.*Engine.longhorn.io"))))))
+		e.serveEngines("true")
+	})
+
 	e.gone(w...)
-	e.joined(6)
+	e.joined(1 + replicas)
 	e.finish()
 }
 

@@ -131,6 +131,8 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 // In each step, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever, so the drain must skip that pod instead of
 // evicting it.
 func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story of the same name.
+
 	c := parallel(t, shape{workers: 2, full: true})
 	sim, controlPlane := c.installLonghorn(), c.controlPlanes[0]
 

@@ -3,8 +3,6 @@
 package reboots_test
 
 import (
-	"net/http"
-	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -21,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const longhornIsNotReady = "Waiting for Longhorn on node w1"
@@ -37,17 +34,6 @@ func mountVolume(c *bubble.Cluster, sim bubble.LonghornSim, user string, replica
 	return pod
 }
 
-// forbidLonghorn denies or allows the manager's requests for Longhorn's objects.
-func forbidLonghorn(c *bubble.Cluster, forbidden bool) {
-	c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
-		if forbidden && strings.HasPrefix(r.URL.Path, "/apis/longhorn.io/") {
-			return http.StatusForbidden
-		}
-
-		return 0
-	})
-}
-
 var storageStories = map[string]bubble.Story{
 	"replica-fails-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})
@@ -59,24 +45,24 @@ var storageStories = map[string]bubble.Story{
 		sim.StallRebuilds(false)
 	}),
 	"longhorn-becomes-unreadable": bubble.OneWorker.Story(func(c *bubble.Cluster) {
-		c.InstallLonghorn("cp1", []string{"cp1", "w1"})
-		forbidLonghorn(c, true)
+		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})
+		sim.Forbid(true)
 		c.SetTalos("w1", bubble.TalosNext)
 		c.Reports(controlplanev1.StorageUnsafeReason, "Machine w1", "Longhorn")
 		c.Expect(c.Order()).To(BeEmpty())
 
-		forbidLonghorn(c, false)
+		sim.Forbid(false)
 		c.RunTo("w1", nodeops.StepDrain)
-		forbidLonghorn(c, true)
+		sim.Forbid(true)
 		c.Reports(bubble.Postponed, "the drain was undone", "Cannot read Longhorn")
 		c.Expect(c.Installs("w1")).To(BeZero())
 
-		forbidLonghorn(c, false)
+		sim.Forbid(false)
 		c.RunTo("w1", nodeops.StepRecheck)
-		forbidLonghorn(c, true)
+		sim.Forbid(true)
 		c.RunFor(5 * bubble.Tick)
 		c.Expect(c.Node("w1").CallCount("Reboot")).To(BeZero())
-		forbidLonghorn(c, false)
+		sim.Forbid(false)
 	}),
 	"storage-nodes-reboot-one-at-a-time": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		c.InstallLonghorn("cp1", []string{"cp1", "w1"}, []string{"cp1", "w2"})
@@ -165,5 +151,34 @@ func TestLegacyUpgradeKeepsVolumesReadable(t *testing.T) {
 		c.SetTalos("w1", "v1.13.9")
 		c.Converge()
 		c.Expect(c.Node("w1").CallCount("Upgrade")).To(Equal(1))
+	})
+}
+
+// In both cases, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever.
+func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		sim := c.InstallLonghorn("")
+		skipped, selector := mountVolume(c, sim, "w1", "cp1", "w1"), metav1.LabelSelector{MatchLabels: map[string]string{"app": "skipped"}}
+		bubble.Must(c.Kubernetes.Patch(c.Ctx, skipped, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"skipped"}}}`))))
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.Drain.SkipSelectors = []metav1.LabelSelector{selector}
+		})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Upgraded("w1")
+		c.Expect(c.HasPod(skipped.Name)).To(BeTrue())
+		bubble.Must(c.Kubernetes.Delete(c.Ctx, skipped))
+
+		// A detached volume has a replica on a deleted Node.
+		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("detached").Size(256<<20, 64<<20).On("cp1", "w1", "w2")))
+		c.RunFor(2 * bubble.Tick)
+		c.DeleteMachine("w2")
+		c.RunUntil("w2 is gone", func() bool { return len(c.Machines()) == 2 })
+		c.SetTalos("w1", bubble.TalosLast)
+		c.Converge()
+		c.Expect(c.Node("w1").Version()).To(Equal(bubble.TalosLast))
+
+		// No node is left for its third replica.
+		bubble.Must(sim.Client().Delete(c.Ctx, &lh.Volume{ObjectMeta: metav1.ObjectMeta{Namespace: sim.Namespace(), Name: "detached"}}))
+		c.RunFor(2 * bubble.Tick)
 	})
 }
