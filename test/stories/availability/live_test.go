@@ -5,6 +5,7 @@ package availability_test
 import (
 	"bytes"
 	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -15,8 +16,10 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -97,9 +100,9 @@ func availabilityDuring(c *bubble.Cluster, change func()) availability {
 func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 	t.Parallel()
 
-	for talos, patches := range patchesByTalos {
-		t.Run(talos, func(t *testing.T) {
-			bubble.Shape{ControlPlanes: 3, Talos: talos}.Run(t, func(c *bubble.Cluster) {
+	for version, patches := range patchesByTalos {
+		t.Run(version, func(t *testing.T) {
+			bubble.Shape{ControlPlanes: 3, Talos: version}.Run(t, func(c *bubble.Cluster) {
 				for _, node := range c.Nodes("cp") {
 					node.UseDelays(2)
 					node.SetFaults(talossim.Faults{APIServerCrashesWith: "request-timeout"})
@@ -216,6 +219,20 @@ func TestRegistryPasswordNeedsARebootOnOlderTalos(t *testing.T) {
 	})
 }
 
+// probeAsTheCLI requires that Ichor's own client can open a new connection to every node.
+func probeAsTheCLI(c *bubble.Cluster) {
+	pool := talos.NewPool(talos.Options{Dial: func(ctx context.Context, address string) (net.Conn, error) {
+		return c.Network.DialContext(ctx, "tcp", address)
+	}})
+	defer pool.Close()
+
+	nodes := nodeopstest.Must(analysis.ConnectNodes(c.Ctx, c.API, pool, bubble.Get(c, bubble.ClusterName, &clusterv1.Cluster{})))
+
+	for _, node := range c.Nodes("") {
+		c.Expect(nodes.Probe(c.Ctx, node.Name())).Error().NotTo(HaveOccurred(), node.Name())
+	}
+}
+
 func TestCARotationSurvivesARestartAfterEachChange(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		bundle := func() *corev1.Secret { return bubble.Get(c, secrets.BundleName(bubble.ClusterName), &corev1.Secret{}) }
@@ -244,6 +261,7 @@ func TestCARotationSurvivesARestartAfterEachChange(t *testing.T) {
 			phases = append(phases, nodeopstest.Must(secrets.CARotationOf(bundle())).Phase)
 
 			c.Expect(c.CallWithTalosconfig()).To(Succeed())
+			probeAsTheCLI(c)
 			c.StartManager()
 		}
 

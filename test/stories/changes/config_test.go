@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
@@ -25,10 +26,26 @@ apiVersion: pod-security.admission.config.k8s.io/v1alpha1, kind: PodSecurityConf
 	// wrongEtcdSubnet needs a reboot, after which etcd does not start.
 	wrongEtcdSubnet = "{kind: Config, config: {cluster: {etcd: {advertisedSubnets: [10.99.0.0/24]}}}}"
 
+	otherInstallDisk = `{kind: UnattendedInstallConfig, unattendedInstallConfig: {
+installer: {image: "registry.example.com/installer:v1.14.0"}, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sdb"'}}}}`
+
 	unconfirmed = "the manager did not confirm it in time; check whether the change stops the manager"
 )
 
 var configStories = map[string]bubble.Story{
+	"each-kind-of-change": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		c.Patch("sysctl", "", bubble.Sysctl)
+		c.Converge()
+		c.DeletePatch("sysctl")
+		c.Converge()
+		c.Patch("environment", "", bubble.Environment)
+		c.Converge()
+
+		c.Patch("disk", "", otherInstallDisk)
+		c.Reports(controlplanev1.ConfigNotApplicableReason, "UnattendedInstallConfig cannot be changed on a running node", "replace the Machine")
+		c.StaysPut()
+		c.DeletePatch("disk")
+	}),
 	"api-server-crashes": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
 		c.Patch("harm", "cp", crashingAPIServer)
 		c.Stops(bubble.Undid, "kube-apiserver keeps exiting", `Invalid value: "strict"`)
