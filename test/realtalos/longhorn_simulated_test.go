@@ -3,6 +3,7 @@
 package realtalos_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -41,7 +43,10 @@ func TestLonghornStepsPassOnTheSimulator(t *testing.T) {
 		r.addresses = append(r.addresses, simulated.machines[name].Address())
 	}
 
-	r.all(longhornSteps)
+	// CI has the other steps in the tests of internal/storage, the stories of reboots and the suite evacuation.
+	inCI := []string{createStep, "longhorn-reinstall", "longhorn-managers-down", "longhorn-no-space"}
+
+	r.all(slices.DeleteFunc(slices.Clone(longhornSteps), func(s step) bool { return !tier.Long() && !slices.Contains(inCI, s.name) }))
 }
 
 // simulatedLonghorn stores no data. The simulator records instead whenever a volume has no readable copy.

@@ -95,7 +95,7 @@ func TestRealTalos(t *testing.T) {
 	r.all(table)
 }
 
-// Running the steps on the simulator keeps them working between runs on real machines. CI does so in virtual time.
+// Running the steps on the simulator keeps them working between runs on real machines.
 func TestRealMachineStepsAlsoPassOnTheSimulator(t *testing.T) {
 	tier.OnlyLong(t)
 
