@@ -44,24 +44,26 @@ var (
 	bootStick  = talossim.Disk{Name: "sdb", Size: 16 << 30, Transport: "usb", ISO: true}
 )
 
-// The test is not parallel, because three API servers and a second set of managers use both cores of a small host.
+// The test is not parallel, because the API servers and a second set of managers use both cores of a small host.
 func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	tier.OnlyReal(t)
 
 	l, factory := newLab(t, infrav1.FidelityFull), factorysim.Start(t, storage.Extensions()...)
 
+	replicas := tier.Pick(1, 3)
+
 	l.Step("init, then kubectl apply", func() {
-		controlPlanes, workers := l.boot("cp", 3, systemDisk, bootStick), l.boot("worker", 2, systemDisk, dataDisk, bootStick)
+		controlPlanes, workers := l.boot("cp", replicas, systemDisk, bootStick), l.boot("worker", 2, systemDisk, dataDisk, bootStick)
 		folder := l.Init("--control-plane", controlPlanes, "--worker", workers, "--vip", l.endpoint, "--longhorn", "--encrypt", "node-id",
 			"--image-factory", factory.URL, "--install-disk", l.nodes[firstWorker].Address()+"=/dev/nvme0n1,"+l.nodes[secondWorker].Address()+"=/dev/nvme0n1")
 
 		output, exit := site.CLI("validate", "--strict", "-f", folder)
 		l.Expect(exit).To(BeZero(), output)
-		l.Expect(output).To(ContainSubstring("5 machine configs valid"))
+		l.Expect(output).To(ContainSubstring("%d machine configs valid", len(l.nodes)))
 
 		l.Expect(l.Kubectl("apply", "-f", folder)).NotTo(ContainSubstring("Warning"))
-		l.Settled(3)
-		l.UpToDate(5)
+		l.Settled(replicas)
+		l.UpToDate(len(l.nodes))
 
 		l.Expect(factory.Has(longhornSchematic)).To(BeTrue())
 		l.Expect(l.Kubectl("get", "taloshosts")).To(MatchRegexp(`c-cp-1 +%s +Provisioned +True +%s +c-control-plane-`, l.nodes["c-cp-1"].Address(), site.BootTalos))
@@ -73,6 +75,10 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	})
 
 	l.Step("upgrade Talos", func() {
+		if !tier.Long() {
+			return // CI has TestChangingTheExtensionsUpgradesTheNodes and TestOneVersionEditUpgradesAllAdoptedNodes.
+		}
+
 		config := &bootstrapv1.TalosClusterConfig{}
 		l.Patch(config, cluster, func() { config.Spec.Talos.Version = nextTalos })
 
@@ -80,13 +86,13 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 			l.Eventually(l.Host).WithArguments(name).Should(HaveField("Status.TalosVersion", nextTalos))
 		}
 
-		l.UpToDate(5)
+		l.UpToDate(len(l.nodes))
 	})
 
 	l.removesAndReusesLonghornWorker()
 	l.Step("a Node that registers again gets its provider ID back", l.relinksNode)
 	l.Steady()
-	l.Step("move into itself", l.movesIntoItself)
+	l.Step("move into itself", func() { l.movesIntoItself(replicas) })
 }
 
 func (l *lab) removesAndReusesLonghornWorker() {
@@ -106,7 +112,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 
 		longhorn.StallRebuilds(false)
 		l.HostIs(firstWorker, available, infrastructurev1.AvailableReason)
-		l.UpToDate(4)
+		l.UpToDate(len(l.nodes) - 1)
 
 		state, err := longhorn.State(l.Ctx)
 		l.Expect(err).NotTo(HaveOccurred())
@@ -119,7 +125,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 
 	l.Step("a new Machine reuses the reset host", func() {
 		l.scaleWorkers(2)
-		l.UpToDate(5)
+		l.UpToDate(len(l.nodes))
 		l.HostIs(firstWorker, provisioned, infrastructurev1.ProvisionedReason)
 		l.Expect(worker.CallCount("Reset")).To(Equal(1))
 	})
@@ -136,7 +142,7 @@ func (l *lab) relinksNode() {
 
 		return node.Spec.ProviderID, err
 	}).Should(Equal("ichor://" + l.Namespace + "/" + secondWorker))
-	l.UpToDate(5)
+	l.UpToDate(len(l.nodes))
 }
 
 // changes counts the calls that reconfigure, reboot or reset a node.
@@ -148,7 +154,7 @@ func (l *lab) changes() (count int) {
 	return count
 }
 
-func (l *lab) movesIntoItself() {
+func (l *lab) movesIntoItself(controlPlanes int) {
 	before := l.changes()
 
 	itself := l.startManagersIn(l.WorkloadConfig())
@@ -157,8 +163,8 @@ func (l *lab) movesIntoItself() {
 	l.Expect(l.Hosts()).To(BeEmpty())
 
 	moved := &site.Site{Scenario: l.At(itself), T: l.T}
-	moved.Settled(3)
-	moved.UpToDate(5)
+	moved.Settled(controlPlanes)
+	moved.UpToDate(len(l.nodes))
 
 	for name := range l.nodes {
 		moved.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
@@ -229,7 +235,11 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 		l.Patch(config, cluster, func() { config.Spec.Talos.Schematic.Extensions = names })
 	}
 
-	l.create(3, 1, "--image-factory", factory.URL)
+	l.create(tier.Pick(1, 3), 1, "--image-factory", factory.URL)
+
+	if !tier.Long() {
+		l.enableNodeOperations() // The only control-plane node needs allowDowntime.
+	}
 
 	l.Step("a misspelled extension stops before any node", func() {
 		setExtensions("siderolabs/iscsi-tool")
@@ -259,7 +269,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 			}).Should(HaveKey("extensions.talos.dev/iscsi-tools"))
 		}
 
-		l.UpToDate(4)
+		l.UpToDate(len(l.nodes))
 		l.Expect(factory.Has(longhornSchematic)).To(BeTrue())
 	})
 }
