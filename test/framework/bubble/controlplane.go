@@ -8,16 +8,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -39,7 +43,8 @@ type ControlPlane struct {
 	// Watch checks the invariants.
 	Watch *invariants.Watch
 
-	templates map[string]Template
+	templates       map[string]Template
+	creationFailure atomic.Pointer[error]
 }
 
 // RunControlPlane runs a test in a bubble. It starts with a control plane that has settled.
@@ -69,13 +74,27 @@ func RunControlPlane(t *testing.T, replicas int, test func(*ControlPlane)) {
 }
 
 func (p *ControlPlane) setUp(ctx context.Context, mgr ctrl.Manager, pool *talos.Pool) error {
-	api := mgr.GetClient()
+	api := interceptor.NewClient(mgr.GetClient().(client.WithWatch), interceptor.Funcs{Apply: p.applyFromManager})
 	reconciler := &taloscontrolplane.Reconciler{
 		Client: api, APIReader: api, Metadata: mgr.GetCache(), Recorder: p.Audit, Secrets: p.Keeper(), ClusterCache: p.Network, Talos: pool,
 		Clock: clock.RealClock{}, GracePeriod: GracePeriod, HealthInterval: healthInterval, PollInterval: pollInterval,
 	}
 
 	return reconciler.SetupWithManager(ctx, mgr, controller.Options{})
+}
+
+// FailCreation fails the manager's requests to create an infrastructure machine from now on.
+func (p *ControlPlane) FailCreation(err error) { p.creationFailure.Store(&err) }
+
+func (p *ControlPlane) applyFromManager(ctx context.Context, api client.WithWatch, applied runtime.ApplyConfiguration, options ...client.ApplyOption) error {
+	object := applied.(client.Object)
+	creates := object.GetObjectKind().GroupVersionKind().Kind == "SimMachine" && object.GetUID() == ""
+
+	if err := p.creationFailure.Load(); err != nil && creates {
+		return *err
+	}
+
+	return api.Apply(ctx, applied, options...)
 }
 
 func (p *ControlPlane) check() {

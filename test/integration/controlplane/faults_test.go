@@ -11,7 +11,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -39,25 +38,4 @@ func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testin
 	s.Delete(&clusterv1.Machine{}, leader)
 	s.settled(3)
 	s.DeleteCluster()
-}
-
-func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
-	s := newScenario(t)
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
-	first := s.settled(1)[0].Name
-
-	s.Intercept(installation.ControlPlane, func(request play.Request) play.Fate {
-		if request.Writes() && request.Resource == "simmachines" && request.Name != first {
-			return play.Drop
-		}
-
-		return play.Pass
-	})
-	s.change(func(tcp *controlplanev1.TalosControlPlane) {
-		tcp.Spec.Replicas = new(int32(3))
-		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
-	})
-
-	s.Eventually(s.ControlPlaneMachines).Should(ConsistOf(HaveField("Labels", HaveKeyWithValue("tier", "gold"))))
-	s.Eventually(s.ControlPlane).Should(HaveField("Status.Plan", And(HaveField("Action", "CreateMachine"), HaveField("Message", ContainSubstring("SimMachine")))))
 }

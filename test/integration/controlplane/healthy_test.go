@@ -19,6 +19,7 @@ import (
 )
 
 func TestNewClusterIsHealthyInClusterctlDescribe(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestMovePreservesSecretsAndRestoresStatus, and the failure domains in TestDeletedAndDeadMachinesAreReplaced.
 	tier.OnlyReal(t)
 
 	s := parallel(t)

@@ -55,10 +55,13 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	// Pause the invariant that limits disrupted Machines, because clusterctl deletes all Machines in the source cluster.
 	s.Watch.Pause(invariants.Disturbances)
 	s.createEveryKind()
-	instances := s.createPool(1).Spec.ProviderIDList
 	s.settled(1)
 	addresses := s.addressed(1)
 	workers := s.workers(builder.KubernetesVersion, nil)
+	s.available()
+	s.describesGreen()
+
+	instances := s.createPool(1).Spec.ProviderIDList
 
 	// Wait until Ichor has labeled the referenced Secrets and the ConfigMap, so that clusterctl moves them with the cluster.
 	s.Eventually(s.fingerprints).Should(And(HaveKey("Secret registry"), HaveKey("Secret wireguard"), HaveKey("ConfigMap nfs")))

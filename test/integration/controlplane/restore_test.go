@@ -22,6 +22,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// The restored control plane then scales down, so that this test also has members join and leave a real etcd.
 func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	tier.OnlyReal(t)
 
@@ -50,9 +51,9 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	s.Expect(s.ControlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 
 	// Pause the invariants that a restore violates: it discards etcd, and all nodes with it.
-	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap, invariants.Leaves} {
-		s.Watch.Pause(invariant)
-	}
+	s.Watch.Pause(invariants.Bootstrap)
+
+	resumes := []func(){s.Watch.Pause(invariants.Quorum), s.Watch.Pause(invariants.Disturbances), s.Watch.Pause(invariants.Leaves)}
 
 	slow := &clusterv1.Machine{}
 
@@ -76,5 +77,17 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
 	s.Expect(kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
 	s.Expect(etcd(cli.ExitFindings, "restore", confirmation)).To(ContainSubstring("again with --confirm="), "the confirmation is used up")
+
+	for _, resume := range resumes {
+		resume()
+	}
+
+	s.Step("scale down", func() {
+		s.change(replicas(1))
+
+		last := s.Settled(1)
+		s.Voters(last, 1)
+		s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(last)))
+	})
 	s.DeleteCluster()
 }

@@ -31,22 +31,29 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s.settled(1)
 	s.renewKubeconfig()
 
-	s.change(replicas(3))
-	s.Expect(names(s.settled(3))).To(ContainElement(first[0].Name))
+	// CI has TestControlPlaneScalesToFiveAndBackToOne, and scales down in TestRunningClusterIsRolledBackToAnEtcdSnapshot.
+	if tier.Long() {
+		s.change(replicas(3))
+		s.Expect(names(s.settled(3))).To(ContainElement(first[0].Name))
 
-	s.change(replicas(1))
-	s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(s.settled(1))))
+		s.change(replicas(1))
+		s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(s.settled(1))))
+	}
 
 	s.DeleteCluster()
 }
 
-// A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it replaced.
+// A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it replaced. The
+// cluster then serves to show that the invariants can fail.
 //
 // contract: a user's deletion waits at the hook until the member has left; an unhealthy machine is remediated.
 func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
-	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
+	sim := builder.Sim{Fidelity: infrav1.FidelityFull, FailureDomains: domains}
+	s := parallel(t, builder.Cluster(play.Cluster).On(sim).ControlPlane(replaced(infrav1.SimMachineSpec{}, 3)))
 
 	all := s.settled(3)
+	s.spread(all)
+
 	leader := s.leader(all)
 	s.deleteGuarded(leader, all)
 
@@ -64,7 +71,7 @@ func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 	s.Expect(tcp.Status.LastRemediation.Machine).To(Equal(dead))
 	s.Expect(tcp.Annotations).NotTo(HaveKey(controlplanev1.RemediationInProgressAnnotation))
 
-	s.DeleteCluster()
+	s.breaksEachInvariant()
 }
 
 // The rollouts are triggered by a new Kubernetes version and then by a new infrastructure template.
@@ -98,12 +105,13 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 
 // The cluster then serves to show that the invariants can fail on real servers.
 func TestControlPlaneScalesUpAndDownOnRealEtcd(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestRunningClusterIsRolledBackToAnEtcdSnapshot, and breaks the invariants in memory.
 	tier.OnlyReal(t)
 
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 1))
 	s.settled(1)
 
-	for _, n := range tier.Pick([]int32{3, 1, 3}, []int32{3, 5, 3, 1, 3}) {
+	for _, n := range []int32{3, 5, 3, 1, 3} {
 		s.change(replicas(n))
 		s.settled(int(n))
 	}
@@ -220,6 +228,8 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 
 // contract: nothing is done while the Cluster is paused.
 func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestLabelsPropagateOnlyAfterTheClusterIsUnpaused.
+
 	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()
 

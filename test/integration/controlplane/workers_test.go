@@ -83,13 +83,13 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 // contract: a MachinePool has one TalosConfig for all instances, with its template's version, and Cluster API passes on its data.
 // contract: a MachinePool's Secret is updated in place when an input changes, so new instances boot with the current inputs.
 func TestMachinePoolBootsFromOneConfig(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestMachinePoolSecretIsUpdatedWhenItsInputsChange, and a pool in TestMovePreservesSecretsAndRestoresStatus.
+
 	s := parallel(t)
 	s.Watch.Pause(invariants.Disturbances)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 
 	pool := s.createPool(2)
-	s.Expect(pool.Spec.Template.Spec.Bootstrap.DataSecretName).To(HaveValue(Equal("pool")))
-	s.Expect(s.configOf("pool")).To(containing([]string{poolLabel + ": spot", ":" + builder.KubernetesVersion, "auto: stable"}))
 
 	before, after := &corev1.Secret{}, &corev1.Secret{}
 	s.Expect(s.Client.Get(s.Ctx, s.Key("pool"), before)).To(Succeed())
@@ -171,7 +171,11 @@ func (s *scenario) createPool(replicas int32) *clusterv1.MachinePool {
 		config.Hostname.Source = bootstrapv1.HostnameSourceAutomatic
 	}))
 
-	return s.poolRuns(int(replicas))
+	pool := s.poolRuns(int(replicas))
+	s.Expect(pool.Spec.Template.Spec.Bootstrap.DataSecretName).To(HaveValue(Equal("pool")))
+	s.Expect(s.configOf("pool")).To(containing([]string{poolLabel + ": spot", ":" + builder.KubernetesVersion, "auto: stable"}))
+
+	return pool
 }
 
 // poolRuns waits until the MachinePool has the given number of instances, each with a Node.

@@ -40,7 +40,10 @@ func replaced(p *bubble.ControlPlane, old []string) []string {
 
 func TestControlPlaneScalesToFiveAndBackToOne(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
-		for _, replicas := range []int32{3, 5, 3, 1} {
+		p.Scale(3)
+		p.Expect(p.Settled(3)).To(ContainElement("cp1"))
+
+		for _, replicas := range []int32{5, 3, 1} {
 			p.Scale(replicas)
 			p.Settled(int(replicas))
 		}
