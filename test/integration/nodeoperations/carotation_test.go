@@ -92,6 +92,8 @@ func killAtNextPhase(request scenario.Request) scenario.Fate {
 
 // This test replaces the manager that all tests share, so it is not parallel.
 func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing.T) {
+	tier.OnlyLong(t) // CI has the next scenario, and TestCARotationSurvivesARestartAfterEachChange.
+
 	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
 
 	old, err := stage.Talosconfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
@@ -121,6 +123,11 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 
 		c.Expect(phases).To(ContainElements(secrets.CAAccept, secrets.CAIssue, secrets.CADrop))
 	})
+	c.trustsOnlyTheNewCA(old)
+}
+
+// trustsOnlyTheNewCA checks the result of a rotation, given the talosconfig from before it.
+func (c *cluster) trustsOnlyTheNewCA(old *clientconfig.Config) {
 	c.Step("the old talosconfig is rejected", func() {
 		c.upToDate()
 		c.reachesAllNodes(c.WithT)
@@ -138,10 +145,10 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 	})
 	c.Step("a new Machine joins", func() {
 		image := infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}
-		c.Create(worker("w2").On(builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: image}))
+		c.Create(worker("new").On(builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: image}))
 		c.Machines(len(c.all()) + 1)
 
-		c.workers = append(c.workers, "w2")
+		c.workers = append(c.workers, "new")
 		c.upToDate()
 		c.reachesAllNodes(c.WithT)
 	})
@@ -151,6 +158,9 @@ func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
 	tier.AlsoReal(t)
 
 	c := parallel(t, shape{workers: 2})
+
+	old, err := stage.Talosconfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
+	c.Expect(err).NotTo(HaveOccurred())
 
 	c.Step("a pool that is never changed in place keeps the rotation from starting", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
@@ -173,9 +183,8 @@ func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
 	c.Step("the rotation finishes once the node is back", func() {
 		c.Node("w1").SetFaults(talossim.Faults{})
 		c.eventually(func(g Gomega) { g.Expect(c.caRotated()).To(BeTrue()) })
-		c.upToDate()
-		c.reachesAllNodes(c.WithT)
 	})
+	c.trustsOnlyTheNewCA(old)
 }
 
 // applyCAPhase patches the config of a node as talosctl rotate-ca does, to the phase that a copy of the bundle Secret is in.
@@ -224,6 +233,8 @@ func (c *cluster) applyCAPhase(secret *corev1.Secret, machine string) {
 }
 
 func TestCARotationByTalosctlIsDetectedAndTheNewCACanBeImported(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestForeignCAIsDetectedAndCanBeImported.
+
 	c := parallel(t, shape{workers: 1})
 	foreign := c.bundleSecret()
 

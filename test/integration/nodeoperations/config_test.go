@@ -59,32 +59,42 @@ func (c *cluster) applied(patch string, count int) {
 	})
 }
 
-func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
-	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos114})
+// applySysctlAndRepairDrift leaves the patch sysctl on all nodes. It needs two workers.
+func (c *cluster) applySysctlAndRepairDrift() {
+	nodes := len(c.all())
 
 	c.Step("apply a sysctl", func() {
 		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
 		c.configured(ContainSubstring("262145"), c.all()...)
-		c.applied("sysctl", 5)
+		c.applied("sysctl", nodes)
 		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "TRY", "NO_REBOOT")))
 
 		c.Eventually(func() int { return c.countEvents("OperationEnded") }).Should(BeNumerically(">=", 1))
-		c.Expect(c.countEvents("OperationStarted")).To(BeNumerically("<", 5), "a change that has passed on another node gets no event")
+		c.Expect(c.countEvents("OperationStarted")).To(BeNumerically("<", nodes), "a change that has passed on another node gets no event")
 	})
 	c.Step("report and repair drift", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ReportConfigChanges })
 		c.tamper("w1", "262145", "1", machineapi.ApplyConfigurationRequest_NO_REBOOT)
 		c.tamper("w2", "262145", "1", machineapi.ApplyConfigurationRequest_STAGED)
 		c.reports(controlplanev1.PlanOnlyReason, "config drift at SysctlConfig:/params/vm.max_map_count")
-		c.applied("sysctl", 3)
-		c.Expect(c.run("diff")).To(MatchRegexp(`(?s)w1: Immediate\s+Modified SysctlConfig:/params/vm.max_map_count \(Immediate\)\s+\+ "262145".*w2: Immediate.*2 of 5 change`))
+		c.applied("sysctl", nodes-2)
+		c.Expect(c.run("diff")).
+			To(MatchRegexp(`(?s)w1: Immediate\s+Modified SysctlConfig:/params/vm.max_map_count \(Immediate\)\s+\+ "262145".*w2: Immediate.*2 of %d change`, nodes))
 		c.Expect(c.changes()).To(HaveLen(2))
 
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ApplyConfigChanges })
 		c.configured(ContainSubstring("262145"), "w1")
-		c.applied("sysctl", 5)
+		c.applied("sysctl", nodes)
 		c.Expect(c.changes()).To(ConsistOf(each(c.workers, "TRY", "NO_REBOOT")))
 	})
+}
+
+func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
+	tier.OnlyLong(t) // CI has the story each-kind-of-change, and TestDriftIsRepairedAndAHarmfulChangeIsRevertedOnAllNodes.
+
+	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos114})
+
+	c.applySysctlAndRepairDrift()
 	c.Step("revert the sysctl", func() {
 		c.Delete(&bootstrapv1.TalosConfigPatch{}, "sysctl")
 		c.configured(Not(ContainSubstring("262145")), c.all()...)
@@ -140,7 +150,7 @@ func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
 				tier.OnlyLong(t) // CI has TestRegistryPasswordNeedsARebootOnOlderTalos.
 			}
 
-			c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos})
+			c := parallel(t, shape{controlPlanes: tier.Pick(1, 3), workers: 1, talos: talos})
 			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": "first-Zq8vN2xL7wK4pT9m"}}
 
 			c.Step("add the registry", func() {
@@ -155,7 +165,7 @@ func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
 				c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
 				c.Patch(secret, "registry", func() { secret.Data["password"] = []byte("second-Hj5sR3bY6cD1fG0a") })
 				c.reports(controlplanev1.PlanOnlyReason, "/password")
-				c.Expect(c.run("diff") + c.run("plan")).To(And(ContainSubstring("4 of 4 change"), Not(MatchRegexp("first-|second-"))))
+				c.Expect(c.run("diff") + c.run("plan")).To(And(ContainSubstring("%d of %[1]d change", len(c.all())), Not(MatchRegexp("first-|second-"))))
 				c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.AutomaticMode })
 				c.configured(ContainSubstring("second-Hj5s"), c.all()...)
 				c.Expect(c.changes()).To(ConsistOf(each(c.all(), calls...)))

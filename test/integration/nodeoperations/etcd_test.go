@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -21,7 +22,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestEtcdSnapshotsAreUploadedAndFailuresReported(t *testing.T) {
+func TestTalosUpgradeWaitsForASnapshotAndReachesMachinesThatBootAnOlderTalos(t *testing.T) {
 	c := parallel(t, shape{})
 	directory := t.TempDir()
 	stored := func() ([]string, error) {
@@ -48,7 +49,9 @@ func TestEtcdSnapshotsAreUploadedAndFailuresReported(t *testing.T) {
 			spec.EtcdSnapshot.Directory = ""
 			spec.EtcdSnapshot.S3 = controlplanev1.S3Target{Endpoint: bucket.URL, Bucket: "backups", CredentialsSecretRef: &corev1.LocalObjectReference{Name: "s3"}}
 		})
-		c.setVersion(talos114)
+		c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+			spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113
+		})
 		c.reports(controlplanev1.WaitingForSnapshotReason, "403 AccessDenied")
 		c.Expect(c.installs(c.controlPlanes[0])).To(BeZero())
 		c.Expect(stored()).To(ConsistOf(scheduled))
@@ -58,44 +61,52 @@ func TestEtcdSnapshotsAreUploadedAndFailuresReported(t *testing.T) {
 	c.upgraded(talos114, c.all()...)
 	c.Expect(stored()).To(ConsistOf(Not(scheduled)))
 	c.Expect(c.ControlPlane().Status.EtcdSnapshot.Failure).To(BeEmpty())
+
+	c.Step("a worker that boots the older Talos is upgraded", func() {
+		c.Create(worker("w1").On(builder.Sim{MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}}))
+		c.Machines(2)
+		c.workers = []string{"w1"}
+		c.upgraded(talos114, "w1")
+		c.Eventually(c.ControlPlane).Should(HaveField("Status.Nodes", controlplanev1.NodesStatus{TalosVersion: talos114, Progress: "2/2"}))
+		c.Steady()
+	})
+	c.Step("a control-plane Machine could not join etcd", func() {
+		tcp := &controlplanev1.TalosControlPlane{}
+		c.Patch(tcp, "cp", func() { tcp.Spec.Replicas = new(int32(3)) })
+		c.Plans(controlplanev1.PlanWaitingForTemplateReason, "bootVersion v1.13.9 has etcd 3.6", "use a newer boot image")
+		c.Expect(c.ControlPlaneMachines()).To(HaveLen(1))
+	})
 }
 
-func TestEtcdIsRestoredAfterLosingAllNodes(t *testing.T) {
+func TestEtcdIsRestoredAfterLosingAllNodesOnceTheLossOfVolumesIsAccepted(t *testing.T) {
 	tier.OnlyReal(t)
 
-	c := parallel(t, shape{controlPlanes: 3, talos: talos114, full: true})
-	file := filepath.Join(t.TempDir(), "snapshot")
+	c := newCluster(t, shape{controlPlanes: tier.Pick(1, 3), workers: 1, talos: talos114, full: true})
+	file, sim := filepath.Join(t.TempDir(), "snapshot"), c.installLonghorn()
 	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "proof"}, Data: map[string]string{"a": "b"}}
 
 	c.Expect(c.kubernetes.Create(c.Ctx, written)).To(Succeed())
+	c.addVolume(sim, "on-control-plane", "w1", c.controlPlanes[0])
+	c.addVolume(sim, "on-worker", "w1", "w1")
 	c.Expect(c.run("etcd", "snapshot", file)).To(HavePrefix("Saved"))
 
-	for _, name := range c.controlPlanes {
-		c.Power(name, infrav1.PowerOff)
-	}
+	c.Step("volumes at risk are found live, or else in the snapshot", func() {
+		c.addVolume(sim, "later", "w1", "w1")
+		c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: later, on-control-plane;"))
 
-	_, confirmation, _ := strings.Cut(c.run("etcd", "restore", file), "--confirm=")
-	c.Expect(c.run("etcd", "restore", "--timeout=3m", "--confirm", strings.TrimSpace(confirmation), file)).To(ContainSubstring("Restored etcd"))
-	c.Settled(3)
+		for _, name := range c.controlPlanes {
+			c.Power(name, infrav1.PowerOff)
+		}
+
+		c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: on-control-plane;"))
+	})
+
+	_, confirmation, _ := strings.Cut(c.run("etcd", "restore", file, "--accept-volume-loss"), "--confirm=")
+	c.Expect(c.run("etcd", "restore", file, "--accept-volume-loss", "--timeout=3m", "--confirm", strings.TrimSpace(confirmation))).
+		To(ContainSubstring("Restored etcd"))
+	c.Settled(len(c.controlPlanes))
 
 	read := &corev1.ConfigMap{}
 	c.Eventually(func() error { return c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(written), read) }).Should(Succeed())
 	c.Expect(read).To(Equal(written))
-}
-
-func TestEtcdRestoreFindsAtRiskLonghornVolumesLiveOrInTheSnapshot(t *testing.T) {
-	tier.OnlyReal(t)
-
-	c := newCluster(t, shape{controlPlanes: 1, workers: 1, talos: talos114, full: true})
-	file, sim := filepath.Join(t.TempDir(), "snapshot"), c.installLonghorn()
-
-	c.addVolume(sim, "on-control-plane", "w1", c.controlPlanes[0])
-	c.addVolume(sim, "on-worker", "w1", "w1")
-	c.Expect(c.run("etcd", "snapshot", file)).To(HavePrefix("Saved"))
-	c.addVolume(sim, "later", "w1", "w1")
-	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: later, on-control-plane;"))
-
-	c.Power(c.controlPlanes[0], infrav1.PowerOff)
-	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: on-control-plane;"))
-	c.Expect(c.run("etcd", "restore", file, "--accept-volume-loss")).To(ContainSubstring("--confirm="))
 }

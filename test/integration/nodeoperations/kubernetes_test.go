@@ -73,7 +73,15 @@ func (c *cluster) runKubernetes(version string, names ...string) bool {
 	})
 }
 
+func (c *cluster) kubeProxyImage() string {
+	proxy := &appsv1.DaemonSet{}
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, proxy)).To(Succeed())
+
+	return proxy.Spec.Template.Spec.Containers[0].Image
+}
+
 func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
+	tier.OnlyLong(t) // CI has the upgrade path, and TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot.
 	tier.AlsoReal(t)
 
 	c := parallel(t, shape{full: true})
@@ -90,14 +98,11 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.all()...)).To(BeTrue()) })
 	c.Settled(1)
 	c.Expect(c.changes()).To(And(HaveLen(2*5), HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$"))))
-
-	proxy := &appsv1.DaemonSet{}
-	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, proxy)).To(Succeed())
-	c.Expect(proxy.Spec.Template.Spec.Containers[0].Image).To(HaveSuffix(nextKubernetes))
+	c.Expect(c.kubeProxyImage()).To(HaveSuffix(nextKubernetes))
 }
 
 func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
-	created := suite.New(t)
+	created, replicas := suite.New(t), tier.Pick(2, 5)
 
 	for _, object := range manifests(created, "templates/clusterclass-ichor.yaml") {
 		switch object.GetKind() {
@@ -111,7 +116,7 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 	}
 
 	// Without surge, Cluster API creates no extra Machine for an in-place update.
-	workers := clusterv1.MachineDeploymentTopology{Class: "worker", Name: "workers", Replicas: new(int32(5))}
+	workers := clusterv1.MachineDeploymentTopology{Class: "worker", Name: "workers", Replicas: new(int32(replicas))}
 	workers.Rollout.Strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
 	workers.Rollout.Strategy.RollingUpdate.MaxSurge, workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(2))
 
@@ -121,7 +126,7 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 		Variables: []clusterv1.ClusterVariable{{Name: "rolloutStrategy", Value: apiextensionsv1.JSON{Raw: []byte(`"InPlace"`)}}},
 	}))
 
-	c := await(t, created, shape{controlPlanes: 3, workers: 5})
+	c := await(t, created, shape{controlPlanes: 3, workers: replicas})
 
 	// Record how many images of the new Kubernetes version each applied config has. A node must get one more with each config.
 	newImages := make(chan int, 100)
@@ -142,7 +147,8 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 
 		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-proxy", "cp kubelet", "worker kubelet"}, "Pull", "Apply", "Try")))
 		c.Settled(3)
-		c.Machines(8)
+		c.Machines(3 + replicas)
+		c.Expect(c.kubeProxyImage()).To(HaveSuffix(nextKubernetes))
 		c.Expect(c.changes()).To(HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$")))
 
 		for i := range 15 {

@@ -20,11 +20,10 @@ func (c *cluster) lastGoodConfig(machine string) string {
 	return string(scenario.Get(c, machine+"-last-good-config", &corev1.Secret{}).Data["value"])
 }
 
-func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testing.T) {
+func TestDriftIsRepairedAndAHarmfulChangeIsRevertedOnAllNodes(t *testing.T) {
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
-	c.Create(builder.Patch(scenario.Cluster, "earlier", builder.Sysctl("fs.aio-max-nr", "65537")))
-	c.configured(ContainSubstring("65537"), c.all()...)
+	c.applySysctlAndRepairDrift()
 
 	good := map[string]string{}
 	for _, name := range c.all() {
@@ -32,8 +31,8 @@ func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testin
 	}
 
 	c.Step("a node fails after the change has reached all nodes", func() {
-		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
-		c.configured(ContainSubstring("262145"), c.all()...)
+		c.Create(builder.Patch(scenario.Cluster, "later", builder.Sysctl("fs.aio-max-nr", "65537")))
+		c.configured(ContainSubstring("65537"), c.all()...)
 		c.Node("w2").SetFaults(talossim.Faults{NodeNotReady: true})
 		c.reports(controlplanev1.OperationFailedReason, "The previous config is back, but Machine w2 is unhealthy")
 
@@ -44,9 +43,9 @@ func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testin
 	})
 	c.Step("the rollout stays stopped after the node has recovered", func() {
 		c.Node("w2").SetFaults(talossim.Faults{})
-		c.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctl", bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, "Machine w2 is unhealthy")
-		c.applied("sysctl", 0)
-		c.applied("earlier", 3)
+		c.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "later", bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, "Machine w2 is unhealthy")
+		c.applied("later", 0)
+		c.applied("sysctl", 3)
 		c.changes()
 		c.Steady()
 		c.Expect(c.changes()).To(BeEmpty())

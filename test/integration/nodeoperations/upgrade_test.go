@@ -10,17 +10,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 func TestTalosIsUpgradedInPlaceAndADowngradeIsRefused(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestTalosIsUpgradedByOneMinorAtATimeAndNeverDowngraded and TestLegacyUpgradeKeepsQuorum.
+
 	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos112})
 
 	c.Step("skip a minor version", func() {
@@ -85,9 +85,17 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 
 	c.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
 	c.upgraded(talos114, "w1")
+
+	object := c.object()
+	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
+	c.Plans(controlplanev1.PlanPausedReason)
+	c.Expect(c.run("plan")).To(ContainSubstring("unpause it to continue"))
+	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = nil })
 }
 
 func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestInstalledImageBootsBeforeATargetThatWasSetDuringAPause.
+
 	c := parallel(t, shape{workers: 1})
 	object := &clusterv1.Cluster{}
 
@@ -108,23 +116,4 @@ func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
 	c.upgraded(talos114, "w1")
 	c.Expect(c.changes()).To(Equal([]string{"w1 Reboot", "w1 Reboot"}), "the installed image boots before the next is installed")
 	c.Expect(c.installs("w1")).To(Equal(2))
-}
-
-func TestMachinesThatBootAnOlderTalosAreUpgradedToTheTargetVersion(t *testing.T) {
-	c := parallel(t, shape{})
-	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
-	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
-		spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113
-	})
-	c.upgraded(talos114, c.all()...)
-
-	c.Create(worker("w1").On(builder.Sim{MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}}))
-	c.Machines(2)
-	c.workers = []string{"w1"}
-	c.upgraded(talos114, "w1")
-
-	tcp := &controlplanev1.TalosControlPlane{}
-	c.Patch(tcp, "cp", func() { tcp.Spec.Replicas = new(int32(3)) })
-	c.Plans(controlplanev1.PlanWaitingForTemplateReason, "bootVersion v1.13.9 has etcd 3.6", "use a newer boot image")
-	c.Expect(c.ControlPlaneMachines()).To(HaveLen(1))
 }

@@ -8,6 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -37,6 +38,37 @@ func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
 		}
 
 		c.Upgraded("")
+	})
+}
+
+func TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot(t *testing.T) {
+	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
+		const kubelet = "kubelet:" + bubble.KubernetesNext
+
+		c.Node("cp1").SetFaults(talossim.Faults{ImageMissing: kubelet})
+		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
+			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
+		})
+		c.Reports(bubble.Postponed, "failed to pull", kubelet)
+		c.Expect(c.Node("cp1").CallCount("ApplyConfiguration")).To(BeZero())
+		c.Repair()
+		c.Converge()
+
+		c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(kubelet))).To(Equal(1))
+		c.Expect(c.Nodes("")).To(HaveEach(HaveField("Boots()", 1)))
+		c.Expect(c.Node("cp1").CallCount("ApplyConfiguration")).To(Equal(2*5), "each component is tried and confirmed once")
+	})
+}
+
+func TestLegacyUpgradeKeepsQuorum(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Talos: "v1.12.11"}.Run(t, func(c *bubble.Cluster) {
+		c.SetTalos("", legacyTalos)
+		c.Converge()
+
+		for _, node := range c.Nodes("") {
+			c.Expect(node.Version()).To(Equal(legacyTalos))
+			c.Expect([]int{node.CallCount("Upgrade"), node.CallCount("Reboot")}).To(HaveExactElements(1, 0))
+		}
 	})
 }
 
