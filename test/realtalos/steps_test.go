@@ -264,7 +264,7 @@ func (r *run) scaleDown() {
 	r.settle()
 }
 
-// restore is skipped in CI, where TestEtcdIsRestoredAfterLosingAllNodes restores a snapshot of a real etcd.
+// restore is skipped in CI, where TestRunningClusterIsRolledBackToAnEtcdSnapshot restores a snapshot of a real etcd.
 func (r *run) restore() {
 	if tier.Virtual {
 		r.T.Skip("only a snapshot of a real etcd contains keys")
