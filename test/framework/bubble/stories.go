@@ -40,7 +40,7 @@ func Tell(t *testing.T, stories map[string]Story) {
 }
 
 var (
-	seeds   = flag.Uint64("seeds", tier.Pick[uint64](3, 300), "the number of random sequences")
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](10, 300), "the number of random sequences")
 	oneSeed = flag.Uint64("seed", 0, "run only this sequence")
 )
 

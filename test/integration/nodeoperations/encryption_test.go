@@ -15,14 +15,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // After each step, the scenario searches all objects, events and logs for the passphrases.
 func TestDiskKeyIsRotatedOnlyThroughASecondSlot(t *testing.T) {
-	tier.OnlyLong(t) // CI has the story disk-key-is-rotated.
-
 	const (
 		oldPassphrase, newPassphrase = "old-Wm4kT8sQ2zX6vB0n", "new-Pd7gJ3cL9rY5hF1e"
 
