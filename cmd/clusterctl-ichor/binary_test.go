@@ -15,11 +15,9 @@ func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
-	installed := t.TempDir()
-	binary := filepath.Join(installed, "kubectl-ichor")
+	binary := filepath.Join(t.TempDir(), "kubectl-ichor")
 
-	// Other suites install the same version, so the binary is linked only once.
-	build := exec.CommandContext(t.Context(), "make", "-C", "../..", "install-cli", "VERSION=v0.1.1", "INSTALL_DIR="+installed)
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w -X main.version=v1.2.3", "-o", binary, ".")
 	output, err := build.CombinedOutput()
 	g.Expect(err).NotTo(HaveOccurred(), string(output))
 
@@ -29,7 +27,7 @@ func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 		out  string
 		err  string
 	}{
-		"version":  {[]string{"version"}, 0, "clusterctl-ichor v0.1.1\n", ""},
+		"version":  {[]string{"version"}, 0, "clusterctl-ichor v1.2.3\n", ""},
 		"fine":     {[]string{"validate", "-f", clusterFiles}, 0, "0 errors, 0 warnings; 3 machine configs valid\n", ""},
 		"findings": {[]string{"validate", "-f", clusterFiles, "-f", "testdata/broken.yaml"}, 1, "exclude each other", ""},
 		"manager":  {[]string{"ichor-infrastructure-manager", "--help"}, 0, "--release-timeout", ""},
