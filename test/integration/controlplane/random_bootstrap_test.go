@@ -27,7 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-var seeds = flag.Uint64("seeds", 0, "number of control planes to create under random faults (default 10, or 1 with -short)")
+var seeds = flag.Uint64("seeds", 0, "number of control planes to create under random faults (default 10, or 3 with -short)")
 
 // faultPeriod is how long faults are injected, unless etcd is bootstrapped sooner.
 const faultPeriod = time.Minute
@@ -38,7 +38,7 @@ const faultPeriod = time.Minute
 func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
 	there, questions := secondStage(t), uint64(0)
 
-	for seed := uint64(1); seed <= cmp.Or(*seeds, tier.Pick[uint64](1, 10)); seed++ {
+	for seed := uint64(1); seed <= cmp.Or(*seeds, tier.Pick[uint64](3, 10)); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			replicas := int32(1)
 			if seed%10 == 0 {

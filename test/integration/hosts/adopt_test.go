@@ -170,10 +170,10 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	shapes := []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
-	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.13.9", nextTalos, 13, 3, 5}, {"v1.14.0", nextTalos, 14, 1, 1}}
+	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.14.0", nextTalos, 14, 1, 1}, {"v1.13.9", nextTalos, 13, 3, 5}}
 
-	// For the later versions, CI has TestOneVersionEditUpgradesAllAdoptedNodes and TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot.
-	for _, shape := range tier.Pick(shapes[:1], shapes) {
+	// For Talos 1.13, CI has TestOneVersionEditUpgradesAllAdoptedNodes.
+	for _, shape := range tier.Pick(shapes[:2], shapes) {
 		t.Run(shape.from, func(t *testing.T) {
 			t.Parallel()
 

@@ -240,8 +240,7 @@ func TestMigrationSurvivesAnInterruptionOrARollbackAtEachStep(t *testing.T) {
 
 	o.inSingleSteps((*migrate.Journal).Rollback)
 
-	// CI rolls back from every fourth step. Each single step is still interrupted and undone above, and applied below.
-	for steps := 0; steps < len(stored.Steps); steps += tier.Pick(4, 1) {
+	for steps := range len(stored.Steps) {
 		o.Eventually(o.wiring).Should(Equal(before), "before a run of %d steps", steps)
 		o.undisturbed()
 

@@ -63,6 +63,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		Spec:       corev1.PodSpec{NodeName: c.nodeName("w1"), Containers: []corev1.Container{{Name: "web", Image: "example.com/web:v1"}}},
 	}
 
+	c.Step("reboot each etcd member", c.rebootsTheControlPlane)
 	c.Step("make the endpoint a virtual IP", func() {
 		c.Expect(c.kubernetes.Create(c.Ctx, pod)).To(Succeed())
 		c.patchControlPlane("vip", "{kind: Layer2VIPConfig, layer2VIPConfig: {link: eth0, name: "+c.endpointHost()+"}}")
@@ -108,6 +109,23 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		c.applied("valid-flag", 3)
 		c.Expect(c.changes()).To(ConsistOf(each(c.controlPlanes, "TRY", "NO_REBOOT")))
 	})
+}
+
+// rebootsTheControlPlane is the only reboot of a real etcd with several members in CI. The invariants check its quorum.
+func (c *cluster) rebootsTheControlPlane() {
+	bootIDs := map[string]string{}
+
+	for _, name := range c.controlPlanes {
+		bootIDs[name] = c.Node(name).BootID()
+		c.edit(name, func(meta *metav1.ObjectMeta) { meta.Annotations[controlplanev1.RebootAnnotation] = "1" })
+	}
+
+	for name, before := range bootIDs {
+		c.Eventually(c.Node(name).BootID).ShouldNot(BeElementOf("", before))
+	}
+
+	c.upToDate()
+	c.Expect(c.changes()).To(ConsistOf(each(c.controlPlanes, "Reboot")))
 }
 
 func (c *cluster) endpointHost() string {

@@ -219,6 +219,7 @@ func (l *lab) declinesToOverwriteAndFormat() {
 
 	before := l.changes()
 
+	l.Expect(l.up(0, "--dry-run")).To(ContainSubstring("FORMAT, for a volume on lab-worker-2"))
 	l.Expect(l.up(2)).To(And(
 		ContainSubstring("May overwrite a config that was changed from elsewhere, on lab-worker-2"),
 		MatchRegexp(`FORMAT, for a volume on lab-worker-2 .*: /dev/vdb, .* serial lab-worker-2-b\n`),

@@ -35,6 +35,7 @@ func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
 	})
 }
 
+// contract: nothing is done while the Cluster is paused.
 func TestLabelsPropagateOnlyAfterTheClusterIsUnpaused(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		pause := func(paused bool) {
