@@ -135,12 +135,27 @@ func work(w *tenant) {
 		g.Expect(data.Labels).To(HaveKeyWithValue("cluster.x-k8s.io/cluster-name", "c"))
 	}).Should(Succeed())
 
+	pauseAndResume(w, "w-2")
 	repeatEvent(w)
 
 	// Poll for the expected events, because the manager records them only after it has changed the objects.
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(And(
 		HaveKey("TalosConfig w-2: Warning DataSecretRecreated"), HaveKey("TalosConfig pool: Normal DataSecretUpdated")))
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-1: Warning InvalidReference", BeNumerically(">=", 3)))
+}
+
+// pauseAndResume has the manager patch the status of a TalosConfig, which it otherwise replaces.
+func pauseAndResume(w *tenant, name string) {
+	config := get(w, name, &bootstrapv1.TalosConfig{})
+	annotate := func(value string) {
+		patch := `{"metadata":{"annotations":{"cluster.x-k8s.io/paused":` + value + `}}}`
+		w.Expect(admin.Patch(w.t.Context(), config, client.RawPatch("application/merge-patch+json", []byte(patch)))).To(Succeed())
+	}
+
+	annotate(`""`)
+	w.awaitCondition(config, name, "Paused", "Paused")
+	annotate("null")
+	w.awaitCondition(config, name, "Paused", "NotPaused")
 }
 
 const frozenYAML = `

@@ -165,7 +165,7 @@ func (w *tenant) awaitCondition(object client.Object, name, conditionType, reaso
 	w.t.Helper()
 
 	status := Equal(metav1.ConditionTrue)
-	if reason != "Ready" {
+	if reason != "Ready" && reason != "Paused" {
 		status = Not(status)
 	}
 
