@@ -20,8 +20,8 @@ const (
 	managerAge = time.Hour
 )
 
-// ManagerPodName returns the name of a node's longhorn-manager pod.
-func ManagerPodName(node string) string { return ManagerApp + "-" + digest(ManagerApp, node)[:5] }
+// ManagerPodName returns the name of a node's longhorn-manager pod. The suffix is longer than a DaemonSet's, because a collision is not retried.
+func ManagerPodName(node string) string { return ManagerApp + "-" + digest(ManagerApp, node)[:12] }
 
 // IsManagerPod reports whether a pod is a longhorn-manager.
 func IsManagerPod(pod *corev1.Pod) bool { return pod.Labels["app"] == ManagerApp }
