@@ -27,41 +27,42 @@ const (
 	planMembers = 7
 )
 
+// measurePlan times rollout.Plan for a control plane in which every Machine is outdated.
 func measurePlan(_ context.Context, s sizes) ([]result, error) {
-	some, err := plans(s.planMachines, s.planRounds)
-	if err != nil {
-		return nil, err
-	}
+	took, growth, err := timeDecision("plan", s, planSnapshot, func(snapshot rollout.Snapshot) error {
+		if decision := rollout.Plan(snapshot); decision.Reason != controlplanev1.PlanRollingOutReason {
+			return fmt.Errorf("the decision is %s: %s", decision.Reason, decision.Message)
+		}
 
-	many, err := plans(planGrowth*s.planMachines, s.planRounds)
-	if err != nil {
-		return nil, err
-	}
+		return nil
+	})
 
-	name := fmt.Sprintf("plan for %d Machines", s.planMachines)
-
-	return []result{
-		limited(name, float64(some)/float64(time.Millisecond), millis, maxPlan, fmt.Sprintf("%v, median of %d", some.Round(time.Microsecond), s.planRounds)),
-		limited(name+", growth", float64(many)/float64(some), times, maxPlanGrowth, fmt.Sprintf("%v for %d", many.Round(time.Microsecond), planGrowth*s.planMachines)),
-	}, nil
+	return []result{took, growth}, err
 }
 
-// plans returns the median time to plan for a control plane in which every Machine is outdated.
-func plans(machines, rounds int) (time.Duration, error) {
-	snapshot := planSnapshot(machines)
-	took := make([]time.Duration, 0, rounds)
+// timeDecision returns the median time of a decision, and its growth. It alternates between a small and a large cluster, so that other load
+// on the host affects both alike.
+func timeDecision[T any](name string, s sizes, cluster func(machines int) T, decide func(T) error) (took, growth result, _ error) {
+	clusters := [2]T{cluster(s.planMachines), cluster(planGrowth * s.planMachines)}
 
-	for range rounds {
+	var durations [2][]time.Duration
+
+	for i := range 2 * s.planRounds {
 		begin := time.Now()
-		decision := rollout.Plan(snapshot)
-		took = append(took, time.Since(begin))
 
-		if decision.Reason != controlplanev1.PlanRollingOutReason {
-			return 0, fmt.Errorf("the decision is %s: %s", decision.Reason, decision.Message)
+		if err := decide(clusters[i%2]); err != nil {
+			return result{}, result{}, err
 		}
+
+		durations[i%2] = append(durations[i%2], time.Since(begin))
 	}
 
-	return median(took), nil
+	name = fmt.Sprintf("%s for %d Machines", name, s.planMachines)
+	some, many := median(durations[0]), median(durations[1])
+	took = limited(name, float64(some)/float64(time.Millisecond), millis, maxPlan, fmt.Sprintf("%v, median of %d", some.Round(time.Microsecond), s.planRounds))
+	growth = limited(name+", growth", float64(many)/float64(some), times, maxPlanGrowth, fmt.Sprintf("%v for %d", many.Round(time.Microsecond), planGrowth*s.planMachines))
+
+	return took, growth, nil
 }
 
 func planSnapshot(machines int) rollout.Snapshot {
