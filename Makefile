@@ -304,16 +304,16 @@ test-tools: ## Build and cache the Kubernetes, etcd and Cluster API binaries for
 
 .PHONY: test-e2e
 test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterctl life cycle, and scaling on E2E_INFRA (capd or sim)
-	ICHOR_TEST_LONG=1 $(GO_TEST) -tags e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade
+	ICHOR_TEST_LONG=1 $(GO_TEST) -tags=$(TAGS),e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade
 	E2E_INFRA=$(E2E_INFRA) $(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -long -machines $(E2E_MACHINES)
 
 .PHONY: test-e2e-upstream
 test-e2e-upstream: ## Run only Cluster API's specs; E2EFLAGS selects specs or your own management cluster
-	$(GO_TEST) -tags e2e -count=1 -timeout 0 -v ./test/e2e/upstream -ginkgo.v -ginkgo.timeout 12h $(E2EFLAGS)
+	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 0 -v ./test/e2e/upstream -ginkgo.v -ginkgo.timeout 12h $(E2EFLAGS)
 
 .PHONY: test-providers
 test-providers: test-tools ## Test with the real infrastructure PROVIDER whose files are in INPUTS; see test/providers/README.md
-	$(GO_TEST) -tags e2e -count=1 -timeout 60m -v -exec 'unshare --net --map-root-user' ./test/providers \
+	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 60m -v -exec 'unshare --net --map-root-user' ./test/providers \
 		-provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(TESTFLAGS)
 
 .PHONY: fuzz
