@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -93,6 +94,11 @@ func TestEtcdIsRestoredAfterLosingAllNodesOnceTheLossOfVolumesIsAccepted(t *test
 	c.Step("volumes at risk are found live, or else in the snapshot", func() {
 		c.addVolume(sim, "later", "w1", "w1")
 		c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: later, on-control-plane;"))
+
+		// The test causes a total outage, and a restore bootstraps etcd again.
+		c.Watch.Pause(invariants.Quorum)
+		c.Watch.Pause(invariants.Disturbances)
+		c.Watch.Pause(invariants.Bootstrap)
 
 		for _, name := range c.controlPlanes {
 			c.Power(name, infrav1.PowerOff)
