@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -88,6 +89,9 @@ type Watch struct {
 	cancel  context.CancelFunc
 	ended   sync.WaitGroup
 
+	stopped   atomic.Bool
+	testEnded func() bool
+
 	mu       sync.Mutex
 	allowed  int
 	paused   map[Invariant]int
@@ -105,11 +109,11 @@ type Watch struct {
 	configCalls map[*talossim.Node][]configCall
 }
 
-// Start starts a Watch. The caller must call Stop.
-func Start(ctx context.Context, options Options) *Watch {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+// Start starts a Watch with the context of a test. The caller must call Finish or Stop.
+func Start(test context.Context, options Options) *Watch {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(test))
 	w := &Watch{
-		options: options, cancel: cancel, allowed: 1,
+		options: options, cancel: cancel, allowed: 1, testEnded: func() bool { return test.Err() != nil },
 		paused: map[Invariant]int{}, machines: map[*talossim.Node]*machine{}, born: map[string]bool{},
 		members: map[uint64]string{}, observed: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
 		configCalls: map[*talossim.Node][]configCall{},
@@ -128,6 +132,24 @@ func Start(ctx context.Context, options Options) *Watch {
 func (w *Watch) Stop() {
 	w.cancel()
 	w.ended.Wait()
+	w.stopped.Store(true)
+}
+
+// Finish ends the watch and returns its violations, unless it has already ended. It makes no request, so it can follow the test's teardown.
+func (w *Watch) Finish() error {
+	if w.stopped.Load() {
+		return nil
+	}
+
+	defer w.Stop()
+
+	w.checkBootstrap()
+
+	if err := w.checkNodes(); err != nil {
+		return err
+	}
+
+	return w.violations()
 }
 
 // Allow sets how many nodes may be disrupted at once, including by the scenario itself.
@@ -170,6 +192,10 @@ func (w *Watch) Check(ctx context.Context) error {
 		return err
 	}
 
+	return w.violations()
+}
+
+func (w *Watch) violations() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
@@ -181,12 +207,13 @@ func (w *Watch) Check(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// fault records a violation unless it is a duplicate or the invariant is paused. The caller holds the lock.
+// fault records a violation unless it is a duplicate, the invariant is paused, or the teardown stops the nodes. The caller holds the lock.
 func (w *Watch) fault(invariant Invariant, format string, args ...any) {
 	fault := &Fault{Invariant: invariant, Text: fmt.Sprintf(format, args...)}
 	known := slices.ContainsFunc(w.faults, func(other *Fault) bool { return *other == *fault })
+	byTeardown := w.testEnded() && (invariant == Quorum || invariant == Disturbances)
 
-	if w.paused[invariant] == 0 && !known {
+	if w.paused[invariant] == 0 && !known && !byTeardown {
 		w.faults = append(w.faults, fault)
 	}
 }

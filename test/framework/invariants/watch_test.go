@@ -202,6 +202,26 @@ func TestTwoNodesDownAtOnceViolateTheQuorumAndDisturbancesInvariants(t *testing.
 		HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run: cp2, cp3 do not"))))
 }
 
+func TestFinishReportsTheViolationsOfTheTestButNotThoseOfItsTeardown(t *testing.T) {
+	c := newCluster(t, "cp1", "cp2", "cp3")
+	test, end := context.WithCancel(t.Context())
+	watch := invariants.Start(test, invariants.Options{Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps})
+	t.Cleanup(watch.Stop)
+
+	c.Expect(watch.Check(test)).To(Succeed())
+	c.bootstrap(1)
+	end()
+
+	for _, node := range c.Nodes()[1:] {
+		node.PowerOff()
+	}
+
+	c.Eventually(watch.Most).Should(Equal(2))
+	c.Eventually(c.watch.Most).Should(Equal(2))
+	c.Expect(brokenOf(t, watch.Finish())).To(And(HaveLen(1), HaveKey(invariants.Bootstrap)))
+	c.Expect(brokenOf(t, c.watch.Finish())).To(HaveKey(invariants.Disturbances), "the test of this watch has not ended")
+}
+
 func TestPausedInvariantRecordsNoViolation(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 

@@ -79,8 +79,12 @@ func (s *Suite) New(t *testing.T) *Scenario {
 		Client: s.watching, Namespace: c.Namespace, Nodes: c.nodes, Transcript: c.transcript, Bootstraps: c.Bootstraps,
 		AuditLogs: c.auditLogs, MemoryAudit: &s.audit, Search: s.search,
 	})
-	t.Cleanup(c.Watch.Stop)
 	t.Cleanup(c.explainFailure)
+	t.Cleanup(func() {
+		if err := c.Watch.Finish(); err != nil {
+			t.Errorf("at the end of the scenario:\n%v", err)
+		}
+	})
 
 	return c
 }

@@ -75,6 +75,7 @@ func (s *scenario) breaksEachInvariant() {
 			}
 		})
 	})
+	s.Expect(s.Watch.Finish()).NotTo(Succeed())
 }
 
 func (s *scenario) isRejected(machine clusterv1.Machine, call func(*talosclient.Client) error) {

@@ -143,7 +143,7 @@ func newLab(t *testing.T, bin string, options talossim.Options, controlPlanes, w
 	l.watch = invariants.Start(t.Context(), invariants.Options{
 		Nodes: l.world.Nodes, Transcript: l.world.Transcript, Bootstraps: l.world.Bootstraps, AuditLogs: l.world.AuditLogs, MemoryAudit: audit,
 	})
-	t.Cleanup(l.watch.Stop)
+	t.Cleanup(func() { l.Expect(l.watch.Finish()).To(Succeed()) })
 
 	arguments := []string{"init", folder, "--vip", l.endpoint, "--kubernetes-version", "v1.35.4", "--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers)}
 	for _, node := range l.nodes {
