@@ -186,8 +186,11 @@ func (c *Cluster) StartManager() {
 		},
 	})
 
+	// The priority queue can deadlock when a busy manager stops; see package graceful. In a bubble, that stops the clock or fails the test.
+	controllers := ctrlconfig.Controller{SkipNameValidation: new(true), UsePriorityQueue: new(false)}
+
 	mgr := nodeopstest.Must(ctrl.NewManager(c.deletionsConfig(), ctrl.Options{
-		Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}, Controller: ctrlconfig.Controller{SkipNameValidation: new(true)},
+		Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}, Controller: controllers,
 		BaseContext:    func() context.Context { return ctx },
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper(), nil },
 		NewCache:       func(*rest.Config, cache.Options) (cache.Cache, error) { return caches, nil },
