@@ -206,6 +206,13 @@ func (e *realEtcd) join(ctx context.Context) error {
 	}
 }
 
+// bootstrapped reports whether the member has data. It waits for a start that is in progress, which creates the data before the member runs.
+func (e *realEtcd) bootstrapped() bool {
+	e.starting.Lock()
+	defer e.starting.Unlock()
+	return e.exists()
+}
+
 // tryJoin takes the next step toward making the etcd member a voter. It adds the member once per boot, and keeps the resulting member list
 // in rows for later calls.
 func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (done bool, err error) {
@@ -219,7 +226,7 @@ func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (d
 		})
 		return err == nil || errors.Is(err, rpctypes.ErrMemberNotLearner), err
 	}
-	if e.exists() { // bootstrapped in the meantime
+	if e.bootstrapped() {
 		return true, nil
 	}
 	if *rows == nil {

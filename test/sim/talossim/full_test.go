@@ -24,10 +24,13 @@ const fullWait = 3 * time.Minute
 // The cluster has two workers, and control-plane nodes with real etcd members and API servers. Only the long form has three of them. The
 // conformance cases check the same etcd operations on the model.
 func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing.T) {
-	s, config := startKubernetes(t, talossim.Options{Full: true, DrainTimeout: fullWait}, tier.Pick(1, 3), extraPatch)
+	const vip = "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nlink: eth0\nname: 127.0.0.2\n"
+
+	s, config := startKubernetes(t, talossim.Options{Full: true, DrainTimeout: fullWait}, tier.Pick(1, 3), extraPatch, vip)
 	w1, w2 := s.startLabeledWorker("w1"), s.startLabeledWorker("w2")
 	live := &liveCluster{subject: s, admin: config, kubernetes: coreclient.NewForConfigOrDie(config)}
 	s.awaitNodes(live.kubernetes.Nodes())
+	s.Expect(s.node.HoldsVIP()).To(BeTrue(), "the bootstrapped node is the first to campaign for the virtual IP")
 
 	// A Node can be ready before Talos has set its labels.
 	s.Eventually(live.kubernetes.Nodes().Get, fullWait, "200ms").WithArguments(s.ctx, "cp1", metav1.GetOptions{}).Should(And(
