@@ -132,8 +132,11 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 		g.Expect(running.Status.HostIP).To(Equal(n.Address()))
 		g.Expect(running.Status.Conditions).To(ContainElement(And(HaveField("Type", corev1.PodReady), HaveField("Status", corev1.ConditionTrue))))
 	}, fullWait, "200ms").Should(Succeed(), "a pod that is bound to a node runs there")
+	// Start from a list: the Node's own resource version may be older than the API server's watch cache.
+	listed, err := l.kubernetes.Nodes().List(l.ctx, metav1.ListOptions{})
+	l.Expect(err).NotTo(HaveOccurred())
 	// Use a watch that resumes by itself, because the load balancer may close the connection.
-	nodes, err := watch.NewRetryWatcherWithContext(l.ctx, node.ResourceVersion, &cache.ListWatch{
+	nodes, err := watch.NewRetryWatcherWithContext(l.ctx, listed.ResourceVersion, &cache.ListWatch{
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (apiwatch.Interface, error) {
 			options.FieldSelector = "metadata.name=" + n.Name()
 			return l.kubernetes.Nodes().Watch(ctx, options)
