@@ -32,3 +32,5 @@ intervals:
   default/wait-machine-upgrade: [5m, 1s]
   default/wait-machine-remediation: [5m, 1s]
   default/wait-delete-cluster: [5m, 1s]
+  # As upstream. A faster poll deletes a MachineSet so young that Cluster API may have lost its finalizer, which orphans its Machine.
+  clusterclass-changes/wait-worker-nodes: [5m, 10s]
