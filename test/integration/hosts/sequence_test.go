@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,8 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -86,6 +89,9 @@ type sequence struct {
 
 	// longFaults holds the hosts that had a fault for longer than the release timeout.
 	longFaults map[string]bool
+
+	// resetByHand holds the retained hosts that the user has reset.
+	resetByHand []string
 }
 
 func pick[T any](s *sequence, choices ...T) T { return choices[s.IntN(len(choices))] }
@@ -265,7 +271,18 @@ func (s *sequence) resetRetainedHosts() {
 			})
 
 			s.removals++
+			s.resetByHand = append(s.resetByHand, host.Name)
 			s.wait(10)
+		}
+	}
+}
+
+// deleteLeftoverNodes follows the rest of that advice. A retained host that restarts registers its Node again, which no Machine owns.
+func (s *sequence) deleteLeftoverNodes() {
+	for _, host := range s.Hosts() {
+		if host.Status.Phase == available && slices.Contains(s.resetByHand, host.Name) {
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: host.Name}}
+			s.Expect(client.IgnoreNotFound(s.Workload().Delete(s.Ctx, node))).To(Succeed())
 		}
 	}
 }
@@ -279,6 +296,7 @@ func (s *sequence) verify() {
 	s.converge()
 	s.Settled(s.controlPlanes)
 	s.UpToDate(s.controlPlanes + s.workers)
+	s.deleteLeftoverNodes()
 	s.Steady()
 
 	nodes := &corev1.NodeList{}
