@@ -131,7 +131,7 @@ func (w *Watch) judgeMissing(ctx context.Context, well int) {
 
 	if w.options.Client != nil {
 		list := &controlplanev1.TalosControlPlaneList{}
-		if err := w.options.Client.List(ctx, list, client.InNamespace(w.options.Namespace)); err != nil {
+		if err := w.management().List(ctx, list, client.InNamespace(w.options.Namespace)); err != nil {
 			return // retried at the next sample
 		}
 

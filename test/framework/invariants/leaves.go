@@ -78,7 +78,7 @@ func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string,
 	}
 
 	machine := &clusterv1.Machine{}
-	err := w.options.Client.Get(ctx, client.ObjectKey{Namespace: w.options.Namespace, Name: name}, machine)
+	err := w.management().Get(ctx, client.ObjectKey{Namespace: w.options.Namespace, Name: name}, machine)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/maesh-dev/ichor/test/framework/invariants"
@@ -64,6 +65,34 @@ func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 			} else {
 				c.Expect(broken).To(HaveKeyWithValue(invariants.Leaves, ContainSubstring(test.fault)))
 				c.Expect(c.watch.Left("cp3")).To(BeFalse())
+			}
+		})
+	}
+}
+
+// The old management cluster keeps a paused copy of a restored Machine, and nothing of a moved one.
+func TestMemberRemovalIsJudgedByTheNewManagementCluster(t *testing.T) {
+	running, drained := machineOf("TalosControlPlane", "cp3", nil), leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
+
+	tests := map[string]struct {
+		from, to *fake.ClientBuilder
+		fault    string
+	}{
+		"restored, then drained": {from: holding(running), to: holding(drained)},
+		"moved, and not deleted": {from: holding(), to: holding(running), fault: "Machine cp3 out, which is not being deleted"},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "cp1", "cp2", "cp3")
+			c.rewatch(test.from.Build())
+			c.watch.MoveTo(test.to.Build())
+			c.leave(c.Nodes()[2])
+
+			if test.fault == "" {
+				c.Expect(c.broken()).NotTo(HaveKey(invariants.Leaves))
+			} else {
+				c.Expect(c.broken()).To(violating(invariants.Leaves, test.fault))
 			}
 		})
 	}

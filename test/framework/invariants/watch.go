@@ -93,6 +93,7 @@ type Watch struct {
 	testEnded func() bool
 
 	mu       sync.Mutex
+	movedTo  client.Reader
 	allowed  int
 	paused   map[Invariant]int
 	faults   []*Fault
@@ -158,6 +159,26 @@ func (w *Watch) Allow(disturbances int) {
 	defer w.mu.Unlock()
 
 	w.allowed = disturbances
+}
+
+// MoveTo names the management cluster that manages the Machines from now on. The Leaves and Disturbances invariants read its objects.
+func (w *Watch) MoveTo(management client.Reader) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.movedTo = management
+}
+
+// management returns the management cluster that currently manages the Machines.
+func (w *Watch) management() client.Reader {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if w.movedTo != nil {
+		return w.movedTo
+	}
+
+	return w.options.Client
 }
 
 // Pause disables an invariant until resume is called. Use it when a scenario violates the invariant deliberately.

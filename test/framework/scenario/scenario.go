@@ -99,8 +99,10 @@ func (s *Scenario) For(t *testing.T) *Scenario {
 	return part
 }
 
-// At returns a copy of the scenario for another management cluster that shares the same machines.
+// At returns a copy of the scenario for another management cluster that has taken over the same machines.
 func (s *Scenario) At(other *stage.Stage) *Scenario {
+	s.Watch.MoveTo(other.Client)
+
 	there := s.For(s.t)
 	there.Suite = &Suite{Stage: other, Managers: s.Managers}
 
