@@ -14,13 +14,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// Clusters is a manager's ClusterCache together with its cache of Longhorn's objects.
-type Clusters struct {
-	clustercache.ClusterCache
-
-	Longhorn *longhorn.Cache
-}
-
 // Storage reads the storage of one workload cluster. Its cached reads need Clients to be a Clusters, and are live otherwise.
 type Storage struct {
 	Management client.Reader

@@ -43,6 +43,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // syncPeriod is shorter than a scenario's timeout. Cluster API relies on its resync, by default every 10 minutes, after a missed event.
@@ -91,7 +92,7 @@ func NewManager(ctx context.Context, restConfig *rest.Config, webhooks managemen
 	// Retry as often as the core manager of the tests on real servers.
 	clusters.(interface{ SetConnectionCreationRetryInterval(interval time.Duration) }).SetConnectionCreationRetryInterval(time.Second)
 
-	return mgr, errors.Join(index.AddDefaultIndexes(ctx, mgr), addReconcilers(ctx, mgr, clusters), addWebhooks(mgr, clusters))
+	return mgr, errors.Join(index.AddDefaultIndexes(ctx, mgr), addReconcilers(ctx, mgr, workload.Clusters{ClusterCache: clusters}), addWebhooks(mgr, clusters))
 }
 
 func options(scheme *runtime.Scheme, webhooks management.WebhookServer) ctrl.Options {
