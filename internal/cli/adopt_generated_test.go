@@ -309,16 +309,30 @@ func (c *generated) laterPatchTakesEffectOrIsReported(e example) {
 	})
 
 	for name, rendered := range c.render(patch) {
-		encoded, err := expected[name].EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-		c.Expect(err).NotTo(HaveOccurred())
-
 		if rendered.err != nil {
 			c.Expect(preview()).To(ContainSubstring("error"), "%s: %v", e.patch, rendered.err)
-		} else if changes := configchange.Diff(c.parse(encoded), c.parse(rendered.config), c.talos, configchange.Node{}); !changes.OnlyInstallerImage() {
+
+			continue
+		}
+
+		// talosctl appends a new document, whereas Ichor puts it before those of later layers. The node's own must keep their order.
+		changes := slices.DeleteFunc(c.diff(expected[name], rendered.config), isReordered)
+		c.Expect(c.diff(c.nodes[name], rendered.config)).NotTo(ContainElement(Satisfy(isReordered)), "with %s", e.patch)
+
+		if !changes.OnlyInstallerImage() {
 			c.Expect(preview()).To(MatchRegexp("TalosConfigPatch added.* has no effect"), "%s differs at %v with %s", name, changes.Effective().Paths(), e.patch)
 		}
 	}
 }
+
+func (c *generated) diff(from machineryconfig.Provider, to []byte) configchange.Changes {
+	encoded, err := from.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
+	c.Expect(err).NotTo(HaveOccurred())
+
+	return configchange.Diff(c.parse(encoded), c.parse(to), c.talos, configchange.Node{})
+}
+
+func isReordered(change configchange.Change) bool { return change.Type == configchange.Reordered }
 
 func TestGeneratedClustersAreAdoptedWithoutFlags(t *testing.T) {
 	t.Parallel()

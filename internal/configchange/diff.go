@@ -160,7 +160,7 @@ func differences(running, desired Config) Changes {
 			continue
 		}
 
-		// Talos evaluates authorizers and link aliases in document order.
+		// Talos evaluates authorizers in document order, and until 1.12 also link aliases.
 		if i < last[d.kind] && (d.kind == "KubeAuthorizerConfig" || d.kind == "LinkAliasConfig") {
 			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Reordered})
 		}
