@@ -87,7 +87,7 @@ func compareMachines(ctx context.Context, world *scale.World, released string, s
 	b := &machinesBench{world: world, current: filepath.Join(dir, "current"), released: filepath.Join(dir, "released"), machines: s.machines}
 
 	// The kernel maps up to half as much again of an executable that the linker has just written. Both managers run from a new copy.
-	for from, to := range map[string]string{world.Program: b.current, released: b.released} {
+	for to, from := range map[string]string{b.current: world.Program, b.released: released} {
 		if output, err := exec.CommandContext(ctx, "cp", from, to).CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("copy %s: %w\n%s", from, err, output)
 		}
