@@ -7,6 +7,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -215,9 +216,15 @@ func TestLonghornWriterNoticesLostAndChangedRecords(t *testing.T) {
 		writer := exec.CommandContext(t.Context(), "sh", "-c", writerScript)
 		writer.Dir, writer.Env = folder, append(os.Environ(), "INTERVAL=0")
 
-		output, err := writer.StdoutPipe()
+		output, input, err := os.Pipe()
 		g.Expect(err).NotTo(HaveOccurred())
+
+		defer output.Close()
+
+		// The children of a killed shell may still write to the folder. Each inherits the extra file, so the output ends after the last.
+		writer.Stdout, writer.ExtraFiles = input, []*os.File{input}
 		g.Expect(writer.Start()).To(Succeed())
+		g.Expect(input.Close()).To(Succeed())
 
 		for lines := bufio.NewScanner(output); checksums(log, "acknowledged").Len() < 3 && lines.Scan(); {
 			log += lines.Text() + "\n"
@@ -225,6 +232,7 @@ func TestLonghornWriterNoticesLostAndChangedRecords(t *testing.T) {
 
 		g.Expect(writer.Process.Kill()).To(Succeed())
 		g.Expect(writer.Wait()).To(MatchError(ContainSubstring("killed")))
+		g.Expect(io.Copy(io.Discard, output)).Error().NotTo(HaveOccurred())
 
 		return log
 	}
