@@ -219,7 +219,7 @@ func TestLonghornWriterNoticesLostAndChangedRecords(t *testing.T) {
 		output, input, err := os.Pipe()
 		g.Expect(err).NotTo(HaveOccurred())
 
-		defer output.Close()
+		defer func() { _ = output.Close() }()
 
 		// The children of a killed shell may still write to the folder. Each inherits the extra file, so the output ends after the last.
 		writer.Stdout, writer.ExtraFiles = input, []*os.File{input}
