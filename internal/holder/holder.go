@@ -69,7 +69,10 @@ func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) 
 // Admits reports whether a manager is the holder, or may become it. takeOver is the term that the user has asked to end.
 func (r Record) Admits(m Manager, takeOver string) bool {
 	vacant := r.ID == "" || r.Released
-	succeeds := m.Lineage == r.Lineage && !slices.Contains(r.Earlier, m.ID)
+
+	// The original precedes its copies, even if it was copied before it could record itself.
+	precedes := m.ID == m.Lineage || slices.Contains(r.Earlier, m.ID)
+	succeeds := m.Lineage == r.Lineage && !precedes
 
 	return vacant || succeeds || r.Readmits(m, takeOver)
 }

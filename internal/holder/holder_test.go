@@ -35,6 +35,7 @@ func TestAdmits(t *testing.T) {
 		"the target of a move":                   {heldInTurn(first), moved, "", true},
 		"a restore of a backup before a move":    {heldInTurn(first, moved), restored, "", true},
 		"the original after a restore":           {heldInTurn(first, restored), first, "", false},
+		"an original that was never the holder":  {heldInTurn(restored), first, "", false},
 		"a second adoption":                      {heldInTurn(first), adopter, "", false},
 		"an adoption after the Cluster's end":    {Record{Manager: first, Released: true}, adopter, "", true},
 		"a take-over":                            {heldInTurn(first), adopter, "term-1", true},
