@@ -110,6 +110,8 @@ func (s *Scenario) At(other *stage.Stage) *Scenario {
 		s.t.Cleanup(there.purge)
 	}
 
+	s.t.Cleanup(there.explainFailure)
+
 	return there
 }
 
