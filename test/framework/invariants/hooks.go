@@ -18,9 +18,9 @@ import (
 const controlPlaneKind = "TalosControlPlane"
 
 // followMachines uses a watch to see each Machine as it was created, which polling could miss.
-func (w *Watch) followMachines(ctx context.Context) {
+func (w *Watch) followMachines(ctx context.Context, management client.WithWatch) {
 	for ctx.Err() == nil {
-		machines, err := w.options.Client.Watch(ctx, &clusterv1.MachineList{}, client.InNamespace(w.options.Namespace))
+		machines, err := management.Watch(ctx, &clusterv1.MachineList{}, client.InNamespace(w.options.Namespace))
 		if err == nil {
 			stop := context.AfterFunc(ctx, machines.Stop)
 			w.seeMachines(machines)

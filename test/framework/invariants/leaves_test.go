@@ -86,7 +86,7 @@ func TestMemberRemovalIsJudgedByTheNewManagementCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3")
 			c.rewatch(test.from.Build())
-			c.watch.MoveTo(test.to.Build())
+			c.watch.MoveTo(test.to.Build(), nil)
 			c.leave(c.Nodes()[2])
 
 			if test.fault == "" {

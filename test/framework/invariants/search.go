@@ -76,6 +76,22 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 	return s, nil
 }
 
+// At returns a Search of another management cluster, and of further logs. It continues in the logs of s, and knows the values that s
+// has seen.
+func (s *Search) At(config *rest.Config, c client.Client, logs ...string) (*Search, error) {
+	there, err := NewSearch(config, c, slices.Concat(s.logs, logs)...)
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	there.written, there.searched = maps.Clone(s.written), maps.Clone(s.searched)
+
+	return there, nil
+}
+
 // Wrote adds a value that a test wrote to a Secret to the values searched for, in case the Secret is overwritten before the search runs.
 // origin identifies the value in reports.
 func (s *Search) Wrote(value, origin string) {
@@ -225,15 +241,21 @@ func leaksIn(places map[string]string, texts Texts) []string {
 	return leaks
 }
 
-// checkSecrets searches the cluster's namespace and the logs for leaked secrets.
+// checkSecrets searches the logs, and the cluster's namespace in each management cluster, for leaked secrets.
 func (w *Watch) checkSecrets(ctx context.Context) error {
-	if w.options.Search == nil {
-		return nil
-	}
+	w.mu.Lock()
+	searches := slices.Clone(w.searches)
+	w.mu.Unlock()
 
-	leaks, err := w.options.Search.Leaks(ctx, w.options.Namespace)
-	if err != nil {
-		return err
+	var leaks []string
+
+	for _, search := range searches {
+		found, err := search.Leaks(ctx, w.options.Namespace)
+		if err != nil {
+			return err
+		}
+
+		leaks = append(leaks, found...)
 	}
 
 	w.mu.Lock()

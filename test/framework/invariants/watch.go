@@ -86,6 +86,7 @@ type Options struct {
 // Watch checks the invariants of one cluster. It is safe for concurrent use.
 type Watch struct {
 	options Options
+	ctx     context.Context //nolint:containedctx // MoveTo starts a goroutine that Stop must end.
 	cancel  context.CancelFunc
 	ended   sync.WaitGroup
 
@@ -93,7 +94,8 @@ type Watch struct {
 	testEnded func() bool
 
 	mu       sync.Mutex
-	movedTo  client.Reader
+	current  client.Reader
+	searches []*Search
 	allowed  int
 	paused   map[Invariant]int
 	faults   []*Fault
@@ -114,17 +116,17 @@ type Watch struct {
 func Start(test context.Context, options Options) *Watch {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(test))
 	w := &Watch{
-		options: options, cancel: cancel, allowed: 1, testEnded: func() bool { return test.Err() != nil },
+		options: options, ctx: ctx, cancel: cancel, allowed: 1, testEnded: func() bool { return test.Err() != nil },
 		paused: map[Invariant]int{}, machines: map[*talossim.Node]*machine{}, born: map[string]bool{},
 		members: map[uint64]string{}, observed: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
 		configCalls: map[*talossim.Node][]configCall{},
 	}
 
-	w.ended.Go(func() { w.sampleUntil(ctx) })
-
 	if options.Client != nil {
-		w.ended.Go(func() { w.followMachines(ctx) })
+		w.MoveTo(options.Client, options.Search)
 	}
+
+	w.ended.Go(func() { w.sampleUntil(ctx) })
 
 	return w
 }
@@ -161,12 +163,19 @@ func (w *Watch) Allow(disturbances int) {
 	w.allowed = disturbances
 }
 
-// MoveTo names the management cluster that manages the Machines from now on. The Leaves and Disturbances invariants read its objects.
-func (w *Watch) MoveTo(management client.Reader) {
+// MoveTo names the management cluster that manages the Machines from now on, and a Search of it, which may be nil. The Hooks and
+// Secrets invariants also keep checking the earlier management clusters.
+func (w *Watch) MoveTo(management client.WithWatch, search *Search) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	w.movedTo = management
+	w.current = management
+
+	if search != nil {
+		w.searches = append(w.searches, search)
+	}
+
+	w.ended.Go(func() { w.followMachines(w.ctx, management) })
 }
 
 // management returns the management cluster that currently manages the Machines.
@@ -174,11 +183,7 @@ func (w *Watch) management() client.Reader {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if w.movedTo != nil {
-		return w.movedTo
-	}
-
-	return w.options.Client
+	return w.current
 }
 
 // Pause disables an invariant until resume is called. Use it when a scenario violates the invariant deliberately.

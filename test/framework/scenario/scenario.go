@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"context"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -101,10 +102,16 @@ func (s *Scenario) For(t *testing.T) *Scenario {
 
 // At returns a copy of the scenario for another management cluster that has taken over the same machines.
 func (s *Scenario) At(other *stage.Stage) *Scenario {
-	s.Watch.MoveTo(other.Client)
+	watching, err := client.NewWithWatch(other.Config(), client.Options{Scheme: stage.NewScheme()})
+	s.Expect(err).NotTo(HaveOccurred())
+
+	search, err := s.search.At(other.Config(), other.Client, filepath.Join(other.LogDir(), "*"))
+	s.Expect(err).NotTo(HaveOccurred())
+
+	s.Watch.MoveTo(watching, search)
 
 	there := s.For(s.t)
-	there.Suite = &Suite{Stage: other, Managers: s.Managers}
+	there.Suite = &Suite{Stage: other, Managers: s.Managers, search: search}
 
 	if tier.Virtual {
 		s.t.Cleanup(there.purge)

@@ -29,53 +29,71 @@ func TestEachInvariantCanFailInMemory(t *testing.T) {
 	s.breaksEachInvariant()
 }
 
+func TestInvariantsCanFailInAnotherManagementCluster(t *testing.T) {
+	there, s := secondStage(t), newScenario(t)
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	s.settled(1)
+	s.restore(there, s.backUp())
+
+	moved, cluster := s.at(there), &clusterv1.Cluster{}
+	moved.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
+	moved.breaksSecretsAndHooks()
+	s.Expect(s.Watch.Finish()).NotTo(Succeed())
+}
+
 // breaksEachInvariant needs three control-plane Machines, and leaves them off.
 func (s *scenario) breaksEachInvariant() {
 	machines, cluster := s.ControlPlaneMachines(), &clusterv1.Cluster{}
-	check := func() error { return s.Watch.Check(s.Ctx) }
-	breaks := func(invariant invariants.Invariant, offense func()) {
-		s.t.Helper()
-
-		violated := MatchError(ContainSubstring("invariant %s:", invariant))
-
-		s.Expect(check()).To(Or(Succeed(), Not(violated)))
-		offense()
-		s.Eventually(check).Should(violated)
-	}
-
 	s.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
 
-	breaks(invariants.Nodes, func() {
+	s.breaks(invariants.Nodes, func() {
 		// This client has no name, like that of the infrastructure manager.
 		kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key(play.Cluster))
 		s.Expect(err).NotTo(HaveOccurred())
 		s.Expect(kubernetes.Delete(s.Ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machines[2].Status.NodeRef.Name}})).To(Succeed())
 	})
 
-	leak := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "leak"}, Data: map[string]string{"token": s.machineToken()}}
-	breaks(invariants.Secrets, func() { s.Create(builder.These{leak}) })
-	s.Delete(leak, leak.Name)
-
-	breaks(invariants.Hooks, func() {
-		s.Create(builder.ControlPlaneMachine(play.Cluster, "unhooked").With(func(m *clusterv1.Machine) { m.OwnerReferences = machines[0].OwnerReferences }))
-	})
-	breaks(invariants.Leaves, func() {
+	s.breaksSecretsAndHooks()
+	s.breaks(invariants.Leaves, func() {
 		s.Node(machines[2].Name).SetFaults(talossim.Faults{LeaveFails: "it stays"})
 		s.isRejected(machines[2], func(c *talosclient.Client) error {
 			return c.EtcdLeaveCluster(s.Ctx, &machineapi.EtcdLeaveClusterRequest{})
 		})
 	})
-	breaks(invariants.Bootstrap, func() {
+	s.breaks(invariants.Bootstrap, func() {
 		s.isRejected(machines[2], func(c *talosclient.Client) error { return c.Bootstrap(s.Ctx, &machineapi.BootstrapRequest{}) })
 	})
-	breaks(invariants.Disturbances, func() {
-		breaks(invariants.Quorum, func() {
+	s.breaks(invariants.Disturbances, func() {
+		s.breaks(invariants.Quorum, func() {
 			for _, machine := range machines {
 				s.Node(machine.Name).PowerOff()
 			}
 		})
 	})
 	s.Expect(s.Watch.Finish()).NotTo(Succeed())
+}
+
+// breaksSecretsAndHooks breaks the invariants that read only the management cluster. It needs a control-plane Machine.
+func (s *scenario) breaksSecretsAndHooks() {
+	leak := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "leak"}, Data: map[string]string{"token": s.machineToken()}}
+	s.breaks(invariants.Secrets, func() { s.Create(builder.These{leak}) })
+	s.Delete(leak, leak.Name)
+
+	owners := s.ControlPlaneMachines()[0].OwnerReferences
+	unhooked := builder.ControlPlaneMachine(play.Cluster, "unhooked").With(func(m *clusterv1.Machine) { m.OwnerReferences = owners })
+	s.breaks(invariants.Hooks, func() { s.Create(unhooked) })
+}
+
+// breaks expects that the invariant holds before the offense, and is violated after it.
+func (s *scenario) breaks(invariant invariants.Invariant, offense func()) {
+	s.t.Helper()
+
+	check := func() error { return s.Watch.Check(s.Ctx) }
+	violated := MatchError(ContainSubstring("invariant %s:", invariant))
+
+	s.Expect(check()).To(Or(Succeed(), Not(violated)))
+	offense()
+	s.Eventually(check).Should(violated)
 }
 
 func (s *scenario) isRejected(machine clusterv1.Machine, call func(*talosclient.Client) error) {
