@@ -266,6 +266,9 @@ func TestAdoptRejectsBadInputBeforeItWritesAnything(t *testing.T) {
 			a.Endpoint = "https://192.0.2.1:6443"
 			a.add("worker")
 		}, flags: []string{"--accept-change", "Config:/cluster/controlPlane/endpoint"}},
+		"another DNS domain": {want: "dnsDomain would be modified on .*worker.yaml.*cannot make that change", prepare: func(a *adoption) {
+			a.add("worker", "cluster: {network: {dnsDomain: other.local}}")
+		}, flags: []string{"--accept-change", "Config:/cluster/network/dnsDomain"}},
 		"an address in the service subnet": {want: "validate would reject.*10.96.0.7 is inside service subnet", flags: []string{"--address", "cp.yaml=10.96.0.7"}},
 		"an old Talos": {want: "worker.yaml: the installer image names no supported Talos version", prepare: func(a *adoption) {
 			a.Installer = "ghcr.io/siderolabs/installer:v1.9.5"

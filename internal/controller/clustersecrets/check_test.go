@@ -287,6 +287,27 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 	}
 }
 
+func TestCopiedBundleIsComparedWithItsSourceWhileThatExists(t *testing.T) {
+	d, config := newKeeperFixture(t, nil), copying("mine")
+	source := bundleOf(d, "mine")
+	d.Expect(d.client.Create(t.Context(), source)).To(Succeed())
+	d.Expect(d.keeper.Make(t.Context(), clusterC(), config, version.Newest())).Error().NotTo(HaveOccurred())
+
+	// A restarted manager does not remember that it made the copy.
+	d.keeper = New(d.client, d.client, d.client, d.events, d.clock)
+	_, faults := d.check(config)
+	d.Expect(faults).To(BeEmpty())
+
+	d.change("mine", func(secret *corev1.Secret) { secret.Data = bundleOf(d, "mine").Data })
+	_, faults = d.check(config)
+	d.Expect(faults).To(HaveLen(1))
+	d.fault(faults[0], bootstrapv1.SecretsBundleMismatchReason, "spec.secretsRef", "Secret c-talos was copied from it once")
+
+	d.Expect(d.client.Delete(t.Context(), source)).To(Succeed())
+	_, faults = d.check(config)
+	d.Expect(faults).To(BeEmpty())
+}
+
 func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 	config := copying("mine")
 	d := newKeeperFixture(t, nil)

@@ -80,6 +80,8 @@ func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 		"config before upgrade": {func(s *assess.Subject) { raise(s); differ(s) }, "apply config changes", ""},
 		"unknown extensions":    {func(s *assess.Subject) { raise(s); s.Node.Extensions = []string{"tailscale"} }, "", "set spec.talos.schematic or schematicID"},
 		"kubelet too old":       {func(s *assess.Subject) { raise(s); s.KubeletVersion = "v1.31.0" }, "", "v1.31.0"},
+		"unsupported release":   {func(s *assess.Subject) { raise(s); s.Node.Version = "v1.9.5" }, "", "runs an unsupported release"},
+		"unreadable config":     {func(s *assess.Subject) { raise(s); s.Node.Active = []byte("{") }, "", "failed to read the node's config"},
 		"own image":             {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1" }, "r.example/own:v1.14.1", ""},
 		"outdated own image":    {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9" }, "", "not tagged v1.14.1"},
 		"install disk":          {func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, "", "/machine/install/disk cannot be changed"},
