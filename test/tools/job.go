@@ -27,7 +27,8 @@ type job struct {
 // goBuildEnvironment overrides the caller's settings that could change or break the build. The compiler's settings are the
 // Makefile's, because any others would recompile every dependency that the tools share with Ichor.
 var goBuildEnvironment = []string{
-	"GOFLAGS=-trimpath -gcflags=all=-dwarf=false", "CGO_ENABLED=0", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT=",
+	"GOFLAGS=-trimpath -gcflags=all=-dwarf=false -tags=kustomize_disable_go_plugin_support,grpcnotrace",
+	"CGO_ENABLED=0", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT=",
 }
 
 func (j job) run() error {
