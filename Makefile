@@ -246,9 +246,10 @@ test-slow: test-tools ## Test the control plane and node operations in the bubbl
 test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
-# With the tag faketime, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
+# In virtual time, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
 # That clock never ends a time slice, so gRPC's retry loop could spin forever. With gcstoptheworld, it yields at each collection.
-GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1,gcstoptheworld=1'
+GO_TEST_VIRTUAL = $(GO_TEST) $$(test/tools/virtual-time.sh $(BIN)/virtual-time $(TAGS)) \
+	-exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1,gcstoptheworld=1'
 
 .PHONY: test-virtual test-failures
 test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time

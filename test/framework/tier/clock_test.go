@@ -6,9 +6,26 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
+
+func TestClockMovesOnlyToTheNextTimer(t *testing.T) {
+	if !tier.Virtual {
+		t.Skip("needs virtual time: run make test-virtual")
+	}
+
+	start := time.Now()
+
+	runtime.GC()
+	<-time.After(time.Second)
+
+	// Round strips the monotonic reading.
+	if monotonic, wall := time.Since(start), time.Since(start.Round(0)); monotonic != time.Second || wall != time.Second {
+		t.Fatalf("the monotonic clock moved by %s and the wall clock by %s, want exactly 1s", monotonic, wall)
+	}
+}
 
 // gRPC retries a call on a closed connection in such a loop, until another goroutine replaces the connection.
 func TestBusyLoopThatAllocatesDoesNotStarveOtherGoroutines(t *testing.T) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build faketime
+//go:build faketime || virtual
 
 package tier
 
@@ -9,12 +9,12 @@ import (
 	"syscall"
 )
 
-// Virtual reports whether the tests run in virtual time. With the build tag faketime, Go's runtime stops the clock while any goroutine can
-// run, and then moves it to the next timer. That needs CGO_ENABLED=0, and holds only within one process.
+// Virtual reports whether the tests run in virtual time. Go's runtime then stops the clock while any goroutine can run, and otherwise
+// moves it to the next timer. That needs CGO_ENABLED=0 and the flags of test/tools/virtual-time.sh, and holds only within one process.
 const Virtual = true
 
 func init() {
-	// The runtime adds binary headers to what is written to the descriptors 1 and 2, but not to their copies.
+	// With the tag faketime, the runtime adds binary headers to what is written to the descriptors 1 and 2, but not to their copies.
 	for _, file := range []**os.File{&os.Stdout, &os.Stderr} {
 		if copied, err := syscall.Dup(int((*file).Fd())); err == nil {
 			originals, *file = append(originals, *file), os.NewFile(uintptr(copied), (*file).Name())
