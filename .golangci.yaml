@@ -5,7 +5,8 @@ version: "2"
 run:
   relative-path-mode: cfg
   modules-download-mode: readonly
-  build-tags: [e2e]
+  # These replace the tags in GOFLAGS. Without the Makefile's, the linter would compile gRPC and its importers again.
+  build-tags: [e2e, kustomize_disable_go_plugin_support, grpcnotrace]
   allow-serial-runners: true
 
 linters:
@@ -229,7 +230,6 @@ linters:
             - k8s.io/client-go/util/cert
             - k8s.io/kubelet/pkg/apis
             - sigs.k8s.io/cluster-api/api
-            - sigs.k8s.io/cluster-api/util/secret
             - sigs.k8s.io/yaml
           deny:
             - {pkg: "context$", desc: "secrets are made from what is handed in"}

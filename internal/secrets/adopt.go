@@ -10,7 +10,6 @@ import (
 
 	"github.com/siderolabs/crypto/x509"
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/cluster-api/util/secret"
 )
 
 // MismatchError reports a Secret that conflicts with the cluster's bundle. It contains no secret values.
@@ -52,7 +51,7 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 			*pair = own
 
 			errs = append(errs, err)
-		} else if object.Name == secret.Name(cluster, secret.ServiceAccount) {
+		} else if object.Name == cluster+serviceAccountSuffix {
 			key, err := suppliedKey(object)
 			certs.K8sServiceAccount = &x509.PEMEncodedKey{Key: key}
 
@@ -82,7 +81,7 @@ func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) e
 	for _, object := range supplied {
 		if pair := pairOf(bundle, cluster, object.Name); pair != nil {
 			errs = append(errs, compareAuthority(object, *pair))
-		} else if object.Name == secret.Name(cluster, secret.ServiceAccount) {
+		} else if object.Name == cluster+serviceAccountSuffix {
 			errs = append(errs, compareKey(object, bundle.Certs.K8sServiceAccount))
 		}
 	}
@@ -133,7 +132,7 @@ func CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error 
 // pairOf returns the bundle field for a CA Secret's name, or nil for other names.
 func pairOf(bundle *Bundle, cluster, name string) **x509.PEMEncodedCertificateAndKey {
 	for _, authority := range authorities {
-		if name == secret.Name(cluster, authority.purpose) {
+		if name == cluster+authority.suffix {
 			return authority.pair(bundle)
 		}
 	}
@@ -142,9 +141,9 @@ func pairOf(bundle *Bundle, cluster, name string) **x509.PEMEncodedCertificateAn
 }
 
 func suppliedAuthority(object *corev1.Secret, clock Clock) (*x509.PEMEncodedCertificateAndKey, error) {
-	pair := &x509.PEMEncodedCertificateAndKey{Crt: object.Data[secret.TLSCrtDataName], Key: object.Data[secret.TLSKeyDataName]}
+	pair := &x509.PEMEncodedCertificateAndKey{Crt: object.Data[corev1.TLSCertKey], Key: object.Data[corev1.TLSPrivateKeyKey]}
 
-	for _, key := range []string{secret.TLSCrtDataName, secret.TLSKeyDataName} {
+	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey} {
 		if len(object.Data[key]) == 0 {
 			return nil, fmt.Errorf("secret %s: key %q is missing: Talos signs the cluster's certificates itself and needs both certificate and key, so an external CA is not supported", object.Name, key)
 		}
@@ -157,20 +156,20 @@ func suppliedAuthority(object *corev1.Secret, clock Clock) (*x509.PEMEncodedCert
 	// Nodes would reject every certificate that an expired CA signs.
 	if certificate, err := parseCertificate(pair.Crt); err == nil && clock != nil && clock.Now().After(certificate.NotAfter) {
 		return nil, fmt.Errorf("secret %s: key %q: the certificate has expired (%s): replace it, or delete the Secret to generate one",
-			object.Name, secret.TLSCrtDataName, certificate.NotAfter.UTC().Format(time.DateOnly))
+			object.Name, corev1.TLSCertKey, certificate.NotAfter.UTC().Format(time.DateOnly))
 	}
 
 	return pair, nil
 }
 
 func suppliedKey(object *corev1.Secret) ([]byte, error) {
-	data := object.Data[secret.TLSKeyDataName]
+	data := object.Data[corev1.TLSPrivateKeyKey]
 	if len(data) == 0 {
-		return nil, fmt.Errorf("secret %s: key %q is missing", object.Name, secret.TLSKeyDataName)
+		return nil, fmt.Errorf("secret %s: key %q is missing", object.Name, corev1.TLSPrivateKeyKey)
 	}
 
 	if _, err := parseKey(data); err != nil {
-		return nil, fmt.Errorf("secret %s: key %q %w", object.Name, secret.TLSKeyDataName, err)
+		return nil, fmt.Errorf("secret %s: key %q %w", object.Name, corev1.TLSPrivateKeyKey, err)
 	}
 
 	return data, nil
@@ -178,15 +177,15 @@ func suppliedKey(object *corev1.Secret) ([]byte, error) {
 
 // compareAuthority compares the certificates, and the keys if the Secret has one.
 func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndKey) error {
-	mismatch := &MismatchError{Secret: object.Name, Key: secret.TLSCrtDataName, What: "the certificate authority"}
+	mismatch := &MismatchError{Secret: object.Name, Key: corev1.TLSCertKey, What: "the certificate authority"}
 
 	if own == nil {
 		return mismatch
 	}
 
-	theirs, err := parseCertificate(object.Data[secret.TLSCrtDataName])
+	theirs, err := parseCertificate(object.Data[corev1.TLSCertKey])
 	if err != nil {
-		return fmt.Errorf("secret %s: key %q %w", object.Name, secret.TLSCrtDataName, err)
+		return fmt.Errorf("secret %s: key %q %w", object.Name, corev1.TLSCertKey, err)
 	}
 
 	ours, err := parseCertificate(own.Crt)
@@ -198,14 +197,14 @@ func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndK
 		return mismatch
 	}
 
-	if data := object.Data[secret.TLSKeyDataName]; len(data) > 0 {
+	if data := object.Data[corev1.TLSPrivateKeyKey]; len(data) > 0 {
 		key, err := parseKey(data)
 		if err != nil {
-			return fmt.Errorf("secret %s: key %q %w", object.Name, secret.TLSKeyDataName, err)
+			return fmt.Errorf("secret %s: key %q %w", object.Name, corev1.TLSPrivateKeyKey, err)
 		}
 
 		if !samePublicKey(ours.PublicKey, key.Public()) {
-			mismatch.Key, mismatch.What = secret.TLSKeyDataName, "the key of the certificate authority"
+			mismatch.Key, mismatch.What = corev1.TLSPrivateKeyKey, "the key of the certificate authority"
 
 			return mismatch
 		}
@@ -231,5 +230,5 @@ func compareKey(object *corev1.Secret, own *x509.PEMEncodedKey) error {
 		}
 	}
 
-	return &MismatchError{Secret: object.Name, Key: secret.TLSKeyDataName, What: "the service account key"}
+	return &MismatchError{Secret: object.Name, Key: corev1.TLSPrivateKeyKey, What: "the service account key"}
 }

@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/secret"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -46,44 +45,45 @@ const (
 	// GivenEndpointsAnnotation holds the endpoints that Ichor last wrote to the talosconfig.
 	GivenEndpointsAnnotation = bootstrapv1.GivenEndpointsAnnotation
 
-	bundleSuffix      = secret.Purpose("talos")
-	talosconfigSuffix = secret.Purpose("talosconfig")
+	bundleSuffix         = "-talos"
+	talosconfigSuffix    = "-talosconfig"
+	serviceAccountSuffix = "-sa"
 
 	// publicKeyType is the PEM type that Kubernetes reads the public key of service accounts in.
 	publicKeyType = "PUBLIC KEY"
 )
 
-// authorities maps Cluster API's CA Secrets to bundle fields.
+// authorities maps Cluster API's CA Secrets to bundle fields. Its package util/secret has these names too, but imports all of client-go.
 var authorities = []struct {
-	purpose secret.Purpose
-	pair    func(*Bundle) **x509.PEMEncodedCertificateAndKey
+	suffix string
+	pair   func(*Bundle) **x509.PEMEncodedCertificateAndKey
 }{
-	{secret.ClusterCA, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8s }},
-	{secret.EtcdCA, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.Etcd }},
-	{secret.FrontProxyCA, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8sAggregator }},
+	{"-ca", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8s }},
+	{"-etcd", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.Etcd }},
+	{"-proxy", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8sAggregator }},
 }
 
 // BundleName is the name of the Secret with a cluster's bundle.
-func BundleName(cluster string) string { return secret.Name(cluster, bundleSuffix) }
+func BundleName(cluster string) string { return cluster + bundleSuffix }
 
 // TalosconfigName is the name of the Secret with a cluster's client configuration for the Talos API.
-func TalosconfigName(cluster string) string { return secret.Name(cluster, talosconfigSuffix) }
+func TalosconfigName(cluster string) string { return cluster + talosconfigSuffix }
 
 // AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, in the order of AuthoritySecrets. Users may create any of them
 // in advance; see Adopt.
 func AuthorityNames(cluster string) []string {
 	names := make([]string, 0, len(authorities)+1)
 	for _, authority := range authorities {
-		names = append(names, secret.Name(cluster, authority.purpose))
+		names = append(names, cluster+authority.suffix)
 	}
 
-	return append(names, secret.Name(cluster, secret.ServiceAccount))
+	return append(names, cluster+serviceAccountSuffix)
 }
 
 // OwnNames are the names of all Secrets of a cluster: the bundle, the certificate authorities and keys that Cluster API names, and the
 // client configurations for Talos and Kubernetes.
 func OwnNames(cluster string) []string {
-	return append(AuthorityNames(cluster), BundleName(cluster), TalosconfigName(cluster), secret.Name(cluster, secret.Kubeconfig))
+	return append(AuthorityNames(cluster), BundleName(cluster), TalosconfigName(cluster), cluster+"-kubeconfig")
 }
 
 // ownSuffixes are the name suffixes of the bundle and derived Secrets.
@@ -93,7 +93,7 @@ var ownSuffixes = append(AuthorityNames(""), BundleName(""), TalosconfigName("")
 func ClusterOf(name string) (string, bool) { return cutAnySuffix(name, ownSuffixes) }
 
 // reservedSuffixes are the suffixes of all Secrets that Cluster API and its providers look up by cluster name.
-var reservedSuffixes = append(OwnNames(""), secret.Name("", secret.APIServerEtcdClient))
+var reservedSuffixes = append(OwnNames(""), "-apiserver-etcd-client")
 
 // ReservedFor returns the cluster, existing or not, that would use name for its bundle, a CA, a key, a kubeconfig or a
 // talosconfig. Bootstrap data Secrets must not use such a name.
@@ -190,8 +190,8 @@ func AuthoritySecrets(cluster *clusterv1.Cluster, bundle *Bundle) ([]*corev1.Sec
 
 	for _, authority := range authorities {
 		pair := *authority.pair(bundle)
-		objects = append(objects, clusterSecret(cluster, secret.Name(cluster.Name, authority.purpose), map[string][]byte{
-			secret.TLSCrtDataName: pair.Crt, secret.TLSKeyDataName: pair.Key,
+		objects = append(objects, clusterSecret(cluster, cluster.Name+authority.suffix, map[string][]byte{
+			corev1.TLSCertKey: pair.Crt, corev1.TLSPrivateKeyKey: pair.Key,
 		}))
 	}
 
@@ -202,8 +202,8 @@ func AuthoritySecrets(cluster *clusterv1.Cluster, bundle *Bundle) ([]*corev1.Sec
 		return nil, fmt.Errorf("secrets bundle: certs.k8sserviceaccount.key %w", err)
 	}
 
-	return append(objects, clusterSecret(cluster, secret.Name(cluster.Name, secret.ServiceAccount), map[string][]byte{
-		secret.TLSCrtDataName: public, secret.TLSKeyDataName: private,
+	return append(objects, clusterSecret(cluster, cluster.Name+serviceAccountSuffix, map[string][]byte{
+		corev1.TLSCertKey: public, corev1.TLSPrivateKeyKey: private,
 	})), nil
 }
 
