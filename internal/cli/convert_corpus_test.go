@@ -1,26 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package convert_test
+package cli
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// sample is one of the real-world patches in testdata/patches; see its README.md.
+// planted is the value of the samples' secrets.
+const planted = "hunter2"
+
+// sample is one of the real-world patches in convert/testdata/patches; see its README.md.
 type sample struct {
 	file                  string
 	about                 string
@@ -68,22 +69,13 @@ func readSample(t *testing.T, file string) sample {
 	return s
 }
 
-// call runs the CLI with the given arguments.
-func call(stdin string, args ...string) (code int, out, told string) {
-	var stdout, stderr bytes.Buffer
-
-	code = cli.Main(append([]string{"clusterctl-ichor"}, args...), "test", genericiooptions.IOStreams{In: strings.NewReader(stdin), Out: &stdout, ErrOut: &stderr})
-
-	return code, stdout.String(), stderr.String()
-}
-
 func (s sample) convert(secrets string) (code int, out, told string) {
 	args := []string{"convert", "-f", s.file, "--contract", s.contract, "--secrets-file", secrets, "--name", "sample"}
 	if s.machineType != "" {
 		args = append(args, "--machine-type", s.machineType)
 	}
 
-	return call("", args...)
+	return runCLI(args...)
 }
 
 // Valid real-world patches convert, render and validate. Invalid ones get a helpful error.
@@ -91,7 +83,9 @@ func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 	t.Parallel()
 
 	for sort, verify := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
-		files := glob(t, sort)
+		files, err := filepath.Glob(filepath.Join("convert", "testdata", "patches", sort, "*.yaml"))
+		check.NoError(t, err)
+
 		if len(files) == 0 {
 			t.Errorf("there are no files in %s", sort)
 		}
@@ -115,7 +109,7 @@ func checkGood(t *testing.T, s sample) {
 	secrets := filepath.Join(t.TempDir(), "secret.yaml")
 
 	code, out, told := s.convert(secrets)
-	if code != cli.ExitFine {
+	if code != ExitFine {
 		t.Fatalf("got exit status %d:\n%s", code, told)
 	}
 
@@ -128,7 +122,7 @@ func checkGood(t *testing.T, s sample) {
 		t.Fatal(err)
 	}
 
-	if code, out, told := call(s.cluster(t, out, string(secret)), "validate", "-f", "-"); code != cli.ExitFine {
+	if code, out, told := runWithInput(s.cluster(t, out, string(secret)), "validate", "-f", "-"); code != ExitFine {
 		t.Errorf("validate: got exit status %d:\n%s%s", code, told, out)
 	}
 }
@@ -161,6 +155,9 @@ func (s sample) cluster(t *testing.T, converted, secret string) string {
 		install = fmt.Sprintf(", install: {disk: /dev/sda, image: 'registry.example.com/installer:%s'}", contract.Talos())
 	}
 
+	encoded, err := yamlsyntax.Marshal(patch)
+	check.NoError(t, err)
+
 	return fmt.Sprintf(`apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata: {name: sample}
@@ -181,7 +178,7 @@ metadata: {name: machine-1}
 spec: {configContract: %s%s}
 ---
 %s---
-%s`, labels, kubernetes, s.contract, install, encode(t, patch), secret)
+%s`, labels, kubernetes, s.contract, install, encoded, secret)
 }
 
 func checkWrong(t *testing.T, s sample) {
@@ -190,7 +187,7 @@ func checkWrong(t *testing.T, s sample) {
 	secrets := filepath.Join(t.TempDir(), "secret.yaml")
 
 	code, out, told := s.convert(secrets)
-	if code != cli.ExitFindings && code != cli.ExitUsage {
+	if code != ExitFindings && code != ExitUsage {
 		t.Errorf("got exit status %d", code)
 	}
 
@@ -208,7 +205,7 @@ func checkWarned(t *testing.T, s sample) {
 	t.Helper()
 
 	code, _, told := s.convert(filepath.Join(t.TempDir(), "secret.yaml"))
-	check.EqualIn(t, "exit status", cli.ExitFine, code)
+	check.EqualIn(t, "exit status", ExitFine, code)
 
 	checkMessages(t, s, told)
 }
