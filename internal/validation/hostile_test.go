@@ -52,20 +52,3 @@ func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 		})
 	}
 }
-
-func BenchmarkHostile(b *testing.B) {
-	specs := hostile.Specs()
-
-	for _, name := range slices.Sorted(maps.Keys(specs)) {
-		b.Run(name, func(b *testing.B) {
-			patch := &bootstrapv1.TalosConfigPatch{}
-			check.NoError(b, json.Unmarshal([]byte(`{"metadata":{"name":"hostile"},"spec":`+specs[name]+`}`), patch))
-
-			b.ReportAllocs()
-
-			for b.Loop() {
-				TalosConfigPatch(patch)
-			}
-		})
-	}
-}

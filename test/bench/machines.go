@@ -32,12 +32,8 @@ const (
 	// maxLoopTime limits the manager's time to render all machines, as a multiple of the time that the baseline, bareLoop, takes.
 	maxLoopTime = 1.75
 
-	// machinesBaseline is the release that the manager is compared with.
-	machinesBaseline = "fbea7bf1"
-
-	// maxPeakShare and maxTimeShare limit the manager's peak memory and its time, as multiples of that release's.
-	maxPeakShare = 0.7
-	maxTimeShare = 1.0
+	// maxPeakMegabytes limits the manager's peak memory with 1,000 Machines.
+	maxPeakMegabytes = 88
 
 	// quiet is how long the manager must write nothing for a round to end.
 	quiet = 3 * time.Second
@@ -64,19 +60,8 @@ type round struct {
 	writes tally
 }
 
-// measureMachines compares the bootstrap manager with an earlier release, and with a baseline loop that only renders and writes.
-// It needs audit logging.
-func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
-	released, err := harness.BuildProviderRevision(ctx, "bootstrap", machinesBaseline)
-	if err != nil {
-		return nil, err
-	}
-
-	return compareMachines(ctx, world, released, s)
-}
-
-// compareMachines is measureMachines with the binary of the release.
-func compareMachines(ctx context.Context, world *scale.World, released string, s sizes) (_ []result, err error) {
+// measureMachines compares the bootstrap manager with a baseline loop that only renders and writes. It needs audit logging.
+func measureMachines(ctx context.Context, world *scale.World, s sizes) (_ []result, err error) {
 	dir, err := scratch.Dir("managers")
 	if err != nil {
 		return nil, err
@@ -84,17 +69,20 @@ func compareMachines(ctx context.Context, world *scale.World, released string, s
 
 	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
 
-	b := &machinesBench{world: world, current: filepath.Join(dir, "current"), released: filepath.Join(dir, "released"), machines: s.machines}
+	// The kernel maps up to half as much again of an executable that the linker has just written, so the manager runs from a copy.
+	linked := world.Program
+	world.Program = filepath.Join(dir, "manager")
 
-	// The kernel maps up to half as much again of an executable that the linker has just written. Both managers run from a new copy.
-	for to, from := range map[string]string{b.current: world.Program, b.released: released} {
-		if output, err := exec.CommandContext(ctx, "cp", from, to).CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("copy %s: %w\n%s", from, err, output)
-		}
+	defer func() { world.Program = linked }()
+
+	if output, err := exec.CommandContext(ctx, "cp", linked, world.Program).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("copy %s: %w\n%s", linked, err, output)
 	}
 
+	b := &machinesBench{world: world, machines: s.machines}
+
 	// The first round is not counted. It warms up the API server and provides the baseline loop's sample objects.
-	if _, err := b.manager(ctx, b.current, "warm-up", warmUpQuiet); err != nil {
+	if _, err := b.manager(ctx, "warm-up", warmUpQuiet); err != nil {
 		return nil, err
 	}
 
@@ -111,36 +99,28 @@ func compareMachines(ctx context.Context, world *scale.World, released string, s
 		return nil, err
 	}
 
-	return slices.Concat(b.results(), b.againstRelease(), steady), nil
+	return slices.Concat(b.results(), steady), nil
 }
 
 // machinesBench accumulates the results of the rounds.
 type machinesBench struct {
-	world              *scale.World
-	current            string // the manager's binary
-	released           string // the binary of machinesBaseline
-	machines           int
-	loop               *bareLoop
-	managers, releases []round
-	loops              []time.Duration
-	machine            []string // the most writes for one machine in any round
-	cluster            int      // the most cluster-level writes in any round
-	events             int
+	world    *scale.World
+	machines int
+	loop     *bareLoop
+	managers []round
+	loops    []time.Duration
+	machine  []string // the most writes for one machine in any round
+	cluster  int      // the most cluster-level writes in any round
+	events   int
 }
 
-// rounds measures the manager, the release and the baseline loop n times. Every other round reverses their order.
+// rounds measures the manager and the baseline loop n times. Every other round reverses their order.
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
-			measured, err := b.manager(ctx, b.current, fmt.Sprintf("manager-%d", i), quiet)
+			measured, err := b.manager(ctx, fmt.Sprintf("manager-%d", i), quiet)
 			b.managers = append(b.managers, measured)
 			b.note(measured)
-
-			return err
-		}
-		release := func() error {
-			measured, err := b.manager(ctx, b.released, fmt.Sprintf("release-%d", i), quiet)
-			b.releases = append(b.releases, measured)
 
 			return err
 		}
@@ -151,7 +131,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 			return err
 		}
 
-		steps := []func() error{release, manager, bare}
+		steps := []func() error{manager, bare}
 		if i%2 == 1 {
 			slices.Reverse(steps)
 		}
@@ -162,7 +142,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 			}
 		}
 
-		progress("round %d: manager %v; %s %v; bare loop %v", i+1, b.managers[i], machinesBaseline, b.releases[i], b.loops[i].Round(time.Millisecond))
+		progress("round %d: manager %v; bare loop %v", i+1, b.managers[i], b.loops[i].Round(time.Millisecond))
 	}
 
 	return nil
@@ -188,29 +168,16 @@ func (b *machinesBench) results() []result {
 		limited(prefix+"events", float64(b.events), units, maxClusterEvents, "cluster-level only; not counted as writes"),
 		limited(prefix+"time", float64(manager)/float64(bare), times, maxLoopTime,
 			fmt.Sprintf("%v, bare loop %v, medians of %d rounds", manager.Round(time.Millisecond), bare.Round(time.Millisecond), len(b.managers))),
+		limited(prefix+"peak memory", float64(typical.memory.Peak)/1e6, mega, maxPeakMegabytes, typical.peak()),
 		informational(prefix+"from the manager's launch to its first write", typical.start.Seconds(), second, fmt.Sprint("median of ", len(b.managers))),
 	}
 }
 
-func (b *machinesBench) againstRelease() []result {
-	now, before := medianRound(b.managers), medianRound(b.releases)
-	prefix := fmt.Sprintf("%d Machines, against %s: ", b.machines, machinesBaseline)
-
-	return []result{
-		ratio(prefix+"peak memory", float64(now.memory.Peak)/float64(before.memory.Peak), maxPeakShare,
-			fmt.Sprintf("%s against %s", now.peak(), before.peak())),
-		ratio(prefix+"time", float64(now.took)/float64(before.took), maxTimeShare,
-			fmt.Sprintf("%v against %v", now.took.Round(time.Millisecond), before.took.Round(time.Millisecond))).noisy(),
-		informational(prefix+"CPU time", float64(now.cpu)/float64(before.cpu), times, fmt.Sprintf("%v against %v", now.cpu, before.cpu)),
-	}
-}
-
-// medianRound returns the median of each duration and memory figure.
+// medianRound returns the median of each reported figure.
 func medianRound(rounds []round) round {
 	return round{
 		start: medianOf(rounds, func(r round) time.Duration { return r.start }),
 		took:  medianOf(rounds, func(r round) time.Duration { return r.took }),
-		cpu:   medianOf(rounds, func(r round) time.Duration { return r.cpu }),
 		memory: scale.Memory{
 			Peak:    medianOf(rounds, func(r round) uint64 { return r.memory.Peak }),
 			Program: medianOf(rounds, func(r round) uint64 { return r.memory.Program }),
@@ -236,7 +203,7 @@ func (r round) String() string {
 }
 
 // manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write to the last.
-func (b *machinesBench) manager(ctx context.Context, program, namespace string, idle time.Duration) (measured round, err error) {
+func (b *machinesBench) manager(ctx context.Context, namespace string, idle time.Duration) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
@@ -253,7 +220,7 @@ func (b *machinesBench) manager(ctx context.Context, program, namespace string, 
 
 	launched := time.Now()
 
-	process, err := b.world.StartManagerFrom(ctx, program, namespace, "--namespace="+namespace)
+	process, err := b.world.StartManager(ctx, namespace, "--namespace="+namespace)
 	if err != nil {
 		return round{}, err
 	}

@@ -41,12 +41,10 @@ type operations struct {
 	workers []*talossim.Node
 }
 
-// withManager starts a management cluster for one measurement. The control-plane manager is the current one unless the options name another.
+// withManager starts a management cluster for one measurement.
 func withManager(ctx context.Context, options stage.Options, measure func(*operations) ([]result, error)) (results []result, err error) {
-	if options.ControlPlaneProgram == "" {
-		if options.ControlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
-			return nil, err
-		}
+	if options.ControlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
+		return nil, err
 	}
 
 	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}

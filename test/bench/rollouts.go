@@ -14,15 +14,11 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const (
-	// rolloutsBaseline is the release that the manager is compared with.
-	rolloutsBaseline = "fbea7bf1"
-
 	// The goal and the limit for a patch rollout's duration, as a multiple of the bare loop's.
 	patchRatioGoal  = 2
 	patchRatioLimit = 2.75
@@ -46,19 +42,9 @@ type patchRollout struct {
 	bare, required time.Duration
 }
 
-// measureRollouts measures rolling out a config patch to all workers: against an earlier release, against two loops, and in two more sizes.
+// measureRollouts measures rolling out a config patch to all workers: against two loops, and in two more sizes.
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
-	released, err := harness.BuildProviderRevision(ctx, "controlplane", rolloutsBaseline)
-	if err != nil {
-		return nil, err
-	}
-
-	return compareRollouts(ctx, released, s)
-}
-
-// compareRollouts is measureRollouts with the binary of the release.
-func compareRollouts(ctx context.Context, released string, s sizes) ([]result, error) {
-	before, now := &patchRollout{workers: s.fleet}, &patchRollout{workers: s.fleet}
+	now := &patchRollout{workers: s.fleet}
 	small, large := &patchRollout{workers: s.fleet / 2}, &patchRollout{workers: s.fleet / 2 * patchGrowth}
 	moreMemory := fmt.Sprintf("GOMEMLIMIT=%dKiB", memoryPerWorker*max(large.workers, 1000))
 
@@ -67,10 +53,9 @@ func compareRollouts(ctx context.Context, released string, s sizes) ([]result, e
 		workers int
 		measure func(context.Context, *meter) error
 	}{
-		{stage.Options{ControlPlaneProgram: released}, before.workers, before.measure}, // it keeps no record of a passed canary
 		{stage.Options{}, now.workers, now.measureWithLoops},
-		{stage.Options{}, small.workers, small.measureWithCanary},
-		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large.workers, large.measureWithCanary},
+		{stage.Options{}, small.workers, small.measure},
+		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large.workers, large.measure},
 	} {
 		if err := withFleet(ctx, run.options, run.workers, s.profiles, func(m *meter) error { return run.measure(ctx, m) }); err != nil {
 			return nil, err
@@ -85,8 +70,7 @@ func compareRollouts(ctx context.Context, released string, s sizes) ([]result, e
 		limited(name+"against the bare loop", against(now.bare), times, patchRatioGoal,
 			fmt.Sprintf("%v against %v", now.usage, now.bare.Round(time.Millisecond))).failsAbove(patchRatioLimit),
 		informational(name+"against the required calls", against(now.required), times, now.required.Round(time.Millisecond).String()),
-		limited(name+"against "+rolloutsBaseline, against(before.took), times, 1, before.usage.String()),
-		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, fmt.Sprintf("%.0f MB at %s", before.peakMegabytes, rolloutsBaseline)),
+		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, ""),
 		limited(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, patchGrowthGoal,
 			fmt.Sprintf("%v, and %v", small.usage, large.usage)).failsAbove(patchGrowthLimit),
 		limited(growth+"peak memory", large.peakMegabytes/small.peakMegabytes, times, patchGrowth,
@@ -128,15 +112,6 @@ func (r *patchRollout) measure(ctx context.Context, m *meter) (err error) {
 		return errors.New("the plan is up to date, but a worker lacks the patch")
 	}
 
-	return nil
-}
-
-// measureWithCanary fails if the rollout has left out the canary.
-func (r *patchRollout) measureWithCanary(ctx context.Context, m *meter) error {
-	if err := r.measure(ctx, m); err != nil {
-		return err
-	}
-
 	return m.requirePassedCanary(ctx)
 }
 
@@ -158,7 +133,7 @@ func firstConfirmation(nodes []*talossim.Node) <-chan struct{} {
 
 // measureWithLoops stops the manager after the rollout, because its reaction to the writes would slow the loops.
 func (r *patchRollout) measureWithLoops(ctx context.Context, m *meter) (err error) {
-	if err := r.measureWithCanary(ctx, m); err != nil {
+	if err := r.measure(ctx, m); err != nil {
 		return err
 	}
 

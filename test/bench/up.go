@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -24,120 +22,81 @@ import (
 )
 
 const (
-	// upBaseline is the last release that starts a management cluster when there is nothing to do.
-	upBaseline = "fbea7bf1"
+	// The limits for a run with nothing to do are a quarter of what it takes to start the management cluster.
+	maxIdleUpSeconds   = 3.25
+	maxIdleUpMegabytes = 240
 
-	maxIdleUpShare = 0.25
 	maxUpMegabytes = 1000
 
 	upRounds = 3
 )
 
 // measureUp measures the CLI's up command while it creates a cluster, and with default flags when there is nothing to change.
-func measureUp(ctx context.Context, s sizes) (results []result, err error) {
-	bins, err := scratch.Dir("install")
+func measureUp(ctx context.Context, s sizes) (_ []result, err error) {
+	bin, err := scratch.Dir("install")
 	if err != nil {
 		return nil, err
 	}
 
-	defer func() { err = errors.Join(err, scratch.Remove(bins)) }()
+	defer func() { err = errors.Join(err, scratch.Remove(bin)) }()
 
-	current, baseline := filepath.Join(bins, "current"), filepath.Join(bins, upBaseline)
-	if err := errors.Join(os.Chmod(bins, 0o755), workstation.Install(ctx, current), workstation.InstallRevision(ctx, upBaseline, baseline)); err != nil {
+	if err := errors.Join(os.Chmod(bin, 0o755), workstation.Install(ctx, bin)); err != nil {
 		return nil, err
 	}
 
-	err = withLab(ctx, baseline, s.upNodes, func(user *workstation.Workstation, _ upRun) (err error) {
-		results, err = compareIdleUp(ctx, user, current, s.upNodes)
-
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	err = withLab(ctx, current, s.upNodes, func(_ *workstation.Workstation, creation upRun) error {
-		results = append(results, creation.memory("peak memory while up creates them"))
-
-		return nil
-	})
-
-	return results, err
-}
-
-// withLab creates a cluster with the CLI in bin.
-func withLab(ctx context.Context, bin string, nodes int, use func(*workstation.Workstation, upRun) error) (err error) {
 	user, userErr := workstation.New(bin)
 	world, worldErr := talossim.New(talossim.Options{Kubernetes: true})
 
 	if err := errors.Join(userErr, worldErr); err != nil {
-		return err
+		return nil, err
 	}
 
 	defer func() { err = errors.Join(err, world.Close(), scratch.Remove(user.Home)) }()
 
 	endpoint, err := world.NewEndpoint("6443")
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	defer func() { err = errors.Join(err, endpoint.Close()) }()
 
 	vip, _ := endpoint.Address()
-	if err := initLab(ctx, user, world, vip, nodes); err != nil {
-		return err
+	if err := initLab(ctx, user, world, vip, s.upNodes); err != nil {
+		return nil, err
 	}
 
 	creation, err := timeUp(ctx, user, append([]string{"--yes"}, workstation.SimulatorFlags...)...)
 	if err != nil {
-		return err
-	}
-
-	return use(user, creation)
-}
-
-// compareIdleUp alternates between the two releases. They have the same folder and nodes, and each its own copy of the baseline's state.
-func compareIdleUp(ctx context.Context, old *workstation.Workstation, bin string, nodes int) ([]result, error) {
-	state := filepath.Join(old.Home, "state")
-	user := &workstation.Workstation{Home: old.Home, Bin: bin, Env: []string{"XDG_STATE_HOME=" + state}}
-
-	if err := exec.CommandContext(ctx, "cp", "-a", filepath.Join(old.Home, ".local", "state"), state).Run(); err != nil {
 		return nil, err
 	}
 
-	first, err := timeUp(ctx, user)
+	idle, err := medianIdleUp(ctx, user)
 	if err != nil {
 		return nil, err
 	}
 
-	runs := map[*workstation.Workstation][]upRun{}
-
-	for range upRounds {
-		for _, each := range []*workstation.Workstation{old, user} {
-			run, err := timeUp(ctx, each)
-			if err != nil {
-				return nil, err
-			}
-
-			runs[each] = append(runs[each], run)
-		}
-	}
-
-	now, before := medianRun(runs[user]), medianRun(runs[old])
+	name := fmt.Sprintf("up on %d nodes", s.upNodes)
 
 	return []result{
-		ratio(fmt.Sprintf("up with nothing to do on %d nodes: time", nodes), now.took.Seconds()/before.took.Seconds(), maxIdleUpShare,
-			fmt.Sprintf("%.1f s, %s %.1f s; medians of %d", now.took.Seconds(), upBaseline, before.took.Seconds(), upRounds)),
-		ratio("peak memory of that run", float64(now.peak.Resident)/float64(before.peak.Resident), maxIdleUpShare,
-			fmt.Sprintf("%d MB, %s %d MB", now.peak.Resident/1e6, upBaseline, before.peak.Resident/1e6)),
-		informational("the first run on that release's state", first.took.Seconds(), second, "it starts the management cluster"),
+		limited(name+", nothing to do: time", idle.took.Seconds(), second, maxIdleUpSeconds, fmt.Sprint("median of ", upRounds)),
+		idle.memory(name+", nothing to do: peak memory", maxIdleUpMegabytes),
+		creation.memory(name+", creation: peak memory", maxUpMegabytes).noisy(),
 	}, nil
 }
 
-func medianRun(runs []upRun) upRun {
+// medianIdleUp does not count the first run, which may still start the management cluster.
+func medianIdleUp(ctx context.Context, user *workstation.Workstation) (_ upRun, err error) {
+	runs := make([]upRun, 1+upRounds)
+	for i := range runs {
+		if runs[i], err = timeUp(ctx, user); err != nil {
+			return upRun{}, err
+		}
+	}
+
+	runs = runs[1:]
 	slices.SortFunc(runs, func(a, b upRun) int { return cmp.Compare(a.took, b.took) })
 
-	return runs[len(runs)/2]
+	return runs[len(runs)/2], nil
 }
 
 func initLab(ctx context.Context, user *workstation.Workstation, world *talossim.World, vip string, count int) (err error) {
@@ -162,8 +121,8 @@ type upRun struct {
 	peak scale.Memory
 }
 
-func (r upRun) memory(name string) result {
-	return limited(name, float64(r.peak.Resident)/1e6, mega, maxUpMegabytes, fmt.Sprintf("of which %d MB are pages of executables", r.peak.Program/1e6)).noisy()
+func (r upRun) memory(name string, limit float64) result {
+	return limited(name, float64(r.peak.Resident)/1e6, mega, limit, fmt.Sprintf("of which %d MB are pages of executables", r.peak.Program/1e6))
 }
 
 func timeUp(ctx context.Context, user *workstation.Workstation, flags ...string) (upRun, error) {

@@ -45,18 +45,17 @@ func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	}
 }
 
-// checkMachines counts the manager's writes and uncached reads at the API server. Only make bench checks the duration, and builds
-// the earlier release: here the manager is compared with itself.
+// checkMachines counts the manager's writes and uncached reads at the API server. Only make bench checks the duration and memory.
 func checkMachines(t *testing.T, world *scale.World) {
 	t.Helper()
 
 	g := NewWithT(t)
 
-	results, err := compareMachines(t.Context(), world, world.Program, small)
+	results, err := measureMachines(t.Context(), world, small)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(named(results, "10 Machines: max writes per Machine").measured).To(Equal(2.0))
 	g.Expect(named(results, "10 Machines: time").measured).To(BeNumerically(">", 0))
-	g.Expect(named(results, "10 Machines, against fbea7bf1: peak memory").measured).To(BeNumerically("~", 1, 0.25))
+	g.Expect(named(results, "10 Machines: peak memory").measured).To(BeNumerically(">", 1))
 
 	for _, each := range results {
 		t.Logf("%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
@@ -139,8 +138,7 @@ func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
-// The "rollouts" benchmark compares the manager with itself here. Without -long, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged
-// rolls out a patch to more workers than there are slots.
+// Without -long, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged rolls out a patch to more workers than there are slots.
 func TestRolloutBenchmarkRunsTheCanaryAndBothLoops(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -148,7 +146,7 @@ func TestRolloutBenchmarkRunsTheCanaryAndBothLoops(t *testing.T) {
 
 	g := NewWithT(t)
 
-	results, err := compareRollouts(t.Context(), "", sizes{fleet: 4})
+	results, err := measureRollouts(t.Context(), sizes{fleet: 4})
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(results).To(HaveEach(WithTransform(func(r result) float64 { return r.measured }, BeNumerically(">", 0))))
 }

@@ -34,7 +34,7 @@ func TestEncodedConfigEqualsTalosEncoding(t *testing.T) {
 
 				check.Equal(t, string(want), encodeAll(t, c))
 
-				for _, text := range benchPatches {
+				for _, text := range typicalPatches {
 					mustApply(t, c, mustLoad(t, text), nil)
 				}
 			}
@@ -49,8 +49,8 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	base := generated(t, machine.TypeControlPlane)
 	before := encodeAll(t, New(base))
 
-	patches := make([]*Patch, 0, len(benchPatches)+1)
-	for _, text := range append(benchPatches, "machine: {nodeAnnotations: {a: b}}\ncluster: {controlPlane: {endpoint: 'https://other'}}") {
+	patches := make([]*Patch, 0, len(typicalPatches)+1)
+	for _, text := range append(typicalPatches, "machine: {nodeAnnotations: {a: b}}\ncluster: {controlPlane: {endpoint: 'https://other'}}") {
 		patches = append(patches, mustLoad(t, text))
 	}
 

@@ -203,7 +203,7 @@ type recursive struct{ Next *recursive }
 
 // FuzzMerge checks that loading, merging and listing fail only with errors, and that the reported changes match the actual difference.
 func FuzzMerge(f *testing.F) {
-	for _, text := range benchPatches {
+	for _, text := range typicalPatches {
 		f.Add([]byte(text), []byte(text))
 	}
 

@@ -4,7 +4,6 @@ package harness
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,8 +25,8 @@ const providerTimeout = 2 * time.Minute
 // ProviderVersion is the version that managers built from this checkout report.
 const ProviderVersion = "v0.1.1"
 
-// providerTags are the build tags in the Makefile that affect a manager.
-const providerTags = "grpcnotrace"
+// providerTags are the Makefile's build tags.
+const providerTags = "kustomize_disable_go_plugin_support,grpcnotrace"
 
 // BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
 // suites, so the go command links the manager again only when its source has changed.
@@ -41,35 +40,10 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 
 // BuildProviderVersion is like BuildProvider, but builds the checkout in root with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
-	return buildProvider(ctx, root, provider, version, providerTags, providerPath(root, provider, version))
-}
-
-// BuildProviderRevision is like BuildProvider, but builds an earlier commit, which must be in this clone. It sets no build tags, because
-// the managers of the releases so far needed none.
-func BuildProviderRevision(ctx context.Context, provider, commit string) (path string, err error) {
-	root, err := tools.RepositoryRoot()
-	if err != nil {
-		return "", err
-	}
-	// Go's build cache can be reused if the directory is always the same.
-	source := filepath.Join(root, "_artifacts", provider+"-from-"+commit)
-	defer func() { err = errors.Join(err, os.RemoveAll(source)) }()
-
-	const script = `mkdir -p "$3" && git -C "$1" archive "$2" | tar -x -C "$3"`
-	if output, err := exec.CommandContext(ctx, "sh", "-c", script, "sh", root, commit, source).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("extract revision %s, which must be in this clone: %w\n%s", commit, err, output)
-	}
-	return buildProvider(ctx, source, provider, ProviderVersion, "", providerPath(root, provider, commit))
-}
-
-func providerPath(root, provider, version string) string {
-	return filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
-}
-
-func buildProvider(ctx context.Context, source, provider, version, tags, path string) (string, error) {
+	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
 	flags := "-s -w -X main.version=" + version
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-tags="+tags, "-ldflags", flags, "-o", path, "./"+provider)
-	build.Dir = source
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-tags="+providerTags, "-ldflags", flags, "-o", path, "./"+provider)
+	build.Dir = root
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the %s manager: %w\n%s", provider, err, output)
 	}
@@ -83,6 +57,9 @@ type ProviderOptions struct {
 
 	// Program is the binary from BuildProvider.
 	Program string
+
+	// Subcommand selects the manager if Program is the CLI.
+	Subcommand []string
 
 	// Kubeconfig determines the manager's permissions, for example the UserKubeconfig of its ServiceAccount.
 	Kubeconfig string
@@ -131,7 +108,7 @@ func (mc *ManagementCluster) StartProvider(ctx context.Context, options Provider
 	endpoints := []string{"--health-addr=" + management.Address(health), "--diagnostics-address=" + provider.DiagnosticsAddress}
 	provider.process, err = mc.StartManager(ctx, management.Manager{
 		Name: options.Name, Grace: providerGrace, Ready: ready,
-		Binary:       management.Binary{Path: options.Program, Args: append(endpoints, options.Args...), Env: options.Env},
+		Binary:       management.Binary{Path: options.Program, Subcommand: options.Subcommand, Args: append(endpoints, options.Args...), Env: options.Env},
 		Installation: management.Installation{Kubeconfig: options.Kubeconfig, Webhooks: options.Webhooks},
 	})
 	if err != nil {

@@ -128,15 +128,7 @@ func (w *World) Stop() error {
 
 // StartManager starts a manager that serves the World's webhooks, and waits until it is ready and serves metrics.
 func (w *World) StartManager(ctx context.Context, name string, flags ...string) (*harness.Provider, error) {
-	return w.StartManagerFrom(ctx, w.Program, name, flags...)
-}
-
-// StartManagerFrom is like StartManager, but runs another binary.
-func (w *World) StartManagerFrom(ctx context.Context, program, name string, flags ...string) (*harness.Provider, error) {
-	options := w.ManagerOptions(name, w.webhooks, flags...)
-	options.Program = program
-
-	manager, err := w.StartProvider(ctx, options)
+	manager, err := w.StartProvider(ctx, w.ManagerOptions(name, w.webhooks, flags...))
 	if err != nil {
 		return nil, err
 	}
