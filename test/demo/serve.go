@@ -62,12 +62,14 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	bootstrapManager, err := bootstrap.StartProcess(ctx, cluster, s.path("bin/"+installation.Bootstrap.Account))
+	bootstrap.Subcommand, controlPlane.Subcommand = []string{"ichor-bootstrap-manager"}, []string{"ichor-controlplane-manager"}
+
+	bootstrapManager, err := bootstrap.StartProcess(ctx, cluster, s.path(cliPath))
 	if err != nil {
 		return err
 	}
 
-	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account), shortWaits...)
+	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path(cliPath), shortWaits...)
 	if err != nil {
 		return err
 	}

@@ -14,19 +14,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
 const worldTimeout = 5 * time.Minute
 
-// programs are the binaries that are built for the demo, so that it runs the code of this checkout.
-var programs = map[string]string{
-	installation.Bootstrap.Account:    "./bootstrap",
-	installation.ControlPlane.Account: "./controlplane",
-	"clusterctl-ichor":                "./cmd/clusterctl-ichor",
-	"demo":                            "./test/demo",
-}
+// cliPath is the CLI of this checkout in the demo's directory. It contains the managers.
+const cliPath = "bin/clusterctl-ichor"
 
 func up(ctx context.Context, s state) error {
 	if pid, running := s.pid(); running {
@@ -41,8 +35,6 @@ func up(ctx context.Context, s state) error {
 	if err := errors.Join(os.RemoveAll(s.dir), os.MkdirAll(s.path("bin"), 0o755)); err != nil {
 		return err
 	}
-
-	section("Build Ichor and the test tools (the first build takes several minutes; later runs use the cache)")
 
 	if err = build(ctx, s); err != nil {
 		return err
@@ -82,43 +74,41 @@ func wantedControlPlanes() (int, error) {
 	}
 }
 
-// build builds Ichor and any missing test tools.
+// build puts the programs that the demo runs into its directory. The Makefile announces the first step, which builds this command.
 func build(ctx context.Context, s state) error {
-	builder, err := tools.NewBuilder(os.Stderr)
+	fmt.Fprintln(out, "Build 2 of 3: clusterctl-ichor, which contains the managers")
+
+	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 
-	for _, name := range []string{
-		tools.Etcd, tools.KubeAPIServer, tools.KubeControllerManager, tools.Kubectl, tools.CAPICore, tools.CAPICoreComponents, tools.Clusterctl,
+	for _, args := range [][]string{
+		{"cp", self, s.path("bin/demo")},
+		{"go", "-C", s.root, "build", "-ldflags=-s -w", "-o", s.path(cliPath), "./cmd/clusterctl-ichor"},
 	} {
-		if _, err = builder.Path(ctx, name); err != nil {
-			return err
+		if output, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, output)
 		}
 	}
 
-	// Link the tools under their usual names.
-	for name, tool := range map[string]string{"kubectl": tools.Kubectl, "clusterctl": tools.Clusterctl} {
-		path, err := builder.Path(ctx, tool)
+	fmt.Fprintln(out, "Build 3 of 3: etcd, Kubernetes and Cluster API")
+
+	for _, name := range []string{
+		tools.Etcd, tools.KubeAPIServer, tools.KubeControllerManager, tools.Kubectl, tools.CAPICoreFastRetry, tools.CAPICoreComponents, tools.Clusterctl,
+	} {
+		path, err := tools.Path(ctx, name)
+		if err == nil && (name == tools.Kubectl || name == tools.Clusterctl) {
+			err = os.Symlink(path, s.path("bin/"+name))
+		}
+
 		if err != nil {
 			return err
 		}
-
-		if err := os.Symlink(path, s.path("bin/"+name)); err != nil {
-			return err
-		}
 	}
 
-	for name, pkg := range programs {
-		command := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", s.path("bin/"+name), pkg)
-		command.Dir = s.root
-
-		if out, err := command.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", name, err, out)
-		}
-	}
-
-	return nil
+	// The Makefile raises GOGC for the compiler. The servers would only use more memory.
+	return os.Unsetenv("GOGC")
 }
 
 // startWorld starts the background process that runs the management cluster.

@@ -121,16 +121,6 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 
 // build builds one tool under a lock, so that concurrent processes build it only once.
 func (b *Builder) build(ctx context.Context, t tool, id identity, path string) error {
-	needs, native := map[string]string{}, *b
-	native.Platform = ""
-	for _, name := range t.needs {
-		p, err := native.Path(ctx, name)
-		if err != nil {
-			return err
-		}
-		needs[name] = p
-	}
-
 	if err := os.MkdirAll(b.Cache, 0o755); err != nil {
 		return err
 	}
@@ -158,7 +148,7 @@ func (b *Builder) build(ctx context.Context, t tool, id identity, path string) e
 	}
 
 	j := job{
-		ctx: ctx, tool: t, identity: id, needs: needs, platform: b.Platform,
+		ctx: ctx, tool: t, identity: id, platform: b.Platform,
 		moduleDir: filepath.Join(b.Sources, t.module),
 		output:    filepath.Join(temporary, t.name),
 	}

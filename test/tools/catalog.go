@@ -60,9 +60,6 @@ type tool struct {
 
 	// make produces a file that is not a Go program.
 	make func(job) error
-
-	// needs are the other tools that the make function uses.
-	needs []string
 }
 
 func (t tool) goModFile() string {
@@ -110,7 +107,6 @@ var catalog = []tool{
 		name: CAPICoreComponents, module: "capi",
 		versionOf: "sigs.k8s.io/cluster-api",
 		make:      kustomizeModule("sigs.k8s.io/cluster-api", "core/config/default"),
-		needs:     []string{Kubectl},
 	},
 	machineryValidate(MachineryValidate112, "talos-1.12.mod"),
 	machineryValidate(MachineryValidate113, "go.mod"),
@@ -124,7 +120,6 @@ var catalog = []tool{
 		name: CAPDComponents, module: "capd",
 		versionOf: "sigs.k8s.io/cluster-api/test",
 		make:      kustomizeModule("sigs.k8s.io/cluster-api/test", "infrastructure/docker/config/default"),
-		needs:     []string{Kubectl},
 	},
 }
 

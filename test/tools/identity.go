@@ -40,18 +40,6 @@ func (b *Builder) identify(t tool) (identity, error) {
 	if err := hashDirectory(h, dir); err != nil {
 		return identity{}, err
 	}
-	for _, name := range t.needs {
-		for _, needed := range catalog {
-			if needed.name != name {
-				continue
-			}
-			id, err := b.identify(needed)
-			if err != nil {
-				return identity{}, err
-			}
-			fmt.Fprintln(h, id.directory())
-		}
-	}
 	return identity{name: t.name, version: version, sum: hex.EncodeToString(h.Sum(nil))[:12]}, nil
 }
 

@@ -18,7 +18,6 @@ type job struct {
 	ctx       context.Context //nolint:containedctx // A job lives for one call and is passed to the catalog's functions.
 	tool      tool
 	identity  identity
-	needs     map[string]string
 	platform  string
 	moduleDir string
 	output    string
@@ -72,7 +71,8 @@ func kustomizeModule(module, directory string) func(job) error {
 			return err
 		}
 		kustomization := filepath.Join(moduleDir, filepath.FromSlash(directory))
-		rendered, err := j.command(j.needs[Kubectl], "kustomize", kustomization)
+		j.platform = "" // kustomize runs on this computer.
+		rendered, err := j.command("go", "-C", "../../..", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", kustomization)
 		if err != nil {
 			return err
 		}

@@ -79,6 +79,9 @@ type Components struct {
 	// ExtraEnv overrides the environment variables of a manager that is a process of its own.
 	ExtraEnv []string
 
+	// Subcommand selects the manager if that process is the CLI.
+	Subcommand []string
+
 	provider Provider
 }
 

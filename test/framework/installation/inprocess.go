@@ -140,7 +140,7 @@ func (c Components) StartProcess(ctx context.Context, cluster *harness.Managemen
 
 	return cluster.StartProvider(ctx, harness.ProviderOptions{
 		Name: c.provider.Account, Program: program, Kubeconfig: installed.Kubeconfig, Webhooks: installed.Webhooks, Args: args,
-		Env: slices.Concat(env, c.ExtraEnv),
+		Env: slices.Concat(env, c.ExtraEnv), Subcommand: c.Subcommand,
 	})
 }
 
