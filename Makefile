@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 
-# Every step of building, checking and testing Ichor. Needs Go, make, git and a C compiler (for the
-# race detector); every other tool is built from a Go module pinned under internal/tools or test/tools.
+# Every step of building, checking and testing Ichor. Needs Go, make and git, and for the race detector a C compiler.
+# Every other tool is built from a Go module pinned under internal/tools or test/tools.
 
 SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
@@ -10,12 +10,13 @@ MAKEFLAGS += --no-print-directory
 
 # Every target compiles with the same settings, so that each package is compiled once, also across checkouts. test/tools/job.go repeats them.
 # No binary keeps its debug information, and kustomize's support of Go plugins would force a slower link.
-# gRPC's trace pages use templates, which keep the linker from dropping unused methods. Dockerfile and test/framework/harness repeat that tag.
+# gRPC's trace pages use templates, which keep the linker from dropping unused methods. Dockerfile repeats that tag.
+# .golangci.yaml and test/framework/harness repeat both.
 TAGS := kustomize_disable_go_plugin_support,grpcnotrace
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -tags=$(TAGS)
 export CGO_ENABLED := 0
 # Trade memory for CPU time in the compiler, the linker, the linters and the tests.
-verify test test-%: export GOGC ?= 300
+demo install verify test test-%: export GOGC ?= 300
 
 BIN := bin
 TOOL := go tool -modfile=internal/tools/tools.mod
@@ -155,7 +156,7 @@ lint-fix: $(GOLANGCI_LINT) ## Run all linters and apply their fixes
 .PHONY: $(GOLANGCI_LINT)
 $(GOLANGCI_LINT):
 	@[ -x $@ ] || echo "building golangci-lint with kube-api-linter: some minutes, once"
-	@go -C $(GOLANGCI_LINT_DIR) build -buildvcs=false -o $(abspath $@) .
+	@go -C $(GOLANGCI_LINT_DIR) build -buildvcs=false -ldflags='-s -w' -o $(abspath $@) .
 
 # Sequential regardless of -j: the last step checks the files that the others wrote.
 .PHONY: verify
@@ -203,8 +204,9 @@ verify-clean:
 
 # Stripped test binaries link faster, and make lint runs go vet.
 GO_TEST = go test -vet=off -ldflags='-s -w'
-# The race detector needs its own build of every dependency, so make test uses it only on these concurrent packages.
-RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./internal/talos
+# The product's concurrent packages: those that start a goroutine, or import a package for synchronization.
+RACE_PACKAGES ?= $(addprefix ./,$(sort $(dir $(shell git grep -lE '^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- \
+	'*.go' ':!*_test.go' ':!test' ':!*/testdata/*'))))
 # One line per tested package that is not in SKIP_PACKAGES: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... \
 	$(foreach p,$(SKIP_PACKAGES:./%=%),| grep -v '^[^ ]*/ichor/$(p) ')
@@ -214,37 +216,45 @@ SCENARIO_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane 
 VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
 # Suites that have a target of their own, or that only make test-long runs.
 SEPARATE_PACKAGES = /test/(demo|framework/graceful|integration/(hosts|up)|realtalos|stress)$$
-# Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(bench|e2e|stories/(availability|controlplane)|sim/(talossim|kubesim|longhornsim)|framework/.*|integration/(admission|controlplane|longhorn|nodeoperations|operations|ui))$$
-SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
+# What make test leaves to make test-slow: the tests of the project's own tools and simulators, and the longer suites.
+TOOLING_PACKAGES = /(internal/(codegen|tools)|test/(bench|framework|sim|tools))(/|$$)
+SLOW_PACKAGES = $(TOOLING_PACKAGES)|/test/(e2e|stories/(availability|controlplane)|integration/(admission|compat|controlplane|longhorn|nodeoperations|operations|ui))$$
+PATHS = cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
+UNIT_PACKAGES = $(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
+SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
+# The tools that those suites start.
+SERVERS = etcd kube-apiserver kube-controller-manager capi-core-manager-for-tests core-components.yaml
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 .PHONY: test
-test: ## Run the unit, integration and race tests
-	$(MAKE) test-unit SKIP_PACKAGES='$(RACE_PACKAGES)'
-	$(MAKE) test-integration SKIP_PACKAGES='$(RACE_PACKAGES)'
-	$(MAKE) test-race
+test: ## Run the unit and integration tests
+	$(MAKE) test-unit
+	$(MAKE) test-integration
 
 .PHONY: test-unit
-test-unit: ## Run the tests that need no test tools
-	$(GO_TEST) $$($(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)') $(TESTFLAGS)
+test-unit: ## Run the product's tests that need no test tools
+	$(GO_TEST) $$($(UNIT_PACKAGES)) $(TESTFLAGS)
 
 .PHONY: test-integration
-test-integration: test-tools ## Run the suites that start servers, one at a time
+# With false, simulated nodes of an older Talos validate configs with the current machinery, which saves two builds. CI sets it to true.
+test-integration: export ICHOR_TEST_OLD_VALIDATORS ?= false
+test-integration: ## Run the suites that start servers, one at a time
+	go run ./test/tools/build $(SERVERS) $(if $(filter false,$(ICHOR_TEST_OLD_VALIDATORS)),,machinery-validate-1.12 machinery-validate-1.13)
 	@# Compile first, so that the compiler does not starve a running suite.
-	@go list -export -test ./... >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -vE '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	@$(TOOL) -n kustomize >/dev/null
+	@go list -export -test $$($(SERVER_PACKAGES)) >/dev/null
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES)) $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: test-tools ## Test the control plane and node operations in the bubble and on real servers, admission, the installed managers, the web view and the test environment
+test-slow: test-tools ## Test the control plane, node operations, admission, older Talos versions, the installed managers, the web view and the project's tools
 	@go list -export -test ./... >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m $$($(LIST_TESTS) | $(PATHS) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
 .PHONY: test-race
-test-race: ## Run the tests of RACE_PACKAGES with the race detector
-	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
+test-race: test-tools ## Test every concurrent package with the race detector, which compiles all dependencies again
+	CGO_ENABLED=1 $(GO_TEST) -race $(ONE_AT_A_TIME) -timeout 60m $(RACE_PACKAGES) $(TESTFLAGS)
 
 # In virtual time, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
 # That clock never ends a time slice, so gRPC's retry loop could spin forever. With gcstoptheworld, it yields at each collection.
@@ -331,9 +341,15 @@ bench: test-tools ## Measure speed, API writes and memory; BENCHFLAGS='-run mach
 
 ##@ Demo
 
+# Turns the package names that the go command prints with -v into a count, and passes on its other messages.
+COUNT_PACKAGES = { count=0; while IFS= read -r line; do \
+	if [[ $$line == *[[:space:]]* ]]; then echo "$$line"; elif ((++count % 100 == 0)); then echo "compiled $$count packages"; fi; done; }
+
 .PHONY: demo
 demo: ## Create a simulated cluster with Longhorn, upgrade Talos in place, and evacuate a worker
-	DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) DEMO_TOUR=$(DEMO_TOUR) go run ./test/demo up
+	@echo "Build 1 of 3: Ichor, its libraries and the simulators. The first build takes long; later ones use the cache"
+	@go list -export -v ./test/demo 2>&1 | $(COUNT_PACKAGES)
+	@DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) DEMO_TOUR=$(DEMO_TOUR) go run ./test/demo up
 
 .PHONY: demo-down
 demo-down: ## Stop the demo

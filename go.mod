@@ -260,4 +260,6 @@ require (
 	sigs.k8s.io/structured-merge-diff/v6 v6.4.2
 )
 
+// Talos machinery v1.14.1 requires v1.16.3, which the module proxy used for development did not serve. A requirement cannot lower a
+// version, so this line does. Remove it once v1.16.3 or later downloads and the tests pass; `go install ...@version` then works.
 replace github.com/cosi-project/runtime => github.com/cosi-project/runtime v1.16.2

@@ -23,6 +23,17 @@ jobs:
       - run: go install github.com/rclone/rclone@v1.73.3
       - run: .ci/run
 
+  # The race detector needs its own build of every dependency.
+  race:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make test-race
+
   long:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest

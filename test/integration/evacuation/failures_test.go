@@ -15,7 +15,6 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/installation"
@@ -143,13 +142,7 @@ func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T)
 	e.longhorn.StallRebuilds(true)
 
 	// The upgrade of w2 holds the disruption lease until its replica is rebuilt.
-	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
-	e.Patch(machine, "w2", func() { machine.Labels["pool"] = "next" })
-	e.Patch(config, cluster, func() {
-		config.Spec.Talos.Pools = []bootstrapv1.TalosPool{{
-			Name: "next", MachineSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "next"}}, Version: "v1.14.2",
-		}}
-	})
+	e.startUpgrade("w2")
 	e.Eventually(e.lease).Should(HaveKey("w2"))
 
 	e.StartDeletion(&clusterv1.Machine{}, "w1")
@@ -163,7 +156,7 @@ func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T)
 
 		return err
 	}).Should(Satisfy(apierrors.IsNotFound))
-	e.Eventually(e.machine).WithArguments("w2").Should(HaveField("Status.NodeInfo.OSImage", ContainSubstring("v1.14.2")))
+	e.upgraded("w2")
 	e.finish()
 }
 

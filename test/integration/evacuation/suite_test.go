@@ -27,6 +27,7 @@ import (
 const (
 	cluster     = scenario.Cluster
 	storageName = "longhorn"
+	nextTalos   = "v1.14.2"
 )
 
 var suite *scenario.Suite
@@ -117,6 +118,21 @@ func (e *env) machine(name string) (*clusterv1.Machine, error) {
 	machine := &clusterv1.Machine{}
 
 	return machine, e.Client.Get(e.Ctx, e.Key(name), machine)
+}
+
+// startUpgrade asks for an upgrade of Talos in place on one Machine.
+func (e *env) startUpgrade(name string) {
+	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
+	e.Patch(machine, name, func() { machine.Labels["pool"] = "next" })
+	e.Patch(config, cluster, func() {
+		config.Spec.Talos.Pools = []bootstrapv1.TalosPool{{
+			Name: "next", MachineSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "next"}}, Version: nextTalos,
+		}}
+	})
+}
+
+func (e *env) upgraded(name string) {
+	e.Eventually(e.machine).WithArguments(name).Should(HaveField("Status.NodeInfo.OSImage", ContainSubstring(nextTalos)))
 }
 
 func (e *env) gone(names ...string) {

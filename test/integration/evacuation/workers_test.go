@@ -30,6 +30,7 @@ func (e *env) createVolumes(user string, w []string) {
 		volume("shared", w[0], w[2]).Shared().AttachedTo(user), volume("detached", w[0])))
 }
 
+// This is the scenario of make test on real servers: bootstrap data, an upgrade, scaling and an evacuation.
 func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	tier.AlsoReal(t)
 
@@ -53,6 +54,12 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 		e.storageStatus("ExtensionsPresent", "False MissingExtensions: .*siderolabs/iscsi-tools")
 		e.storageStatus("StorageSafe", "False VolumesBlocking: .*claim default/single")
 		e.must(e.Client.Get(e.Ctx, e.Key(cluster+"-longhorn"), &clusterv1.MachineDrainRule{}))
+	})
+
+	e.Step("upgrade a worker whose volumes have other replicas", func() {
+		e.startUpgrade(w[1])
+		e.upgraded(w[1])
+		e.redundant()
 	})
 
 	e.Step("an infeasible evacuation changes nothing", func() {

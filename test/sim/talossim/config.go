@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 
@@ -109,7 +110,9 @@ func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*no
 	var warnings []string
 	var err error
 	mode := runtimeMode(onMetal)
-	if image.version.Contract().Less(version.Newest()) {
+	// make test turns the old validators off, so that it need not build them.
+	older := image.version.Contract().Less(version.Newest()) && os.Getenv("ICHOR_TEST_OLD_VALIDATORS") != "false"
+	if older {
 		if warnings, err = validateWithOlderMachinery(ctx, image.version, mode, raw); err != nil {
 			return nil, warnings, err
 		}
@@ -121,7 +124,7 @@ func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*no
 	if provider.RawV1Alpha1() == nil {
 		return nil, nil, errors.New("the applied machine configuration doesn't contain v1alpha1 config")
 	}
-	if !image.version.Contract().Less(version.Newest()) {
+	if !older {
 		// Validate in local mode, which skips the checks that would inspect the test host as if it were the node.
 		if warnings, err = provider.ValidateAsClient(mode, validation.WithLocal()); err != nil {
 			return nil, warnings, fmt.Errorf("configuration validation failed: %w", err)
