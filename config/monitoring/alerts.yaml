@@ -56,6 +56,13 @@ spec:
         severity: critical
       annotations:
         summary: The control-plane endpoint of Cluster {{ $labels.cluster }} is down. Run clusterctl ichor plan.
+    - alert: IchorClusterHeldElsewhere
+      expr: ichor_cluster_held_elsewhere == 1
+      for: 1m
+      labels:
+        severity: critical
+      annotations:
+        summary: Another manager holds Cluster {{ $labels.cluster }}, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan.
     - alert: IchorNodeOperationFailed
       expr: ichor_nodes{reason=~"OperationFailed|OperationStuck"} > 0
       for: 5m

@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -94,9 +96,31 @@ func (r Record) HeldBy(m Manager) Record {
 	}
 }
 
-// Refusal tells the user of a management cluster who the holder is, and how to take over.
+// Overrules reports whether a Cluster manages its cluster whatever the record is. The cluster's administrator can write any record, and
+// a snapshot brings back an old one, so this is decided in the management cluster alone. A copy has another UID, and does not inherit it.
+func Overrules(cluster *clusterv1.Cluster) bool {
+	uid := string(cluster.UID)
+
+	return uid != "" && (cluster.Annotations[controlplanev1.TakeOverAnnotation] == uid || cluster.Annotations[controlplanev1.RestoredAnnotation] == uid)
+}
+
+// Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and comes last.
 func (r Record) Refusal(cluster *clusterv1.Cluster) string {
-	return fmt.Sprintf("The cluster is managed by %s, so this Cluster is paused. To manage it here instead, run: "+
-		"kubectl annotate --overwrite -n %s clusters.cluster.x-k8s.io %s %s=%s",
-		cmp.Or(r.Name, "another manager"), cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, r.Term())
+	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. To manage it here instead, run: "+
+		"kubectl annotate --overwrite -n %s clusters.cluster.x-k8s.io %s %s=%s (if no other manager exists, use the value %s, which lasts). "+
+		"Unverified name of the holder, as stored in the workload cluster: %q",
+		cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, r.Term(), cluster.UID, r.Name)
+}
+
+const maxNameLength = 256
+
+// PlainName reduces a stored name to one short line without quotes, markup, shell expansions or control characters.
+func PlainName(name string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune(" .,:/@_-()", c) {
+			return c
+		}
+
+		return '_'
+	}, name[:min(len(name), maxNameLength)])
 }

@@ -48,7 +48,7 @@ func ReadHolding(ctx context.Context, c client.Reader) (*Holding, error) {
 		}
 	}
 
-	h.State = h.stored.Data[stateKey]
+	h.Name, h.State = holder.PlainName(h.Name), h.stored.Data[stateKey]
 
 	return h, nil
 }

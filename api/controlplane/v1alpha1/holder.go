@@ -3,7 +3,8 @@
 package v1alpha1
 
 // TakeOverAnnotation on a Cluster takes it over from another management cluster or from the up command. Its value is
-// the term from the message that names the holder. It has no effect once the cluster has changed hands.
+// the term from the message that names the holder. It has no effect once the cluster has changed hands. With the Cluster's UID
+// as its value, it lasts: this management cluster then manages the cluster whatever the workload cluster records.
 const TakeOverAnnotation = "controlplane.ichor.maesh.dev/take-over"
 
 // LineageAnnotation on a Cluster is the UID that the object first had. A moved or restored object keeps it, and so succeeds
@@ -13,3 +14,11 @@ const LineageAnnotation = "controlplane.ichor.maesh.dev/lineage"
 // HeldElsewhereAnnotation on a Cluster records that Ichor has paused it, because another manager holds the cluster. Its value names that
 // holder and the way to take over. Do not edit it.
 const HeldElsewhereAnnotation = "controlplane.ichor.maesh.dev/held-elsewhere"
+
+// HeldTermAnnotation accompanies HeldElsewhereAnnotation. It is the holder's term, against which a take-over is checked while the workload
+// cluster is unreachable. Do not edit it.
+const HeldTermAnnotation = "controlplane.ichor.maesh.dev/held-term"
+
+// RestoredAnnotation on a Cluster is its UID from the start of an etcd restore until it has replaced the holder that the snapshot names.
+// Do not edit it.
+const RestoredAnnotation = "controlplane.ichor.maesh.dev/restored"

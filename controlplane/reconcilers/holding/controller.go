@@ -3,15 +3,18 @@
 // Package holding records in each workload cluster that this management cluster manages it, and pauses a Cluster that another one holds.
 // A pause is the only signal that also stops Cluster API and the infrastructure provider. Package holder makes the decisions.
 //
-// While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused.
+// While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused until its
+// user takes over.
 package holding
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/ptr"
@@ -67,8 +70,14 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 // Reconcile claims or releases one cluster, or pauses its Cluster.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	cluster, tcp, err := r.observe(ctx, request.NamespacedName)
-	if err != nil || tcp == nil {
+	if err != nil {
 		return ctrl.Result{}, err
+	}
+
+	recordPause(request.NamespacedName, cluster)
+
+	if tcp == nil {
+		return ctrl.Result{}, nil
 	}
 
 	// The source and the target of a move are both paused while it lasts.
@@ -85,14 +94,23 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		}
 	}
 
-	refusal, err := r.hold(ctx, cluster)
-	if err != nil {
+	result, changed := ctrl.Result{RequeueAfter: r.HealthInterval}, cluster.DeepCopy()
+
+	if err := r.hold(ctx, changed); err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)
 
-		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+		result.RequeueAfter = r.PollInterval
 	}
 
-	return retry.OnConflict(ctrl.Result{RequeueAfter: r.HealthInterval}, client.IgnoreNotFound(r.setPause(ctx, cluster, refusal)))
+	if equality.Semantic.DeepEqual(cluster, changed) {
+		return result, nil
+	}
+
+	if refusal := changed.Annotations[controlplanev1.HeldElsewhereAnnotation]; refusal != "" {
+		r.Recorder.Eventf(cluster, nil, corev1.EventTypeWarning, controlplanev1.PlanHeldElsewhereReason, "Pause", "%s", refusal)
+	}
+
+	return retry.OnConflict(result, client.IgnoreNotFound(r.Client.Patch(ctx, changed, objects.IfUnchanged(cluster))))
 }
 
 // observe returns no TalosControlPlane if the Cluster has none that this manager serves.
@@ -110,22 +128,44 @@ func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*cluste
 	return cluster, tcp, nil
 }
 
-// hold brings the record up to date. If another manager holds the cluster, it returns the message for the user instead.
-func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) (refusal string, err error) {
+// hold brings the record up to date, and pauses or resumes the Cluster in memory. Those changes are valid even with an error.
+func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) error {
 	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
+
+	term := cluster.Annotations[controlplanev1.HeldTermAnnotation]
+	endsLastKnownTerm := term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
+
+	switch {
+	case holder.Overrules(cluster), err != nil && endsLastKnownTerm:
+		resume(cluster)
+	case err == nil && !admitted(held, cluster):
+		pause(cluster, held.Record)
+
+		return nil
+	}
+
 	if err != nil {
-		return "", err
+		return err
 	}
 
-	if !admitted(held, cluster) {
-		return held.Refusal(cluster), nil
+	name := fmt.Sprintf("%s, as Cluster %s/%s with UID %s", r.Name, cluster.Namespace, cluster.Name, cluster.UID)
+	if err := claim(ctx, c, held, cluster, name); err != nil {
+		return err
 	}
 
-	self := holder.ManagerOf(cluster, fmt.Sprintf("%s, as Cluster %s/%s with UID %s", r.Name, cluster.Namespace, cluster.Name, cluster.UID))
+	resume(cluster)
+	delete(cluster.Annotations, controlplanev1.RestoredAnnotation)
+
+	return nil
+}
+
+// claim records a Cluster as the holder. If the name is empty, a later call fills it in.
+func claim(ctx context.Context, c client.Writer, held *workload.Holding, cluster *clusterv1.Cluster, name string) error {
+	self := holder.ManagerOf(cluster, name)
 	isHolder, deleting := held.ID == self.ID, !cluster.DeletionTimestamp.IsZero()
 
-	if isHolder && held.Released == deleting {
-		return "", nil
+	if isHolder && held.Released == deleting && held.Name != "" {
+		return nil
 	}
 
 	// The state of an earlier holder is out of date from now on.
@@ -134,30 +174,29 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) (refu
 	}
 
 	held.Record = held.HeldBy(self)
-	held.Released = deleting
+	held.Name, held.Released = cmp.Or(held.Name, name), deleting
 
-	return "", held.Write(ctx, c)
+	return held.Write(ctx, c)
 }
 
-// setPause pauses the Cluster for a refusal, and otherwise ends such a pause. The user may unpause a Cluster to let its deletion finish.
-func (r *Reconciler) setPause(ctx context.Context, cluster *clusterv1.Cluster, refusal string) error {
-	changed, paused := cluster.DeepCopy(), ptr.Deref(cluster.Spec.Paused, false)
-	reported := cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
-	deletionAllowed := reported != "" && !paused && !cluster.DeletionTimestamp.IsZero()
-
-	switch {
-	case refusal == "" && reported != "":
-		changed.Spec.Paused = nil
-		delete(changed.Annotations, controlplanev1.HeldElsewhereAnnotation)
-	case refusal == "", deletionAllowed, paused && refusal == reported:
-		return nil
-	default:
-		changed.Spec.Paused = new(true)
-		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, controlplanev1.HeldElsewhereAnnotation, refusal)
-		r.Recorder.Eventf(cluster, nil, corev1.EventTypeWarning, controlplanev1.PlanHeldElsewhereReason, "Pause", "%s", refusal)
+// pause never interrupts a deletion. One that began during the pause waits, because it would destroy the holder's machines.
+func pause(cluster *clusterv1.Cluster, record holder.Record) {
+	if !cluster.DeletionTimestamp.IsZero() && !ptr.Deref(cluster.Spec.Paused, false) {
+		return
 	}
 
-	return r.Client.Patch(ctx, changed, objects.IfUnchanged(cluster))
+	cluster.Spec.Paused = new(true)
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation, record.Refusal(cluster))
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldTermAnnotation, record.Term())
+}
+
+func resume(cluster *clusterv1.Cluster) {
+	if pausedByIchor(cluster) {
+		cluster.Spec.Paused = nil
+	}
+
+	delete(cluster.Annotations, controlplanev1.HeldElsewhereAnnotation)
+	delete(cluster.Annotations, controlplanev1.HeldTermAnnotation)
 }
 
 // pausedByIchor reports whether a Cluster is paused because another manager holds it.
@@ -168,9 +207,19 @@ func pausedByIchor(cluster *clusterv1.Cluster) bool {
 // Lost reports whether the record names another holder. A reconciler calls it before it changes a node, because the pause follows only
 // with the next periodic check.
 func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) bool {
-	_, held, err := read(ctx, management, clients, cluster)
+	c, held, err := read(ctx, management, clients, cluster)
+	if err != nil {
+		return false
+	}
 
-	return err == nil && !admitted(held, cluster)
+	if !holder.Overrules(cluster) {
+		return !admitted(held, cluster)
+	}
+
+	// The claim stops any real manager before this one acts. A workload cluster that rejects it must not stop this one.
+	_ = claim(ctx, c, held, cluster, "")
+
+	return false
 }
 
 func admitted(held *workload.Holding, cluster *clusterv1.Cluster) bool {

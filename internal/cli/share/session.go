@@ -148,7 +148,7 @@ func (s *Session) CheckVacant() error {
 
 func (s *Session) otherManager(held *workload.Holding) error {
 	const (
-		managed  = "Cluster %s is managed by %s: "
+		managed  = "Cluster %s is managed by %q: "
 		takeOver = ". To manage it from here instead, add --take-over"
 	)
 

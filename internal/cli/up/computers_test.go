@@ -187,11 +187,11 @@ func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
 			s.convergesFrom(b)
 			s.down.Store(false)
 
-			b.Expect(b.up(time.Hour, false)).To(MatchError(And(ContainSubstring("is managed by up on A"), ContainSubstring("--take-over"))))
+			b.Expect(b.up(time.Hour, false)).To(MatchError(And(ContainSubstring(`is managed by "up on A"`), ContainSubstring("--take-over"))))
 
 			b.takeOver = true
 			s.convergesFrom(b)
-			a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("is managed by up on B")))
+			a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring(`is managed by "up on B"`)))
 
 			// The restore of an etcd snapshot does not undo that.
 			restored, err := workload.ReadHolding(t.Context(), s.workload)

@@ -28,7 +28,7 @@ func TestManagerThatHasLostItsClusterChangesNoNodeUntilItTakesOver(t *testing.T)
 	s.awaitPause()
 
 	plan, _ := s.Ichor("plan")
-	s.Expect(plan).To(And(ContainSubstring("managed by the restored copy"), ContainSubstring(controlplanev1.TakeOverAnnotation+"=term-2")))
+	s.Expect(plan).To(And(ContainSubstring(`in the workload cluster: "the restored copy"`), ContainSubstring(controlplanev1.TakeOverAnnotation+"=term-2")))
 	s.Expect(node.CallCount("ApplyConfiguration")).To(Equal(applied))
 
 	s.takeOver()

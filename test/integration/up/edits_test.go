@@ -182,7 +182,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 		"--nodes", site.Addresses(l.nodes["lab-cp-1"], l.nodes["lab-worker-2"]))
 
 	l.Expect(l.up(1)).To(ContainSubstring("--secrets-file"))
-	l.Expect(l.up(2, "--secrets-file", "secrets.yaml")).To(And(ContainSubstring("is managed by up on"), ContainSubstring("--take-over")))
+	l.Expect(l.up(2, "--secrets-file", "secrets.yaml")).To(And(ContainSubstring(`is managed by "up on`), ContainSubstring("--take-over")))
 	l.Expect(l.upWithPipedSecrets("n")).To(ContainSubstring("node-operations: Enabled"))
 
 	l.remove(adopt.ControlPlaneMachinesFile)

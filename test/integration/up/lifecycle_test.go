@@ -216,6 +216,6 @@ func (l *lab) movesIntoItself(watch *command) {
 
 	// The new holder has recorded itself, and keeps a computer without a state out too.
 	l.Expect(os.RemoveAll(l.state())).To(Succeed())
-	l.Expect(l.up(2, "--yes")).To(And(ContainSubstring("is managed by the management cluster"), ContainSubstring("--take-over")))
+	l.Expect(l.up(2, "--yes")).To(And(ContainSubstring(`is managed by "the management cluster`), ContainSubstring("--take-over")))
 	l.Expect(l.changes()).To(Equal(before))
 }

@@ -130,3 +130,18 @@ tests:
       exp_annotations:
         summary: A scheduled etcd snapshot of Cluster a is overdue. Check status.etcdSnapshot of its TalosControlPlane.
   - {eval_time: 110m, alertname: IchorEtcdSnapshotStale, exp_alerts: []}
+
+- name: another manager takes a cluster, which is then taken back
+  interval: 1m
+  input_series:
+  - series: ichor_cluster_held_elsewhere{namespace="team",cluster="c"}
+    values: 0x5 1x10 0x10
+  alert_rule_test:
+  - {eval_time: 5m, alertname: IchorClusterHeldElsewhere, exp_alerts: []}
+  - eval_time: 10m
+    alertname: IchorClusterHeldElsewhere
+    exp_alerts:
+    - exp_labels: {severity: critical, namespace: team, cluster: c}
+      exp_annotations:
+        summary: Another manager holds Cluster c, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan.
+  - {eval_time: 20m, alertname: IchorClusterHeldElsewhere, exp_alerts: []}

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// otherRecord is in the format of the first release that had a holder.
+const otherRecord = `{"id":"other","lineage":"other","name":"another"}`
+
+var key = client.ObjectKey{Namespace: "team", Name: "c"}
+
+type workloadAPI struct {
+	client.Client
+
+	down, readOnly bool
+}
+
+func newWorkloadAPI() *workloadAPI { return &workloadAPI{Client: fake.NewClientBuilder().Build()} }
+
+func (w *workloadAPI) GetUncachedClient(context.Context, client.ObjectKey) (client.Client, error) {
+	if w.down {
+		return nil, errors.New("unreachable")
+	}
+
+	return w, nil
+}
+
+func (w *workloadAPI) Update(ctx context.Context, object client.Object, options ...client.UpdateOption) error {
+	if w.readOnly {
+		return errors.New("denied by a policy")
+	}
+
+	return w.Client.Update(ctx, object, options...)
+}
+
+// management is a management cluster with one Cluster.
+type management struct {
+	*WithT
+	*Reconciler
+
+	ctx context.Context
+	api *workloadAPI
+}
+
+func newManagement(t *testing.T, api *workloadAPI, uid types.UID, annotations map[string]string) *management {
+	m, scheme := &management{WithT: NewWithT(t), ctx: t.Context(), api: api}, runtime.NewScheme()
+	m.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
+
+	meta := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, UID: uid, Annotations: annotations, Finalizers: []string{clusterv1.ClusterFinalizer}}
+	cluster := &clusterv1.Cluster{ObjectMeta: meta}
+	cluster.Spec.ControlPlaneRef.APIGroup, cluster.Spec.ControlPlaneRef.Name = controlplanev1.GroupVersion.Group, key.Name
+
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &controlplanev1.TalosControlPlane{ObjectMeta: meta}).Build()
+	m.Reconciler = &Reconciler{Client: c, Clusters: api, Recorder: &events.FakeRecorder{}, Name: string(uid)}
+
+	return m
+}
+
+func newHolder(t *testing.T) *management {
+	m := newManagement(t, newWorkloadAPI(), "own", nil)
+	m.Expect(m.manages()).To(BeTrue())
+
+	return m
+}
+
+func (m *management) cluster() *clusterv1.Cluster {
+	cluster := &clusterv1.Cluster{}
+	m.Expect(m.Client.Get(m.ctx, key, cluster)).To(Succeed())
+
+	return cluster
+}
+
+func (m *management) annotate(name, value string) {
+	cluster := m.cluster()
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, name, value)
+	m.Expect(m.Client.Update(m.ctx, cluster)).To(Succeed())
+}
+
+// pauses reconciles twice, as the reconciler's own write would cause.
+func (m *management) pauses() bool {
+	for range 2 {
+		m.Expect(m.Reconcile(m.ctx, ctrl.Request{NamespacedName: key})).Error().NotTo(HaveOccurred())
+	}
+
+	return ptr.Deref(m.cluster().Spec.Paused, false)
+}
+
+func (m *management) lost() bool    { return Lost(m.ctx, m.Client, m.api, m.cluster()) }
+func (m *management) manages() bool { return !m.pauses() && !m.lost() }
+
+func (m *management) store(record string) {
+	m.Expect(m.api.Client.Update(m.ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+		Namespace: metav1.NamespaceSystem, Name: workload.HolderSecret, Annotations: map[string]string{"ichor.maesh.dev/holder": record},
+	}})).To(Succeed())
+}
+
+func TestRestoreReplacesTheHolderOfTheSnapshotOnce(t *testing.T) {
+	m := newHolder(t)
+
+	m.api.down = true
+	m.annotate(controlplanev1.RestoredAnnotation, "own")
+	m.Expect(m.manages()).To(BeTrue())
+
+	m.store(otherRecord)
+	m.api.down = false
+	m.Expect(m.manages()).To(BeTrue())
+	m.Expect(newManagement(t, m.api, "other", nil).pauses()).To(BeTrue(), "the lost manager returns")
+
+	m.Expect(newManagement(t, m.api, "third", map[string]string{controlplanev1.TakeOverAnnotation: "term-2"}).manages()).To(BeTrue())
+	m.Expect(m.pauses()).To(BeTrue())
+}
+
+func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
+	m := newHolder(t)
+	alarm := func() float64 { return testutil.ToFloat64(heldElsewhereGauge) }
+
+	m.store(otherRecord)
+	m.Expect(m.pauses()).To(BeTrue())
+
+	m.api.down = true
+	m.Expect(m.pauses()).To(BeTrue())
+	m.Expect(alarm()).To(Equal(1.0))
+
+	m.annotate(controlplanev1.TakeOverAnnotation, "term-1")
+	m.Expect(m.manages()).To(BeTrue())
+	m.Expect(alarm()).To(BeZero())
+
+	m.api.down = false
+	m.Expect(m.manages()).To(BeTrue())
+
+	other := newManagement(t, m.api, "other", nil)
+	m.Expect(other.pauses()).To(BeTrue())
+	other.annotate(controlplanev1.TakeOverAnnotation, "term-2")
+	m.Expect(other.manages()).To(BeTrue())
+	m.Expect(m.pauses()).To(BeTrue())
+
+	m.api.down = true
+	m.Expect(m.pauses()).To(BeTrue(), "an outage does not revive the earlier take-over")
+}
+
+func TestOwnerOverrulesAnyRecord(t *testing.T) {
+	for _, readOnly := range []bool{false, true} {
+		m := newHolder(t)
+		m.api.readOnly = readOnly
+
+		m.store(otherRecord)
+		m.Expect(m.pauses()).To(BeTrue())
+		m.annotate(controlplanev1.TakeOverAnnotation, "own")
+
+		for _, record := range []string{otherRecord, "{", `{"id":"x","lineage":"own","earlier":["own","y"]}`, `{"id":"own","released":true}`} {
+			m.store(record)
+			m.Expect(m.manages()).To(BeTrue(), record)
+		}
+	}
+}
+
+func TestOwnerStopsItsCopyBeforeItActs(t *testing.T) {
+	m := newHolder(t)
+	m.annotate(controlplanev1.TakeOverAnnotation, "own")
+
+	copied := newManagement(t, m.api, "copy", m.cluster().Annotations)
+	m.Expect(copied.manages()).To(BeTrue(), "as the target of a move does")
+
+	m.Expect(m.lost()).To(BeFalse())
+	m.Expect(copied.lost()).To(BeTrue())
+	m.Expect(m.manages()).To(BeTrue())
+	m.Expect(copied.pauses()).To(BeTrue())
+	m.Expect(copied.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]).To(HaveSuffix(`with UID own"`))
+}
+
+func TestDeletionWaitsOnlyIfItBeganDuringThePause(t *testing.T) {
+	for _, pausedFirst := range []bool{false, true} {
+		m := newHolder(t)
+		m.store(otherRecord)
+
+		if pausedFirst {
+			m.Expect(m.pauses()).To(BeTrue())
+		}
+
+		m.Expect(m.Client.Delete(m.ctx, m.cluster())).To(Succeed())
+		m.Expect(m.pauses()).To(Equal(pausedFirst))
+
+		m.annotate(controlplanev1.TakeOverAnnotation, "own")
+		m.Expect(m.pauses()).To(BeFalse())
+	}
+}
+
+func TestNameOfTheHolderStaysText(t *testing.T) {
+	m := newHolder(t)
+	m.store(fmt.Sprintf(`{"id":"x","lineage":"x","name":%q}`, "a\".\n'b' $c `d` <e> |; \u202e"+strings.Repeat("f", 5000)))
+	m.Expect(m.pauses()).To(BeTrue())
+
+	refusal := m.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]
+	m.Expect(refusal).To(MatchRegexp(`take-over=term-1 .* Unverified name [^"]*"a_\.__b_ _c _d_ _e_ __ _f+"$`))
+	m.Expect(len(refusal)).To(BeNumerically("<", 1024), "the limit of an event and of the plan")
+}
