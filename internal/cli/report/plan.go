@@ -31,7 +31,14 @@ type PlanOptions struct {
 	Cluster string
 
 	Watch bool
+
+	// warning is the result of the last check of the runtime extension.
+	warning string
+	checked time.Time
 }
+
+// extensionInterval is how often a watch checks the runtime extension, which takes a list of all Machines.
+const extensionInterval = time.Minute
 
 // Run prints the plan of a Cluster. With Watch, it prints each change until the context ends.
 func (o *PlanOptions) Run(ctx context.Context) error {
@@ -43,7 +50,7 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	var last *analysis.ClusterPlan
 
 	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
-		switch plan, err := readPlan(ctx, c, namespace, o.Cluster); {
+		switch plan, err := o.read(ctx, c, namespace); {
 		case err != nil && last != nil: // a self-hosted cluster's API server goes down during the upgrade
 			_, err = fmt.Fprintf(o.ErrOut, "Failed to read the plan; retrying: %v\n", err)
 
@@ -58,13 +65,26 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	})
 }
 
-func readPlan(ctx context.Context, c client.Reader, namespace, name string) (*analysis.ClusterPlan, error) {
-	cluster, tcp, err := input.FindControlPlane(ctx, c, namespace, name)
+func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace string) (*analysis.ClusterPlan, error) {
+	cluster, tcp, err := input.FindControlPlane(ctx, c, namespace, o.Cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	return analysis.ReadPlan(ctx, c, cluster, tcp)
+	plan, err := analysis.ReadPlan(ctx, c, cluster, tcp)
+	if err != nil {
+		return nil, err
+	}
+
+	if time.Since(o.checked) >= extensionInterval {
+		o.checked, o.warning = time.Now(), analysis.ExtensionWarning(ctx, c, cluster, tcp)
+	}
+
+	if o.warning != "" {
+		plan.Warnings = append(plan.Warnings, o.warning)
+	}
+
+	return plan, nil
 }
 
 func planText(p *analysis.ClusterPlan) string {
