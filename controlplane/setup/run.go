@@ -23,10 +23,12 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/rolledout"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
 	"github.com/maesh-dev/ichor/controlplane/webhooks"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -125,11 +127,14 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		PollInterval:   options.PollInterval,
 	}
 
-	if err := addNodeOperations(mgr, reconciler, options); err != nil {
+	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
+	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
+
+	if err := errors.Join(addNodeOperations(mgr, reconciler, options), settings.SetupWithManager(mgr, concurrency)); err != nil {
 		return err
 	}
 
-	return reconciler.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
+	return reconciler.SetupWithManager(ctx, mgr, concurrency)
 }
 
 // NewClusterCache returns the workload cluster connections, which live as long as the manager. Their user agent names this

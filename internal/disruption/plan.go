@@ -19,8 +19,9 @@ import (
 
 // The keys of the plan ConfigMap. The rows are compressed, so that those of several thousand nodes fit.
 const (
-	summaryKey = "summary.json"
-	nodesKey   = "nodes.json.gz"
+	summaryKey  = "summary.json"
+	nodesKey    = "nodes.json.gz"
+	settingsKey = "settings"
 )
 
 // PlanName returns the name of the ConfigMap in which the scheduler publishes a Cluster's plan. It is a report: the scheduler
@@ -47,7 +48,7 @@ func ReadSummary(ctx context.Context, reader client.Reader, cluster *clusterv1.C
 }
 
 func summaryOf(object *corev1.ConfigMap) schedule.Summary {
-	var summary schedule.Summary
+	summary := schedule.Summary{Settings: object.Data[settingsKey]}
 	if json.Unmarshal([]byte(object.Data[summaryKey]), &summary) != nil {
 		return schedule.Summary{}
 	}
@@ -94,7 +95,8 @@ func WritePlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster,
 		return fmt.Errorf("encode the plan: %w", err)
 	}
 
-	object.Data, object.BinaryData = map[string]string{summaryKey: string(summary)}, map[string][]byte{nodesKey: rows.Bytes()}
+	object.Data = map[string]string{summaryKey: string(summary), settingsKey: plan.Settings}
+	object.BinaryData = map[string][]byte{nodesKey: rows.Bytes()}
 
 	return Save(ctx, c, object)
 }

@@ -435,7 +435,7 @@ type TalosAPISpec struct {
 // TalosClusterConfigStatus is the observed state of a TalosClusterConfig.
 // +kubebuilder:validation:MinProperties=1
 type TalosClusterConfigStatus struct {
-	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered, Movable, Paused.
+	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered, RolledOut, Movable, Paused.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

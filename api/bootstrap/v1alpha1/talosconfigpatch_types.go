@@ -105,7 +105,7 @@ type PatchDeletion struct {
 // TalosConfigPatchStatus is the observed state of a TalosConfigPatch.
 // +kubebuilder:validation:MinProperties=1
 type TalosConfigPatchStatus struct {
-	// conditions of the TalosConfigPatch: Ready, Valid, Effective, Movable, Paused.
+	// conditions of the TalosConfigPatch: Ready, Valid, Effective, RolledOut, Movable, Paused.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

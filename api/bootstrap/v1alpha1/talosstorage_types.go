@@ -296,7 +296,7 @@ type StorageDeletePolicy struct {
 // TalosStorageStatus is the observed state of a TalosStorage.
 // +kubebuilder:validation:MinProperties=1
 type TalosStorageStatus struct {
-	// conditions of the TalosStorage: Ready, StorageSystemConsistent, ExtensionsPresent, DisksReady, StorageSafe.
+	// conditions of the TalosStorage: Ready, StorageSystemConsistent, ExtensionsPresent, DisksReady, StorageSafe, RolledOut.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

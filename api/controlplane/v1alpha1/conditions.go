@@ -50,6 +50,25 @@ const (
 	NodeOperationsCondition = "NodeOperations"
 )
 
+// The RolledOut condition and its reasons, for tools that wait for a change. The control-plane provider also sets it on
+// TalosClusterConfigs, TalosConfigPatches and TalosStorages, where it stays true until their spec changes.
+const (
+	// RolledOutCondition is true when the control plane has nothing left to do, and every node runs its desired version and config.
+	RolledOutCondition = "RolledOut"
+
+	// RolledOutReason is the reason when RolledOut is true.
+	RolledOutReason = "RolledOut"
+
+	// RolloutPendingReason means that the status of a TalosControlPlane does not reflect the change yet.
+	RolloutPendingReason = "RolloutPending"
+
+	// RolloutInProgressReason means that the rollout runs, or waits for something that can pass by itself.
+	RolloutInProgressReason = "RolloutInProgress"
+
+	// RolloutStoppedReason means that the rollout has failed, or continues only once the user acts.
+	RolloutStoppedReason = "RolloutStopped"
+)
+
 // Conditions that the control-plane provider keeps on each control-plane Machine. They can be used as readiness gates and
 // in MachineHealthChecks. A node that has been unreachable for a short time is not unhealthy.
 const (

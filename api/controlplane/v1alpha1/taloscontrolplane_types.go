@@ -73,7 +73,7 @@ const (
 type TalosControlPlaneStatus struct {
 	// conditions of the control plane: Available, Initialized, CertificatesAvailable, EtcdClusterHealthy,
 	// ControlPlaneComponentsHealthy, MachinesReady, MachinesUpToDate, RollingOut, ScalingUp, ScalingDown, Remediating, Deleting,
-	// Paused, NodeOperations.
+	// Paused, NodeOperations, RolledOut.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

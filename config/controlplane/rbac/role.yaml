@@ -65,6 +65,8 @@ rules:
 - apiGroups:
   - bootstrap.ichor.maesh.dev
   resources:
+  - talosclusterconfigs/status
+  - talosconfigpatches/status
   - talosstorages/status
   verbs:
   - patch

@@ -57,6 +57,7 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan schedule.Plan) 
 	}
 
 	plan = plan.WithPath(&s.path, v.Machines)
+	plan.Settings = s.settingsRevision
 
 	if v.heldDeletion.Blocks() {
 		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message

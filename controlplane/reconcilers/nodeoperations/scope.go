@@ -47,6 +47,9 @@ type connection struct {
 	revision   string
 	referenced []machineconfig.ObjectKey
 
+	// settingsRevision is the part of revision that all Clusters of the namespace share.
+	settingsRevision string
+
 	// path limits the versions that nodes may get now.
 	path upgradepath.Path
 
@@ -150,12 +153,12 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		return nil, err
 	}
 
-	c.revision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace)
+	c.settingsRevision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace)
 	if err != nil {
 		return nil, err
 	}
 
-	c.revision = nodeops.Digest(c.revision, fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.tcp.Generation, inputs.ContentVersion(state.Bundle)))
+	c.revision = nodeops.Digest(c.settingsRevision, fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.tcp.Generation, inputs.ContentVersion(state.Bundle)))
 
 	c.path, err = s.readPath(ctx, machines)
 	if err != nil {

@@ -353,3 +353,26 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 		})
 	}
 }
+
+func TestRolledOutCoversTheControlPlaneAndAllNodes(t *testing.T) {
+	const upToDate, inProgress, stopped = controlplanev1.PlanUpToDateReason, controlplanev1.RolloutInProgressReason, controlplanev1.RolloutStoppedReason
+
+	for name, test := range map[string]struct{ own, nodes, want string }{
+		"at rest":                          {upToDate, upToDate, controlplanev1.RolledOutReason},
+		"creation":                         {controlplanev1.PlanInitializingReason, "", inProgress},
+		"a worker has not joined":          {upToDate, controlplanev1.NodesUnknownReason, inProgress},
+		"scaling":                          {controlplanev1.PlanScalingUpReason, upToDate, inProgress},
+		"a version that the plan lacks":    {controlplanev1.PlanInPlaceReason, upToDate, inProgress},
+		"an operation":                     {upToDate, controlplanev1.PlanOperationRunningReason, inProgress},
+		"a closed window":                  {upToDate, controlplanev1.OutsideWindowReason, inProgress},
+		"a missing permission":             {upToDate, controlplanev1.DowntimeNotAllowedReason, stopped},
+		"a failure that harms a Machine":   {controlplanev1.PlanMachineUnhealthyReason, controlplanev1.OperationFailedReason, stopped},
+		"a change that needs new Machines": {controlplanev1.PlanInPlaceImpossibleReason, upToDate, stopped},
+	} {
+		seen := healthyPlane()
+		seen.operations.Reason = test.nodes
+
+		setPlan(seen.controlPlane, reportNodeOperations(seen, rollout.Decision{Action: rollout.Wait{}, Reason: test.own}), "", seen.snapshot.Now)
+		check.EqualIn(t, name, test.want, rolledOutCondition(seen.controlPlane).Reason)
+	}
+}

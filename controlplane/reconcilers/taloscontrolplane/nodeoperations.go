@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
@@ -105,4 +106,16 @@ func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.
 	}
 
 	return rollout.Decision{Action: rollout.Wait{}, Reason: condition.Reason, Message: condition.Message}
+}
+
+// rolledOutCondition follows status.plan, which omits unknown nodes, and a failed operation while the control plane is busy.
+func rolledOutCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
+	plan, nodes := tcp.Status.Plan, conditions.Get(tcp, controlplanev1.NodeOperationsCondition)
+	failed := nodes.Reason == controlplanev1.OperationFailedReason || nodes.Reason == controlplanev1.OperationStuckReason
+
+	if failed || plan.Reason == controlplanev1.PlanUpToDateReason {
+		return rollout.RolledOut(nodes.Reason, nodes.Message)
+	}
+
+	return rollout.RolledOut(plan.Reason, plan.Message)
 }

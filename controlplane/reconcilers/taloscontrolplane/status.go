@@ -166,6 +166,7 @@ func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision 
 	}
 
 	setPlan(tcp, reportNodeOperations(seen, decision), problem, seen.snapshot.Now)
+	setCondition(tcp, rolledOutCondition(tcp), maxMessage)
 	r.setConditions(ctx, seen, decision)
 }
 

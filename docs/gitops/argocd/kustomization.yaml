@@ -14,3 +14,6 @@ configMapGenerator:
   - resource.customizations.health.bootstrap.ichor.maesh.dev_TalosConfigPatch=bootstrap.ichor.maesh.dev/TalosConfigPatch/health.lua
   - resource.customizations.health.bootstrap.ichor.maesh.dev_TalosConfigTemplate=bootstrap.ichor.maesh.dev/TalosConfigTemplate/health.lua
   - resource.customizations.health.bootstrap.ichor.maesh.dev_TalosStorage=bootstrap.ichor.maesh.dev/TalosStorage/health.lua
+  - resource.customizations.health.cluster.x-k8s.io_Cluster=cluster.x-k8s.io/Cluster/health.lua
+  - resource.customizations.health.cluster.x-k8s.io_MachineDeployment=cluster.x-k8s.io/MachineDeployment/health.lua
+  - resource.customizations.health.controlplane.ichor.maesh.dev_TalosControlPlane=controlplane.ichor.maesh.dev/TalosControlPlane/health.lua

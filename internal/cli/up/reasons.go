@@ -10,19 +10,13 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// blockingReasons are the reasons of plans and hosts that only the user can remove.
+// blockingReasons are those that up does not wait for, besides those of a stopped rollout.
 var blockingReasons = []string{
-	controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.MachineLockedReason,
-	controlplanev1.UpgradeUnsupportedReason, controlplanev1.ConfigInvalidReason, controlplanev1.ConfigNotApplicableReason,
-	controlplanev1.OperationFailedReason, controlplanev1.OperationStuckReason, controlplanev1.OutsideWindowReason,
-	controlplanev1.DowntimeNotAllowedReason,
-
-	controlplanev1.PlanPausedReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.PlanOnDeleteReason,
-	controlplanev1.PlanControlPlaneLostReason, controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason,
-	controlplanev1.PlanServedElsewhereReason, controlplanev1.PlanRecordInvalidReason, controlplanev1.PlanWaitingForRestoreReason,
+	controlplanev1.OutsideWindowReason,
 
 	infrastructurev1.AlreadyConfiguredReason, infrastructurev1.IdentityMismatchReason, infrastructurev1.DuplicateAddressReason,
 	infrastructurev1.InvalidRecordReason, infrastructurev1.ConfigUnsuitableReason, infrastructurev1.ConfigRejectedReason,
@@ -72,7 +66,7 @@ func lineFor(step, reason, message string, m *clusterv1.Machine) line {
 
 func activityOf(reason string) activity {
 	switch {
-	case slices.Contains(blockingReasons, reason):
+	case rollout.Stopped(reason), slices.Contains(blockingReasons, reason):
 		return blocked
 	case slices.Contains(waitingReasons, reason):
 		return waiting

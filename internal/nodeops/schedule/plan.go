@@ -47,6 +47,9 @@ type Summary struct {
 
 	// Warnings name known problems ahead, and what operations could not verify.
 	Warnings []string `json:"warnings,omitempty"`
+
+	// Settings is the revision of the namespace's settings that the nodes were assessed against. It is not part of the output.
+	Settings string `json:"-"`
 }
 
 // Row reports one node.

@@ -72,6 +72,9 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	served.awaitPause()
 	served.takeOver()
 
+	served.Create(builder.Patch(play.Cluster, "sysctls", builder.Sysctl("vm.max_map_count", "262144")))
+	served.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctls", controlplanev1.RolledOutCondition, metav1.ConditionTrue)
+
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(unfit).To(BeEmpty())

@@ -35,7 +35,7 @@ func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
 
 	state.SetGlobal("obj", luaValue(state, object.Object))
 
-	check.NoError(t, state.DoFile(filepath.Join(argoDirectory, group, object.GetKind(), "health.lua")))
+	check.NoError(t, state.DoFile(filepath.Join(argoDirectory, object.GroupVersionKind().Group, object.GetKind(), "health.lua")))
 
 	result, ok := state.Get(-1).(*lua.LTable)
 	if !ok {

@@ -30,7 +30,7 @@ func fluxExpressions(t *testing.T) map[string]fluxExpression {
 	byKind := map[string]fluxExpression{}
 
 	for _, expression := range file.HealthCheckExprs {
-		if want := group + "/v1alpha1"; expression.APIVersion != want {
+		if want := apiVersionOf(expression.Kind); expression.APIVersion != want {
 			t.Errorf("%s: apiVersion is %s, not %s", expression.Kind, expression.APIVersion, want)
 		}
 

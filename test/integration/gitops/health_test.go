@@ -37,7 +37,7 @@ const (
 )
 
 func condition(conditionType, status, reason, message string) string {
-	return fmt.Sprintf("{type: %s, status: %q, reason: %s, message: %q, lastTransitionTime: \"2026-05-04T03:02:01Z\"}", conditionType, status, reason, message)
+	return fmt.Sprintf("{type: %s, status: %q, reason: %s, message: %q, observedGeneration: 2, lastTransitionTime: \"2026-05-04T03:02:01Z\"}", conditionType, status, reason, message)
 }
 
 // statusOf returns a status observed at generation 2, the object's current one.
@@ -95,7 +95,7 @@ func talosConfigs() map[string]state {
 		"another's Secret is in the way": {status: config("False", "ForeignSecret", "", ""), want: fault},
 	}
 
-	for _, reason := range []string{"WaitingForOwner", "WaitingForCluster", "WaitingForClusterInfrastructureReady", "WaitingForControlPlaneEndpoint"} {
+	for _, reason := range []string{"WaitingForOwner", "WaitingForCluster", "WaitingForClusterInfrastructureReady", "WaitingForControlPlaneEndpoint", "WaitingForHost", "WaitingForAddress"} {
 		states[reason] = state{status: config("False", reason, "", "WaitingForInputs"), want: waits}
 	}
 
@@ -115,25 +115,25 @@ func talosConfigs() map[string]state {
 	return states
 }
 
-// others returns the test cases for the kinds whose health depends only on the Ready condition.
+// others returns the test cases for the Ready condition of the other kinds.
 func others() map[string]state {
 	states := map[string]state{}
 
 	for _, kind := range []string{"TalosClusterConfig", "TalosConfigPatch"} {
 		states[kind+" that is not reconciled yet"] = state{kind: kind, want: notSeen}
-		states[kind+" that has changed"] = state{kind: kind, status: strings.Replace(statusOf(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
-		states[kind+" that is good"] = state{kind: kind, status: statusOf(condition("Ready", "True", "Ready", "")), want: fine}
+		states[kind+" that has changed"] = state{kind: kind, status: strings.Replace(statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
+		states[kind+" that is good"] = state{kind: kind, status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), want: fine}
 		states[kind+" that is not"] = state{kind: kind, status: statusOf(condition("Ready", "False", "NotReady", "why")), want: fault}
 		states[kind+" of which it is not known"] = state{kind: kind, status: statusOf(condition("Ready", "Unknown", "ReadyUnknown", "")), want: waits}
-		states[kind+" that is paused"] = state{kind: kind, metadata: `annotations: {cluster.x-k8s.io/paused: "true"}`, status: statusOf(condition("Ready", "True", "Ready", "")), want: verdicts{suspended, status.CurrentStatus, "Current"}}
+		states[kind+" that is paused"] = state{kind: kind, metadata: `annotations: {cluster.x-k8s.io/paused: "true"}`, status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), want: verdicts{suspended, status.CurrentStatus, "Current"}}
 	}
 
 	states["TalosStorage"] = state{kind: "TalosStorage", want: verdicts{healthy, status.CurrentStatus, unevaluated}}
-	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
-	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
-	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "MachinesNotConverged", "")), want: waits}
+	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "MachinesNotConverged", "")), want: verdicts{healthy, status.InProgressStatus, "InProgress"}}
 	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "NotReady", "")), want: fault}
-	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(statusOf(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
+	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
 	states["TalosStorage that is paused"] = state{kind: "TalosStorage", metadata: `annotations: {cluster.x-k8s.io/paused: ""}`, want: verdicts{suspended, status.CurrentStatus, unevaluated}}
 	states["TalosConfigTemplate"] = state{kind: "TalosConfigTemplate", want: verdicts{healthy, status.CurrentStatus, ""}}
 
@@ -143,7 +143,7 @@ func others() map[string]state {
 func (s state) object(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 
-	text := fmt.Sprintf("apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: %s\nmetadata: {name: x, namespace: default, generation: 2, %s}\n%s\n", s.kind, s.metadata, s.status)
+	text := fmt.Sprintf("apiVersion: %s\nkind: %s\nmetadata: {name: x, namespace: default, generation: 2, %s}\n%s\n", apiVersionOf(s.kind), s.kind, s.metadata, s.status)
 
 	// Decode the object as a client would, keeping integers as integers.
 	object := &unstructured.Unstructured{}
@@ -157,7 +157,7 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 	expressions := fluxExpressions(t)
 
-	for _, states := range []map[string]state{talosConfigs(), others()} {
+	for _, states := range []map[string]state{talosConfigs(), others(), settingRollouts(), clusterRollouts()} {
 		for name, each := range states {
 			t.Run(name, func(t *testing.T) {
 				object := each.object(t)
@@ -207,6 +207,10 @@ func TestEveryKindHasAHealthCheck(t *testing.T) {
 		}
 	}
 	check.NoError(t, yaml.Unmarshal(data, &kustomization))
+
+	for kind, apiVersion := range otherGroups {
+		want = append(want, fmt.Sprintf("resource.customizations.health.%s_%s=%[1]s/%[2]s/health.lua", filepath.Dir(apiVersion), kind))
+	}
 
 	slices.Sort(want)
 

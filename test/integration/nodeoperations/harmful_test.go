@@ -90,6 +90,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 				}
 
 				g.Expect(conditions.GetReason(c.ControlPlane(), controlplanev1.NodeOperationsCondition)).To(Equal(controlplanev1.OperationFailedReason))
+				g.Expect(conditions.GetReason(c.ControlPlane(), controlplanev1.RolledOutCondition)).To(Equal(controlplanev1.RolloutStoppedReason))
 			})
 			c.takenBack(patch, before)
 			c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY"), HaveSuffix(" NO_REBOOT")))

@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: Apache-2.0
--- Health of a TalosClusterConfig for Argo CD: Ready says it.
+-- Health of a TalosClusterConfig for Argo CD.
 local annotations = obj.metadata.annotations
 if annotations ~= nil and annotations["cluster.x-k8s.io/paused"] ~= nil then
   return { status = "Suspended", message = "Paused by its annotation" }
@@ -11,6 +11,7 @@ if status == nil or status.conditions == nil then
 end
 
 local ready = nil
+local pending = false
 for _, condition in ipairs(status.conditions) do
   if condition.type == "Paused" and condition.status == "True" then
     return { status = "Suspended", message = condition.message }
@@ -18,9 +19,14 @@ for _, condition in ipairs(status.conditions) do
   if condition.type == "Ready" then
     ready = condition
   end
+  if condition.type == "RolledOut" then
+    pending = condition.reason == "RolloutPending" or condition.observedGeneration ~= obj.metadata.generation
+  end
 end
 
-if status.observedGeneration == nil or status.observedGeneration < obj.metadata.generation then
+-- The next sync wave waits for this object, and may hold what the rollout needs. So the TalosControlPlane reports the rollout,
+-- and this object waits only until it does.
+if pending or status.observedGeneration == nil or status.observedGeneration < obj.metadata.generation then
   return { status = "Progressing", message = "Waiting for the manager to see the change" }
 end
 if ready == nil or ready.status == "Unknown" then

@@ -5,6 +5,8 @@ local waiting = {
   WaitingForCluster = true,
   WaitingForClusterInfrastructureReady = true,
   WaitingForControlPlaneEndpoint = true,
+  WaitingForHost = true,
+  WaitingForAddress = true,
 }
 
 local annotations = obj.metadata.annotations

@@ -12,6 +12,7 @@ if status == nil or status.conditions == nil then
 end
 
 local ready = nil
+local pending = false
 for _, condition in ipairs(status.conditions) do
   if condition.type == "Paused" and condition.status == "True" then
     return { status = "Suspended", message = condition.message }
@@ -19,15 +20,20 @@ for _, condition in ipairs(status.conditions) do
   if condition.type == "Ready" then
     ready = condition
   end
+  if condition.type == "RolledOut" then
+    pending = condition.reason == "RolloutPending" or condition.observedGeneration ~= obj.metadata.generation
+  end
 end
 
-if status.observedGeneration == nil or status.observedGeneration < obj.metadata.generation then
+-- The next sync wave waits for this object, and may hold what the rollout needs. So the TalosControlPlane reports the rollout,
+-- and this object waits only until it does.
+if pending or status.observedGeneration == nil or status.observedGeneration < obj.metadata.generation then
   return { status = "Progressing", message = "Waiting for the manager to see the change" }
 end
-if ready == nil or ready.status == "Unknown" or ready.reason == "MachinesNotConverged" then
+if ready == nil or ready.status == "Unknown" then
   return { status = "Progressing", message = ready ~= nil and ready.message or "Waiting for the manager to look at it" }
 end
-if ready.status == "True" then
+if ready.status == "True" or ready.reason == "MachinesNotConverged" then
   return { status = "Healthy", message = ready.message }
 end
 return { status = "Degraded", message = ready.message }

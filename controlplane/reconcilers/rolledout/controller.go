@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package rolledout sets the RolledOut condition of the settings: TalosClusterConfigs, TalosConfigPatches and TalosStorages.
+//
+// A GitOps tool assesses each object alone, right after it has applied a commit. The TalosControlPlane still reports the previous rollout
+// then, and only the edited object shows by its generation that its status is stale. That object therefore has to report the rollout.
+package rolledout
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+)
+
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs/status;talosconfigpatches/status;talosstorages/status,verbs=patch
+
+// Reconciler reports on the settings of one namespace at a time.
+type Reconciler struct {
+	Client client.Client
+	Inputs *inputs.Reader
+
+	// WatchFilter is the value of the watch-filter label on the settings to report on. Empty: all.
+	WatchFilter string
+}
+
+type object interface {
+	client.Object
+	conditions.Setter
+}
+
+// setting is the cache's own object, which must not be modified.
+type setting struct {
+	object object
+	target bootstrapv1.ClusterTargeting
+}
+
+// SetupWithManager adds the reconciler to the manager. The watched ConfigMaps include the plans.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	namespace := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []ctrl.Request {
+		return []ctrl.Request{{NamespacedName: client.ObjectKey{Name: changed.GetNamespace()}}}
+	})
+
+	return ctrl.NewControllerManagedBy(mgr).Named("rolledout").WithOptions(options).
+		Watches(&bootstrapv1.TalosClusterConfig{}, namespace).
+		Watches(&bootstrapv1.TalosConfigPatch{}, namespace).
+		Watches(&bootstrapv1.TalosStorage{}, namespace).
+		Watches(&controlplanev1.TalosControlPlane{}, namespace).
+		Watches(&corev1.ConfigMap{}, namespace).
+		Complete(r)
+}
+
+// Reconcile updates the settings in the namespace that the request names.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	// The settings are read before the revision, so that none is newer than the revision that the plans are compared with.
+	settings, err := r.unfinished(ctx, request.Name)
+	if err != nil || len(settings) == 0 {
+		return ctrl.Result{}, err
+	}
+
+	clusters, err := r.observe(ctx, request.Name)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	for _, s := range settings {
+		err = errors.Join(err, r.report(ctx, s.object, conditionOf(s, clusters)))
+	}
+
+	return retry.OnConflict(ctrl.Result{}, err)
+}
+
+// unfinished leaves out the settings whose generation has been rolled out. Each later rollout would otherwise write to all of them.
+func (r *Reconciler) unfinished(ctx context.Context, namespace string) (settings []setting, _ error) {
+	configs, patches, storages := &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigPatchList{}, &bootstrapv1.TalosStorageList{}
+	if err := r.list(ctx, namespace, configs, patches, storages); err != nil {
+		return nil, err
+	}
+
+	add := func(o object, target bootstrapv1.ClusterTargeting) {
+		last := conditions.Get(o, controlplanev1.RolledOutCondition)
+		finished := last != nil && last.Status == metav1.ConditionTrue && last.ObservedGeneration == o.GetGeneration()
+
+		if !finished && !annotations.HasPaused(o) && watchfilter.Selects(r.WatchFilter, o) {
+			settings = append(settings, setting{o, target})
+		}
+	}
+
+	for i := range configs.Items {
+		add(&configs.Items[i], configs.Items[i].Spec.ClusterTargeting)
+	}
+
+	for i := range patches.Items {
+		add(&patches.Items[i], patches.Items[i].Spec.ClusterTargeting)
+	}
+
+	for i := range storages.Items {
+		add(&storages.Items[i], storages.Items[i].Spec.ClusterTargeting)
+	}
+
+	return settings, nil
+}
+
+func (r *Reconciler) list(ctx context.Context, namespace string, lists ...client.ObjectList) (err error) {
+	for _, list := range lists {
+		err = errors.Join(err, r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy))
+	}
+
+	return err
+}
+
+// report uses an optimistic lock, because another controller writes the other conditions.
+func (r *Reconciler) report(ctx context.Context, before object, condition metav1.Condition) error {
+	condition.ObservedGeneration = before.GetGeneration()
+
+	if all := slices.Clone(before.GetConditions()); !meta.SetStatusCondition(&all, condition) {
+		return nil
+	}
+
+	changed := before.DeepCopyObject().(object)
+	conditions.Set(changed, condition)
+
+	return client.IgnoreNotFound(r.Client.Status().Patch(ctx, changed, objects.IfUnchanged(before)))
+}
