@@ -296,3 +296,35 @@ func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testin
 		})
 	}
 }
+
+func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
+	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
+
+	for name, test := range map[string]struct{ adopted, workerHasRun, activated bool }{
+		"created again":    {activated: true},
+		"with its workers": {workerHasRun: true},
+		"adopted":          {adopted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestoreTest(t, bundle)
+
+			worker := &r.machines()[0]
+			delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
+
+			if test.workerHasRun {
+				worker.Spec.ProviderID = "ichor://team/w1"
+			}
+
+			if test.adopted {
+				r.edit(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Origin = controlplanev1.OriginAdopted })
+			}
+
+			r.Expect(r.client.Update(t.Context(), worker)).To(Succeed())
+			r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+
+			r.Expect(r.cluster.Annotations).To(HaveKeyWithValue(controlplanev1.RestoredAnnotation, "uid"))
+			r.Expect(r.controlPlane().NodeOperationsEnabled()).To(Equal(test.activated))
+			r.Expect(metav1.HasAnnotation(r.controlPlane().ObjectMeta, controlplanev1.AdoptedAnnotation)).To(Equal(test.adopted))
+		})
+	}
+}

@@ -16,6 +16,11 @@ func Adoptable(host *infrastructurev1.TalosHost) bool {
 	return err == nil && unclaimed && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
+// MayHaveSurvived reports whether a host is free, and not known to be in maintenance mode.
+func MayHaveSurvived(host *infrastructurev1.TalosHost) bool {
+	return Adoptable(host) && !claimable(host)
+}
+
 // Adopt records a claim on an adoptable host. The caller stores the host with an optimistic lock.
 func Adopt(host *infrastructurev1.TalosHost, claim infrastructurev1.HostClaim) error {
 	record, err := RecordOf(host)

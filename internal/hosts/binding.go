@@ -133,12 +133,34 @@ func (b Binding) claim() BindingDecision {
 func (b Binding) choose() BindingDecision {
 	request := Request{HostSelection: b.HostMachine.Spec.HostSelection, FailureDomain: b.Machine.Spec.FailureDomain}
 
+	if host := b.survivor(request); host != nil {
+		return BindingDecision{Claim: host, ClaimPhase: infrastructurev1.HostClaimed, Adopt: true}
+	}
+
 	chosen, problem := request.Choose(b.Machine.Name, b.candidates())
 	if chosen == nil {
 		return BindingDecision{Problem: problem}
 	}
 
 	return BindingDecision{Claim: chosen, ClaimPhase: infrastructurev1.HostClaimed}
+}
+
+// survivor returns a worker of the Machine's cluster that has outlived its own Machine, or nil.
+func (b Binding) survivor(request Request) (first *infrastructurev1.TalosHost) {
+	if _, controlPlane := b.Machine.Labels[clusterv1.MachineControlPlaneLabel]; controlPlane {
+		return nil
+	}
+
+	matching, _ := request.Matching(b.candidates()) // Choose reports an invalid selector.
+
+	for _, host := range matching {
+		cluster, marked := host.Annotations[infrastructurev1.SurvivorAnnotation]
+		if marked && cluster == b.Machine.Spec.ClusterName && MayHaveSurvived(host) && (first == nil || host.Name < first.Name) {
+			first = host
+		}
+	}
+
+	return first
 }
 
 func (b Binding) adopt() BindingDecision {

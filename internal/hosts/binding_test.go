@@ -57,6 +57,13 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 	pauseHost := annotateHost(clusterv1.PausedAnnotation, "")
 	retainHost := annotateHost(infrastructurev1.RecordAnnotation, `{"phase":"Retained"}`)
 	corruptRecord := annotateHost(infrastructurev1.RecordAnnotation, "{")
+	survived := annotateHost(infrastructurev1.SurvivorAnnotation, "c")
+	survivedAnother := annotateHost(infrastructurev1.SurvivorAnnotation, "other")
+	running := func(b *hosts.Binding) {
+		b.Free[0].Status.Conditions[0].Reason = infrastructurev1.AlreadyConfiguredReason
+	}
+	anyHost := func(b *hosts.Binding) { b.HostMachine.Spec.HostSelector = &metav1.LabelSelector{} }
+	controlPlane := func(b *hosts.Binding) { b.Machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: ""} }
 
 	noHost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.NoHostAvailableReason}}
 	lost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.HostLostReason}}
@@ -82,6 +89,12 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 		"adds the label after an interrupted claim":      {[]edit{holds(claimed)}, decision{AddFinalizer: true, HostLabel: "h", HostValues: copied}},
 		"does not link the Node during provisioning":     {[]edit{holds(infrastructurev1.HostProvisioning), labeled("h")}, decision{AddFinalizer: true}},
 		"links the Node of a provisioned host":           {[]edit{holds(provisioned), labeled("h")}, decision{AddFinalizer: true, LinkNode: true}},
+		"prefers a survivor to a spare host":             {[]edit{running, survived, anyHost}, adopted},
+		"adopts no running host without the annotation":  {[]edit{running}, noHost},
+		"adopts no survivor of another cluster":          {[]edit{running, survivedAnother}, noHost},
+		"adopts no survivor that it does not select":     {[]edit{running, survived, otherFailureDomain}, noHost},
+		"adopts no survivor for the control plane":       {[]edit{running, survived, controlPlane}, noHost},
+		"provisions a survivor that has been reset":      {[]edit{survived, labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
 		"adopts the named host":                          {[]edit{adopts}, adopted},
 		"adopts a retained host":                         {[]edit{adopts, retainHost}, adopted},
 		"adopts even if it has a provider ID":            {[]edit{adopts, hasProviderID}, adopted},
@@ -107,7 +120,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 				Machine:     &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "m"}},
 				Free:        []*infrastructurev1.TalosHost{readyHost("h"), readyHost("spare")},
 			}
-			b.HostMachine.Spec.HostName = "h"
+			b.HostMachine.Spec.HostName, b.Machine.Spec.ClusterName = "h", "c"
 
 			for _, apply := range test.edits {
 				apply(&b)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/cosi-project/runtime/pkg/safe"
-	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -51,7 +50,7 @@ func (s *session) releaseVIP(ctx context.Context) error {
 			return err
 		}
 
-		if _, err := s.conn.machine.ServiceRestart(ctx, &machineapi.ServiceRestartRequest{Id: "kubelet"}); err != nil {
+		if err := s.restartKubelet(ctx); err != nil {
 			return err
 		}
 

@@ -19,6 +19,10 @@ const (
 	// RecordAnnotation holds a TalosHost's claim and progress as JSON. Status cannot hold them, because clusterctl move drops it.
 	RecordAnnotation = "infrastructure.ichor.maesh.dev/record"
 
+	// SurvivorAnnotation names the Cluster of which a free TalosHost still runs a worker. The next worker Machine of that Cluster that
+	// selects the host adopts it. The etcd restore command sets it, and any claim removes it.
+	SurvivorAnnotation = "infrastructure.ichor.maesh.dev/survivor"
+
 	// Finalizer keeps a TalosHost and its TalosHostMachine until the host is released.
 	Finalizer = "infrastructure.ichor.maesh.dev/release"
 )

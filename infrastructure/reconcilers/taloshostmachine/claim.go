@@ -34,6 +34,7 @@ func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 
 	claimed := host.DeepCopy()
 	controllerutil.AddFinalizer(claimed, infrastructurev1.Finalizer)
+	delete(claimed.Annotations, infrastructurev1.SurvivorAnnotation)
 
 	var err error
 

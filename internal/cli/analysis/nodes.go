@@ -21,21 +21,31 @@ import (
 
 // ConnectNodes reaches a Cluster's nodes as the manager does, with short-lived certificates from the secrets bundle.
 func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluster *clusterv1.Cluster) (*talos.Nodes, error) {
-	bundle, rotation, err := ReadBundle(ctx, c, cluster)
-	if err != nil {
-		return nil, err
-	}
-
 	machines, err := ListMachines(ctx, c, cluster)
 	if err != nil {
 		return nil, err
 	}
 
+	return Connect(ctx, c, pool, cluster, Locate(ctx, c, machines))
+}
+
+// Locate returns the addresses and identities of the nodes of some Machines, in their order.
+func Locate(ctx context.Context, c client.Reader, machines []clusterv1.Machine) []talos.Machine {
 	known := make([]talos.Machine, len(machines))
 	for i := range machines {
 		if known[i] = talos.MachineOf(&machines[i]); len(known[i].Addresses) == 0 {
 			known[i].Addresses = infrastructureAddresses(ctx, c, &machines[i])
 		}
+	}
+
+	return known
+}
+
+// Connect is ConnectNodes for the given nodes, which need no Machine.
+func Connect(ctx context.Context, c client.Reader, pool *talos.Pool, cluster *clusterv1.Cluster, known []talos.Machine) (*talos.Nodes, error) {
+	bundle, rotation, err := ReadBundle(ctx, c, cluster)
+	if err != nil {
+		return nil, err
 	}
 
 	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, rotation, known)

@@ -16,6 +16,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -55,6 +56,12 @@ type restoration struct {
 	size     int64
 	checksum string
 
+	// recreated is true if no worker Machine has ever run, as in a Cluster that was created again from its manifests.
+	recreated bool
+
+	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
+	survivors []talos.Machine
+
 	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot.
 	uploadedInBoot string
 }
@@ -79,6 +86,10 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 
 	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, file: file, size: size, checksum: hex.EncodeToString(hash.Sum(nil))}
 
+	if err := r.findSurvivors(ctx); err != nil {
+		return err
+	}
+
 	if err := r.begin(ctx); err != nil {
 		return console.Finding(err)
 	}
@@ -86,6 +97,8 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	if err := r.poll(ctx, r.advance); err != nil {
 		return fmt.Errorf("the restore has not finished; check talosctl logs etcd, and run the command again: %w", err)
 	}
+
+	r.updateNodes(ctx)
 
 	if err := r.setProgress(ctx, ""); err != nil {
 		return err
@@ -95,7 +108,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 		r.report("An earlier run had already uploaded this snapshot, so nothing was rolled back now")
 	}
 
-	r.report("Restored etcd of Cluster %s. Delete the Node objects of the old Machines, and restart the workers' kubelets", r.Cluster.Name)
+	r.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", r.Cluster.Name)
 
 	return r.reportProtectedWorkers(ctx)
 }
@@ -126,10 +139,21 @@ func (r *restoration) begin(ctx context.Context) error {
 		}
 	}
 
-	if err := r.protectWorkers(ctx); err != nil {
+	if err := errors.Join(r.protectWorkers(ctx), r.markSurvivors(ctx)); err != nil {
 		return err
 	}
 
+	// The snapshot names the manager of its time, which may be a Cluster that no longer exists.
+	if err := r.annotate(ctx, r.Cluster, controlplanev1.RestoredAnnotation, string(r.Cluster.UID)); err != nil {
+		return fmt.Errorf("annotate Cluster %s: %w", r.Cluster.Name, err)
+	}
+
+	return r.declareEtcdLost(ctx)
+}
+
+// declareEtcdLost lets the controller create a Machine for the snapshot. It also adds the annotations that a control plane gets at
+// its creation or adoption, which its manifest lacks.
+func (r *restoration) declareEtcdLost(ctx context.Context) error {
 	record, err := r.bootstrapRecord(ctx)
 	if err != nil {
 		return err
@@ -139,7 +163,18 @@ func (r *restoration) begin(ctx context.Context) error {
 	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.ControlPlane.Name))
 	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
 
+	switch {
+	case r.ControlPlane.Spec.Origin == controlplanev1.OriginAdopted:
+		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.AdoptedAnnotation, "true")
+	case r.recreated && !metav1.HasAnnotation(r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation):
+		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	}
+
 	return r.Client.Patch(ctx, r.ControlPlane, client.MergeFrom(before))
+}
+
+func (r *restoration) annotate(ctx context.Context, object client.Object, key, value string) error {
+	return r.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value)))
 }
 
 // advance uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -63,13 +62,11 @@ func (r *restoration) checkVolumes(ctx context.Context) error {
 		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.file.Name(), err)
 	}
 
-	workers, err := r.workers(ctx)
+	remaining, err := r.workerNodes(ctx)
 	if err != nil {
 		return err
 	}
 
-	staying := xslices.Filter(workers, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero() })
-	remaining := xslices.Map(staying, func(m clusterv1.Machine) string { return m.Status.NodeRef.Name })
 	current := workload.ReadStorage(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
 
 	if lost := restored.LostByRestore(remaining, current); len(lost) > 0 {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -37,10 +36,7 @@ func (r *restoration) protectWorkers(ctx context.Context) error {
 			continue
 		}
 
-		before := worker.DeepCopy()
-		metav1.SetMetaDataAnnotation(&worker.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation, skippedForRestore)
-
-		if err := r.Client.Patch(ctx, worker, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+		if err := r.annotate(ctx, worker, clusterv1.MachineSkipRemediationAnnotation, skippedForRestore); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("suspend the remediation of Machine %s: %w", worker.Name, err)
 		}
 	}
@@ -70,4 +66,21 @@ func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) 
 	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
 
 	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
+}
+
+// workerNodes returns the names of the Nodes that outlast the restore.
+func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error) {
+	workers, err := r.workers(ctx)
+
+	for _, m := range workers {
+		if m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero() {
+			names = append(names, m.Status.NodeRef.Name)
+		}
+	}
+
+	for _, survivor := range r.survivors {
+		names = append(names, survivor.NodeName)
+	}
+
+	return names, err
 }

@@ -42,6 +42,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"bootstrap", "ValueAnnotationPrefix", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},
 	{"bootstrap", "AcknowledgeStrictLocalAnnotation", "Machine"},
+	{"infrastructure", "SurvivorAnnotation", "TalosHost"},
 	{"bootstrap", "RotateAnnotation", "Secret `<cluster>-talosconfig`"},
 	{"controlplane", "RotateAnnotation", "Secret `<cluster>-kubeconfig`"},
 }

@@ -24,6 +24,9 @@ const (
 	// UserAgent marks the requests that a test makes as a user.
 	UserAgent = "test-user"
 
+	// restoreAgent is the etcd restore command, which deletes the Nodes of the control plane that the user has discarded.
+	restoreAgent = "ichor-etcd-restore"
+
 	clusterAPIAgent = "cluster-api-controller-manager"
 
 	// vSphereAgent deletes the Node of a VM that it has destroyed. Source: cluster-api-provider-vsphere, vmReconciler.deleteNode.
@@ -37,7 +40,7 @@ type deletion struct {
 }
 
 func (d deletion) byIchor() bool {
-	return d.agent != UserAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
+	return d.agent != UserAgent && d.agent != restoreAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
 }
 
 // MemoryAudit takes the place of an audit log for the API servers in memory. The zero value is ready, and serves any number of clusters.

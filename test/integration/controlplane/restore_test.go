@@ -72,6 +72,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		s.Patch(slow, old[0], func() { delete(slow.Annotations, slowHook) })
 		s.Expect(etcd(cli.ExitFine, "restore", confirmation, "--timeout=3m")).To(ContainSubstring("Restored etcd"))
 		s.Expect(names(s.Settled(3))).NotTo(ContainElement(BeElementOf(old)))
+		s.NodesAreReady(3)
 	})
 
 	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its workers, such a host was
+// removed on purpose.
+func (r *restoration) findSurvivors(ctx context.Context) error {
+	workers, err := r.workers(ctx)
+	r.recreated = !slices.ContainsFunc(workers, func(m clusterv1.Machine) bool { return m.Spec.ProviderID != "" })
+
+	onHosts := r.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineKind+clusterv1.TemplateSuffix
+	if err != nil || !r.recreated || !onHosts {
+		return err
+	}
+
+	list := &infrastructurev1.TalosHostList{}
+	if err := r.Client.List(ctx, list, client.InNamespace(r.Cluster.Namespace)); err != nil {
+		return fmt.Errorf("list TalosHosts: %w", err)
+	}
+
+	var free []talos.Machine
+
+	for _, host := range list.Items {
+		if hosts.MayHaveSurvived(&host) {
+			free = append(free, talos.Machine{Name: host.Name, Addresses: []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: host.Spec.Address}}})
+		}
+	}
+
+	names, err := r.nodeNames(ctx, free)
+
+	for i, name := range names {
+		if free[i].NodeName = name; name != "" {
+			r.survivors = append(r.survivors, free[i])
+		}
+	}
+
+	return err
+}
+
+// nodeNames returns the name that each node reports for its Node, or "" unless it responds with the cluster's CA and in the given role.
+func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]string, error) {
+	nodes, err := analysis.Connect(ctx, r.Client, r.pool, r.Cluster, known)
+	if err != nil {
+		return nil, err
+	}
+
+	var probes sync.WaitGroup
+
+	names := make([]string, len(known))
+	for i := range known {
+		probes.Go(func() { names[i] = nodes.InspectHost(ctx, known[i].Name).NodeName })
+	}
+
+	probes.Wait()
+
+	return names, nil
+}
+
+// markSurvivors must precede the first control-plane Machine, after which Cluster API creates workers that would claim spare hosts.
+func (r *restoration) markSurvivors(ctx context.Context) error {
+	for _, survivor := range r.survivors {
+		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: r.Cluster.Namespace, Name: survivor.Name}}
+		if err := r.annotate(ctx, host, infrastructurev1.SurvivorAnnotation, r.Cluster.Name); err != nil {
+			return fmt.Errorf("annotate TalosHost %s: %w", host.Name, err)
+		}
+
+		r.report("TalosHost %s still runs a worker of the cluster. A new Machine will adopt it, without a reset", host.Name)
+	}
+
+	return nil
+}
