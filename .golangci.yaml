@@ -470,7 +470,7 @@ linters:
       # Cluster API's contract defines the boolean. A host has a life cycle, which its phase names.
       - path: ^api/infrastructure/
         linters: [kubeapilinter]
-        text: "^(nobools: field TalosHostMachineInitializationStatus.Provisioned|nophase: .* field TalosHostStatus.Phase)"
+        text: "^(nobools: field TalosHost(Cluster|Machine)InitializationStatus.Provisioned|nophase: .* field TalosHostStatus.Phase)"
       # External types: omitzero omits empty values, which either mean unset or are rejected by the type's markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]

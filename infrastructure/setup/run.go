@@ -25,6 +25,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshost"
+	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostcluster"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostmachine"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
@@ -103,12 +104,14 @@ func program() launch.Program {
 	}
 }
 
-// NewManager returns a manager with both reconcilers, ready to start. The change functions may modify the controller-runtime options.
+// NewManager returns a manager with its reconcilers, ready to start. The change functions may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	definition := launch.Manager{
 		Name: managerName, Kind: &infrastructurev1.TalosHost{},
-		Scheme:  launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme),
-		Objects: map[client.Object]cache.ByObject{&corev1.Secret{}: launch.Secrets(launch.IsClusterSecret), &infrastructurev1.TalosHostMachine{}: {}},
+		Scheme: launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme),
+		Objects: map[client.Object]cache.ByObject{
+			&corev1.Secret{}: launch.Secrets(launch.IsClusterSecret), &infrastructurev1.TalosHostCluster{}: {}, &infrastructurev1.TalosHostMachine{}: {},
+		},
 	}
 
 	mgr, err := definition.New(ctx, restConfig, &options.Options, change...)
@@ -128,8 +131,10 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	machineReconciler := &taloshostmachine.Reconciler{
 		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter, PollInterval: options.PollInterval,
 	}
+	clusterReconciler := &taloshostcluster.Reconciler{Client: mgr.GetClient(), WatchFilter: options.WatchFilter}
 
 	return mgr, errors.Join(
+		clusterReconciler.SetupWithManager(mgr, options.controller()),
 		hostReconciler.SetupWithManager(mgr, options.controller()),
 		machineReconciler.SetupWithManager(ctx, mgr, options.controller()))
 }

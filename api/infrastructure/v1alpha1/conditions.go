@@ -7,12 +7,13 @@ import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 // Kinds of this package.
 const (
 	TalosHostKind                = "TalosHost"
+	TalosHostClusterKind         = "TalosHostCluster"
 	TalosHostMachineKind         = "TalosHostMachine"
 	TalosHostMachineTemplateKind = "TalosHostMachineTemplate"
 )
 
 // The Ready condition of a TalosHost is true if the host can be claimed, or runs as the node of its Machine. A TalosHostMachine repeats
-// the condition of its host.
+// the condition of its host. That of a TalosHostCluster is always true, with ProvisionedReason.
 const (
 	// ReadyCondition is the condition's type.
 	ReadyCondition = clusterv1.ReadyCondition

@@ -10,6 +10,7 @@ rules:
 - apiGroups:
   - infrastructure.ichor.maesh.dev
   resources:
+  - taloshostclusters
   - taloshostmachines
   - taloshostmachinetemplates
   verbs:

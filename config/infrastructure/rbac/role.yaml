@@ -42,13 +42,6 @@ rules:
   - cluster.x-k8s.io
   resources:
   - clusters
-  verbs:
-  - get
-  - list
-  - watch
-- apiGroups:
-  - cluster.x-k8s.io
-  resources:
   - machines
   verbs:
   - get
@@ -71,6 +64,22 @@ rules:
 - apiGroups:
   - infrastructure.ichor.maesh.dev
   resources:
+  - taloshostclusters
+  verbs:
+  - create
+  - list
+  - watch
+- apiGroups:
+  - infrastructure.ichor.maesh.dev
+  resources:
+  - taloshostclusters/status
+  - taloshostmachines/status
+  - taloshosts/status
+  verbs:
+  - patch
+- apiGroups:
+  - infrastructure.ichor.maesh.dev
+  resources:
   - taloshostmachines
   - taloshosts
   verbs:
@@ -78,10 +87,3 @@ rules:
   - list
   - patch
   - watch
-- apiGroups:
-  - infrastructure.ichor.maesh.dev
-  resources:
-  - taloshostmachines/status
-  - taloshosts/status
-  verbs:
-  - patch

@@ -101,14 +101,14 @@ func (CAPD) Template(name string) client.Object {
 	return capdObject("DevMachineTemplate", name, map[string]any{"template": map[string]any{"spec": inMemory()}})
 }
 
-// Hosts builds objects for Ichor's own infrastructure provider, which runs Machines on TalosHosts and needs no infrastructure cluster
-// object.
+// Hosts builds objects for Ichor's own infrastructure provider, which runs Machines on TalosHosts and creates its own infrastructure
+// cluster.
 type Hosts infrastructurev1.HostSelection
 
 // AnyHost selects every TalosHost of the namespace.
 func AnyHost() Hosts { return Hosts{HostSelector: &metav1.LabelSelector{}} }
 
-// Cluster returns nil, because the TalosHost provider has no cluster object.
+// Cluster returns nil, because the TalosHost provider creates the cluster object.
 func (Hosts) Cluster(string) client.Object { return nil }
 
 // Machine returns a TalosHostMachine.

@@ -191,6 +191,12 @@ func (s *Site) UpToDate(count int) {
 	}).Should(Succeed())
 }
 
+// Available waits until Cluster API reports the Cluster as Available.
+func (s *Site) Available() {
+	s.T.Helper()
+	s.AwaitCondition(&clusterv1.Cluster{}, scenario.Cluster, clusterv1.ClusterAvailableCondition, metav1.ConditionTrue)
+}
+
 func (s *Site) describe() string {
 	ctx := context.WithoutCancel(s.Ctx)
 	hosts, machines := &infrastructurev1.TalosHostList{}, &clusterv1.MachineList{}

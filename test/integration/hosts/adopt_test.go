@@ -335,6 +335,8 @@ func (r *running) removesAdoptedWorker() {
 }
 
 func (r *running) leaves() {
+	r.Available()
+
 	forGit, forTalos := filepath.Join(r.T.TempDir(), "git"), filepath.Join(r.T.TempDir(), "talos")
 
 	output, exit := r.Ichor("export", "--cluster", cluster, "--output-dir", forGit)

@@ -65,6 +65,7 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 		l.Settled(replicas)
 		l.UpToDate(len(l.nodes))
 
+		l.Available()
 		l.Expect(factory.Has(longhornSchematic)).To(BeTrue())
 		l.Expect(l.Kubectl("get", "taloshosts")).To(MatchRegexp(`c-cp-1 +%s +Provisioned +True +%s +c-control-plane-`, l.nodes["c-cp-1"].Address(), site.BootTalos))
 
@@ -165,6 +166,7 @@ func (l *lab) movesIntoItself(controlPlanes int) {
 	moved := &site.Site{Scenario: l.At(itself), T: l.T}
 	moved.Settled(controlPlanes)
 	moved.UpToDate(len(l.nodes))
+	moved.Available()
 
 	for name := range l.nodes {
 		moved.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
@@ -201,6 +203,7 @@ func TestClusterTemplateYieldsAWorkingClusterOnHosts(t *testing.T) {
 	l.Expect(os.WriteFile(file, manifests, 0o600)).To(Succeed())
 	l.Apply(file)
 	l.UpToDate(2)
+	l.Available()
 }
 
 func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
