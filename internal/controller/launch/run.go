@@ -8,8 +8,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	_ "time/tzdata" // an image holds only its manager, and so no time zones
 
 	"github.com/spf13/pflag"
+	_ "golang.org/x/crypto/x509roots/fallback" // nor the public CAs, which S3 and the Image Factory need
 	"k8s.io/client-go/rest"
 	cliflag "k8s.io/component-base/cli/flag"
 	logsv1 "k8s.io/component-base/logs/api/v1"
