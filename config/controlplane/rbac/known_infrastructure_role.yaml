@@ -1,4 +1,4 @@
-# Lets the manager create machines from templates for providers in Cluster API's infrastructure group. For another kind or API group,
+# Lets the manager create machines from templates for the known infrastructure providers. For another kind or API group,
 # add a ClusterRole with the same label and verbs. See docs/control-plane.md for an example.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -13,6 +13,7 @@ rules:
   - awsmachines
   - azuremachines
   - byomachines
+  - cloudscalemachines
   - cloudstackmachines
   - devmachines
   - dockermachines
@@ -56,6 +57,7 @@ rules:
   - awsmachinetemplates
   - azuremachinetemplates
   - byomachinetemplates
+  - cloudscalemachinetemplates
   - cloudstackmachinetemplates
   - devmachinetemplates
   - dockermachinetemplates
@@ -92,3 +94,10 @@ rules:
   - list
   - patch
   - watch
+# Xen Orchestra
+- apiGroups: [vates.infrastructure.cluster.x-k8s.io]
+  resources: [xomachines]
+  verbs: [create, delete, list, patch, watch]
+- apiGroups: [vates.infrastructure.cluster.x-k8s.io]
+  resources: [xomachinetemplates]
+  verbs: [get, list, patch, watch]

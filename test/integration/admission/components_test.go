@@ -207,3 +207,20 @@ func templateErrors(path string, schema apiextensionsv1.JSONSchemaProps) []strin
 
 	return found
 }
+
+func TestBuiltInRoleCoversProvidersWithoutATemplate(t *testing.T) {
+	var rules []rbacv1.PolicyRule
+
+	for _, component := range control.all("ClusterRole") {
+		if component.GetLabels()["controlplane.ichor.maesh.dev/aggregate-to-manager"] == "true" {
+			rules = append(rules, convert[rbacv1.ClusterRole](t, component).Rules...)
+		}
+	}
+
+	for prefix, group := range map[string]string{"cloudscale": "infrastructure.cluster.x-k8s.io", "xo": "vates.infrastructure.cluster.x-k8s.io"} {
+		for suffix, verbs := range map[string]string{"machines": "create delete list patch watch", "machinetemplates": "get list patch watch"} {
+			NewWithT(t).Expect(rules).To(ContainElement(And(HaveField("APIGroups", ConsistOf(group)),
+				HaveField("Resources", ContainElement(prefix+suffix)), HaveField("Verbs", strings.Fields(verbs)))))
+		}
+	}
+}
