@@ -52,7 +52,7 @@ spec:
     spec:
       ami:
         id: ${AWS_AMI_ID}
-      instanceType: ${AWS_INSTANCE_TYPE:=t3.large}
+      instanceType: ${AWS_INSTANCE_TYPE:=${AWS_CONTROL_PLANE_MACHINE_TYPE:=t3.large}}
       rootVolume:
         size: ${AWS_DISK_GIB:=50}
       publicIP: true
@@ -60,6 +60,25 @@ spec:
       cloudInit:
         insecureSkipSecretsManager: true
       # Keeps the machine config from pods, except those on the host network.
+      instanceMetadataOptions:
+        httpTokens: required
+        httpPutResponseHopLimit: 1
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: AWSMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      ami:
+        id: ${AWS_AMI_ID}
+      instanceType: ${AWS_INSTANCE_TYPE:=${AWS_NODE_MACHINE_TYPE:=t3.large}}
+      rootVolume:
+        size: ${AWS_DISK_GIB:=50}
+      publicIP: true
+      cloudInit:
+        insecureSkipSecretsManager: true
       instanceMetadataOptions:
         httpTokens: required
         httpPutResponseHopLimit: 1
@@ -152,7 +171,7 @@ spec:
       infrastructureRef:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: AWSMachineTemplate
-        name: ${CLUSTER_NAME}
+        name: ${CLUSTER_NAME}-workers
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigTemplate

@@ -48,7 +48,17 @@ spec:
   template:
     spec:
       imageName: "${HCLOUD_IMAGE_NAME}"
-      type: ${HCLOUD_MACHINE_TYPE:=cpx32}
+      type: ${HCLOUD_MACHINE_TYPE:=${HCLOUD_CONTROL_PLANE_MACHINE_TYPE:=cpx32}}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: HCloudMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      imageName: "${HCLOUD_IMAGE_NAME}"
+      type: ${HCLOUD_MACHINE_TYPE:=${HCLOUD_WORKER_MACHINE_TYPE:=cpx32}}
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
@@ -118,7 +128,7 @@ spec:
       infrastructureRef:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: HCloudMachineTemplate
-        name: ${CLUSTER_NAME}
+        name: ${CLUSTER_NAME}-workers
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigTemplate

@@ -1,6 +1,6 @@
-# A cluster on existing TalosHosts with a Talos virtual IP: clusterctl generate cluster NAME --infrastructure ichor --flavor hosts.
+# A cluster on existing TalosHosts with a Talos virtual IP. It is the default flavor of the infrastructure provider ichor.
 # It claims hosts with the labels cluster: NAME and role: control-plane or worker, and erases the same INSTALL_DISK on each.
-# For hosts that differ, use clusterctl ichor init instead.
+# For hosts that differ, use clusterctl ichor init instead. The provider sets the Cluster's infrastructureRef.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:

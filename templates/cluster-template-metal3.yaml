@@ -27,7 +27,8 @@ metadata:
   namespace: ${NAMESPACE}
 spec:
   controlPlaneEndpoint:
-    host: "${CONTROL_PLANE_ENDPOINT_HOST}"
+    # Without either variable, the undefined YAML alias makes clusterctl fail.
+    host: ${CONTROL_PLANE_ENDPOINT_HOST:=${CLUSTER_APIENDPOINT_HOST:=*CLUSTER_APIENDPOINT_HOST-is-not-set}}
     port: 6443
   # The Talos cloud controller manager sets the provider IDs. Otherwise Metal3 waits for a Node label that Talos cannot set.
   cloudProviderEnabled: true
@@ -74,7 +75,7 @@ spec:
   documents:
   - kind: Layer2VIPConfig
     layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST}"
+      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CLUSTER_APIENDPOINT_HOST}}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
   # The cloud controller manager reads each node's metadata through the Talos API.
   - kind: KubeTalosAPIAccessConfig

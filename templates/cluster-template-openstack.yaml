@@ -32,7 +32,7 @@ spec:
     id: ${OPENSTACK_EXTERNAL_NETWORK_ID}
   managedSubnets:
   - cidr: ${NODE_CIDR:=10.6.0.0/24}
-    dnsNameservers: ${DNS_SERVERS}
+    dnsNameservers: ${DNS_SERVERS:=[${OPENSTACK_DNS_NAMESERVERS:=*OPENSTACK_DNS_NAMESERVERS-is-not-set}]}
   apiServerFloatingIP: "${CONTROL_PLANE_ENDPOINT_HOST}"
   apiServerLoadBalancer:
     enabled: true
@@ -48,7 +48,19 @@ metadata:
 spec:
   template:
     spec:
-      flavor: "${OPENSTACK_FLAVOR}"
+      flavor: "${OPENSTACK_FLAVOR:=${OPENSTACK_CONTROL_PLANE_MACHINE_FLAVOR}}"
+      image:
+        filter:
+          name: "${OPENSTACK_IMAGE_NAME}"
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: OpenStackMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      flavor: "${OPENSTACK_FLAVOR:=${OPENSTACK_NODE_MACHINE_FLAVOR}}"
       image:
         filter:
           name: "${OPENSTACK_IMAGE_NAME}"
@@ -128,7 +140,7 @@ spec:
       infrastructureRef:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: OpenStackMachineTemplate
-        name: ${CLUSTER_NAME}
+        name: ${CLUSTER_NAME}-workers
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigTemplate

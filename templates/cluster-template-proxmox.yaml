@@ -27,7 +27,8 @@ metadata:
   namespace: ${NAMESPACE}
 spec:
   controlPlaneEndpoint:
-    host: "${CONTROL_PLANE_ENDPOINT_HOST}"
+    # Without either variable, the undefined YAML alias makes clusterctl fail.
+    host: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP:=*CONTROL_PLANE_ENDPOINT_IP-is-not-set}}
     port: 6443
   allowedNodes: ${ALLOWED_NODES:=[]}
   ipv4Config:
@@ -63,8 +64,8 @@ spec:
   documents:
   - kind: Layer2VIPConfig
     layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST}"
-      link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
+      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
+      link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
   # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
   - kind: KubeTalosAPIAccessConfig
     kubeTalosAPIAccessConfig:
@@ -110,13 +111,13 @@ spec:
       sourceNode: ${PROXMOX_SOURCENODE}
       templateID: ${TEMPLATE_VMID}
       full: true
-      numSockets: 1
-      numCores: ${CONTROL_PLANE_CORES:=4}
-      memoryMiB: ${CONTROL_PLANE_MEMORY_MIB:=8192}
+      numSockets: ${NUM_SOCKETS:=1}
+      numCores: ${CONTROL_PLANE_CORES:=${NUM_CORES:=4}}
+      memoryMiB: ${CONTROL_PLANE_MEMORY_MIB:=${MEMORY_MIB:=8192}}
       disks:
         bootVolume:
           disk: ${BOOT_VOLUME_DEVICE:=scsi0}
-          sizeGb: ${CONTROL_PLANE_DISK_GB:=50}
+          sizeGb: ${CONTROL_PLANE_DISK_GB:=${BOOT_VOLUME_SIZE:=50}}
       network:
         networkDevices:
         - name: net0
@@ -175,13 +176,13 @@ spec:
       sourceNode: ${PROXMOX_SOURCENODE}
       templateID: ${TEMPLATE_VMID}
       full: true
-      numSockets: 1
-      numCores: ${WORKER_CORES:=4}
-      memoryMiB: ${WORKER_MEMORY_MIB:=8192}
+      numSockets: ${NUM_SOCKETS:=1}
+      numCores: ${WORKER_CORES:=${NUM_CORES:=4}}
+      memoryMiB: ${WORKER_MEMORY_MIB:=${MEMORY_MIB:=8192}}
       disks:
         bootVolume:
           disk: ${BOOT_VOLUME_DEVICE:=scsi0}
-          sizeGb: ${WORKER_DISK_GB:=50}
+          sizeGb: ${WORKER_DISK_GB:=${BOOT_VOLUME_SIZE:=50}}
       network:
         networkDevices:
         - name: net0

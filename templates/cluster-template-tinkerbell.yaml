@@ -25,7 +25,8 @@ metadata:
   name: ${CLUSTER_NAME}
 spec:
   controlPlaneEndpoint:
-    host: "${CONTROL_PLANE_ENDPOINT_HOST}"
+    # Without either variable, the undefined YAML alias makes clusterctl fail.
+    host: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_VIP:=*CONTROL_PLANE_VIP-is-not-set}}
     port: 6443
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
@@ -106,7 +107,7 @@ spec:
   documents:
   - kind: Layer2VIPConfig
     layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST}"
+      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_VIP}}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1

@@ -35,7 +35,8 @@ spec:
     kind: Secret
     name: ${CLUSTER_NAME}-vsphere
   controlPlaneEndpoint:
-    host: "${CONTROL_PLANE_ENDPOINT_HOST}"
+    # Without either variable, the undefined YAML alias makes clusterctl fail.
+    host: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP:=*CONTROL_PLANE_ENDPOINT_IP-is-not-set}}
     port: 6443
 ---
 # Cluster-wide settings. The initial Talos version also selects the config contract.
@@ -70,8 +71,8 @@ spec:
   documents:
   - kind: Layer2VIPConfig
     layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST}"
-      link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
+      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
+      link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
   # The cloud controller manager sets the provider IDs, unless it takes the virtual IP for a Node's address.
   # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the example.
   - kind: KubeInlineManifestConfig
@@ -94,8 +95,8 @@ spec:
                 thumbprint: "${VSPHERE_TLS_THUMBPRINT}"
                 datacenters: ["${VSPHERE_DATACENTER}"]
             nodes:
-              excludeInternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST}/32
-              excludeExternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST}/32
+              excludeInternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
+              excludeExternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
   - kind: KubeExternalManifestConfig
     kubeExternalManifestConfig:
       name: ccm-2-deployment
@@ -138,7 +139,7 @@ spec:
       datacenter: ${VSPHERE_DATACENTER}
       datastore: ${VSPHERE_DATASTORE}
       folder: ${VSPHERE_FOLDER}
-      resourcePool: ${VSPHERE_RESOURCE_POOL}
+      resourcePool: "${VSPHERE_RESOURCE_POOL}"
       template: ${VSPHERE_TEMPLATE}
       cloneMode: fullClone
       numCPUs: ${CONTROL_PLANE_CPUS:=4}
@@ -196,7 +197,7 @@ spec:
       datacenter: ${VSPHERE_DATACENTER}
       datastore: ${VSPHERE_DATASTORE}
       folder: ${VSPHERE_FOLDER}
-      resourcePool: ${VSPHERE_RESOURCE_POOL}
+      resourcePool: "${VSPHERE_RESOURCE_POOL}"
       template: ${VSPHERE_TEMPLATE}
       cloneMode: fullClone
       numCPUs: ${WORKER_CPUS:=4}

@@ -56,7 +56,7 @@ func (s *show) create() error {
 
 func (s *show) generate() error {
 	args := []string{
-		"generate", "cluster", cluster, "--from", "templates/cluster-template.yaml", "--target-namespace", namespace, "--kubernetes-version", kubernetes,
+		"generate", "cluster", cluster, "--from", "templates/sim/cluster-template.yaml", "--target-namespace", namespace, "--kubernetes-version", kubernetes,
 		"--control-plane-machine-count", strconv.Itoa(s.controlPlanes), "--worker-machine-count", strconv.Itoa(workers),
 	}
 	fmt.Fprintf(out, "$ TALOS_VERSION=%s clusterctl %s > %s\n", oldTalos, strings.Join(args, " "), manifests)

@@ -209,7 +209,7 @@ func TestClusterClass(t *testing.T) {
 		byKind[object.GetKind()] = object
 	}
 
-	shipped, err := os.ReadFile(templates + "clusterclass-ichor.yaml")
+	shipped, err := os.ReadFile(templates + "sim/clusterclass-ichor.yaml")
 	c.Expect(err).NotTo(HaveOccurred())
 
 	class := c.decode(strings.NewReplacer(

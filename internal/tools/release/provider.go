@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 )
 
 // unnamedImage is the image placeholder in config/*/manager.
@@ -37,17 +36,38 @@ type Provider struct {
 	// Package is the directory, in the checkout, of the manager's main package.
 	Package string
 
-	// Templates lists the cluster templates and ClusterClasses that clusterctl looks up in this infrastructure provider's
-	// repository. Templates for third-party providers are release files, for use with --from.
-	Templates []string
+	// Templates is the directory, in the checkout, of an infrastructure provider's cluster templates and ClusterClasses.
+	Templates string
+
+	// DefaultFlavor is the flavor that is also published as the template for no flavor.
+	DefaultFlavor string
 
 	// RepositoryOnly excludes the provider from releases. It is available only from a checkout.
 	RepositoryOnly bool
 }
 
-// has reports whether a release file belongs in the provider's repository directory.
-func (p Provider) has(file string) bool {
-	return file == MetadataFile || file == p.ComponentsFile || slices.Contains(p.Templates, file)
+// addTemplates adds the provider's templates to the files of a release.
+func (p Provider) addTemplates(root string, files map[string][]byte) error {
+	if p.Templates == "" {
+		return nil
+	}
+
+	templates, err := filepath.Glob(filepath.Join(root, filepath.FromSlash(p.Templates), "*.yaml"))
+	if err != nil {
+		return err
+	}
+
+	for _, template := range templates {
+		if files[filepath.Base(template)], err = os.ReadFile(template); err != nil {
+			return err
+		}
+	}
+
+	if p.DefaultFlavor != "" {
+		files["cluster-template.yaml"] = files["cluster-template-"+p.DefaultFlavor+".yaml"]
+	}
+
+	return nil
 }
 
 // providers lists all known providers.
@@ -65,13 +85,12 @@ var providers = []Provider{
 	{
 		Label: "infrastructure-ichor", Name: "ichor", Type: "InfrastructureProvider",
 		Kustomization: "config/infrastructure/default", ComponentsFile: "infrastructure-components.yaml", Image: "ichor-infrastructure-manager",
-		Package: "infrastructure", Templates: []string{"cluster-template-hosts.yaml"},
+		Package: "infrastructure", Templates: "templates", DefaultFlavor: "hosts",
 	},
 	{
 		Label: "infrastructure-sim", Name: "sim", Type: "InfrastructureProvider",
 		Kustomization: "test/sim/infrastructure/config/default", ComponentsFile: "infrastructure-components.yaml", Image: "ichor-sim-manager",
-		Package: "test/sim/infrastructure", RepositoryOnly: true,
-		Templates: []string{"cluster-template.yaml", "cluster-template-topology.yaml", "clusterclass-ichor.yaml"},
+		Package: "test/sim/infrastructure", RepositoryOnly: true, Templates: "templates/sim",
 	},
 }
 

@@ -27,8 +27,6 @@ const (
 	ConfigFile = "clusterctl.yaml"
 
 	checksumsFile = "SHA256SUMS"
-
-	templatesDirectory = "templates"
 )
 
 // Options configures a release.
@@ -86,8 +84,6 @@ func WriteRepository(ctx context.Context, o Options) error {
 			return err
 		}
 
-		maps.DeleteFunc(files, func(name string, _ []byte) bool { return !provider.has(name) })
-
 		if err := writeAll(filepath.Join(output, provider.Label, o.Version), files); err != nil {
 			return err
 		}
@@ -135,7 +131,7 @@ func ReadConfig(name string) ([]Entry, error) {
 	return config.Providers, nil
 }
 
-// files returns the metadata, the selected providers' components and the cluster templates and ClusterClasses, by file name.
+// files returns the metadata and the selected providers' components and templates, by file name.
 func (o Options) files(ctx context.Context, wanted func(Provider) bool) (map[string][]byte, error) {
 	if o.Registry == "" {
 		return nil, errors.New("no registry: specify the registry of the manager images, such as registry.example.com/ichor")
@@ -165,15 +161,8 @@ func (o Options) files(ctx context.Context, wanted func(Provider) bool) (map[str
 		if files[provider.ComponentsFile], err = provider.Components(ctx, o.Root, path.Join(o.Registry, provider.Image)+":"+o.Version); err != nil {
 			return nil, err
 		}
-	}
 
-	templates, err := filepath.Glob(filepath.Join(o.Root, templatesDirectory, "*.yaml"))
-	if err != nil {
-		return nil, err
-	}
-
-	for _, template := range templates {
-		if files[filepath.Base(template)], err = os.ReadFile(template); err != nil {
+		if err := provider.addTemplates(o.Root, files); err != nil {
 			return nil, err
 		}
 	}

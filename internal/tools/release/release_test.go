@@ -6,7 +6,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,14 +71,25 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	}
 
 	for _, template := range []string{
-		"cluster-template.yaml", "cluster-template-topology.yaml", "clusterclass-ichor.yaml",
+		"cluster-template-hosts.yaml",
 		"cluster-template-metal3.yaml", "cluster-template-proxmox.yaml", "cluster-template-vsphere.yaml", "cluster-template-hetzner.yaml",
 		"cluster-template-kubevirt.yaml", "cluster-template-openstack.yaml", "cluster-template-aws.yaml", "cluster-template-tinkerbell.yaml",
 	} {
 		check.EqualIn(t, template, read(t, root, "templates", template), read(t, options.Output, template))
 	}
 
+	onHosts := read(t, root, "templates", "cluster-template-hosts.yaml")
+	check.Equal(t, onHosts, read(t, options.Output, "cluster-template.yaml"))
 	checkSums(t, options.Output)
+
+	files, err := os.ReadDir(options.Output)
+	check.NoError(t, err)
+
+	for _, file := range files {
+		if strings.Contains(read(t, options.Output, file.Name()), "kind: Sim") {
+			t.Errorf("%s needs the simulated provider, which is not released", file.Name())
+		}
+	}
 
 	options.Output = filepath.Join(output, "repository")
 	for _, options.Version = range []string{"v0.1.0", "v0.1.1"} {
@@ -92,6 +105,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		}
 
 		// clusterctl looks for templates with the infrastructure provider.
+		check.Equal(t, onHosts, read(t, options.Output, "infrastructure-ichor", version, "cluster-template.yaml"))
 		read(t, options.Output, "infrastructure-ichor", version, "cluster-template-hosts.yaml")
 		read(t, options.Output, "infrastructure-sim", version, "cluster-template.yaml")
 		read(t, options.Output, "infrastructure-sim", version, "clusterclass-ichor.yaml")
@@ -113,6 +127,24 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	}
 
 	check.Equal(t, want, entries)
+}
+
+// An image holds only its manager, and no test can reach a server with a public certificate.
+func TestEveryManagerEmbedsThePublicCAsAndTheTimeZones(t *testing.T) {
+	for _, provider := range providers {
+		if provider.RepositoryOnly {
+			continue
+		}
+
+		linked, err := exec.CommandContext(t.Context(), "go", "list", "-deps", filepath.Join(root, provider.Package)).Output()
+		check.NoError(t, err)
+
+		for _, needed := range []string{"golang.org/x/crypto/x509roots/fallback", "time/tzdata"} {
+			if !slices.Contains(strings.Fields(string(linked)), needed) {
+				t.Errorf("%s does not import %s", provider.Image, needed)
+			}
+		}
+	}
 }
 
 // checkSums verifies that the checksum file covers exactly the files next to it, in sha256sum format.

@@ -9,9 +9,9 @@ providers:
     value: ${E2E_REPOSITORY}/infrastructure-sim/v0.1.1/infrastructure-components.yaml
   files:
   - sourcePath: ../../../metadata.yaml
-  - sourcePath: ../../../templates/cluster-template.yaml
-  - sourcePath: ../../../templates/cluster-template-topology.yaml
-  - sourcePath: ../../../templates/clusterclass-ichor.yaml
+  - sourcePath: ../../../templates/sim/cluster-template.yaml
+  - sourcePath: ../../../templates/sim/cluster-template-topology.yaml
+  - sourcePath: ../../../templates/sim/clusterclass-ichor.yaml
 - name: docker
   type: InfrastructureProvider
   versions:

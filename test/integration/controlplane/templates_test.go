@@ -35,7 +35,7 @@ import (
 const endpointHost = "CONTROL_PLANE_ENDPOINT_HOST"
 
 // templateVariables lists each template's variables without a default, other than clusterctl's flags. The test fails if a template's
-// variables differ. docs/how-to/infrastructure.md has the same list.
+// variables differ. These names are released.
 var templateVariables = map[string]map[string]string{
 	"cluster-template.yaml":          {},
 	"cluster-template-topology.yaml": {},
@@ -68,7 +68,7 @@ const theirs = "infrastructure.cluster.x-k8s.io"
 
 // The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
 // and its control plane comes up. Simulated machines replace those of other providers. Templates that are only rendered are left to
-// TestProviderTemplatesRenderWhatTheirProvidersNeed. CI boots only the default template, and submits the others as a dry run: that test
+// TestProviderTemplatesRenderWhatTheirProvidersNeed. CI boots only the plain one of templates/sim, and submits the others as a dry run: that test
 // validates their machine configs, and TestClassVariablesReachTheMachineConfigs boots the topology.
 func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	t.Parallel()
@@ -76,8 +76,11 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
+	onSim, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "sim", "cluster-template*.yaml"))
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
 	// Skip two templates: the e2e suite covers the one for CAPD, which runs no Talos, and the hosts suite the one for TalosHosts.
-	files = slices.DeleteFunc(files, func(file string) bool {
+	files = slices.DeleteFunc(append(files, onSim...), func(file string) bool {
 		return strings.HasSuffix(file, "-capd.yaml") || strings.HasSuffix(file, "-hosts.yaml")
 	})
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))
@@ -139,7 +142,7 @@ func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 	s.class("Light", nil)
 	s.Create(builder.PoolPatch("control-planes", builder.Sysctl("vm.max_map_count", "262144")))
 
-	for _, object := range s.generate(filepath.Join("..", "..", "..", "templates", "cluster-template-topology.yaml"), map[string]string{"ROLLOUT_STRATEGY": "OnDelete"}) {
+	for _, object := range s.generate(filepath.Join("..", "..", "..", "templates", "sim", "cluster-template-topology.yaml"), map[string]string{"ROLLOUT_STRATEGY": "OnDelete"}) {
 		if object.GetKind() == "Cluster" {
 			variables, _, err := unstructured.NestedSlice(object.Object, "spec", "topology", "variables")
 			s.Expect(err).NotTo(HaveOccurred())
@@ -194,7 +197,7 @@ func (s *scenario) freeAddress() string {
 	return address
 }
 
-// required returns a template's variables that have no default and are not clusterctl's own.
+// required returns a template's variables that have no default and are neither clusterctl's own nor the default of another.
 func required(t *testing.T, content []byte) []string {
 	t.Helper()
 
@@ -202,7 +205,7 @@ func required(t *testing.T, content []byte) []string {
 
 	var found []string
 
-	for _, match := range regexp.MustCompile(`\$\{([A-Z0-9_]+)\}`).FindAllSubmatch(content, -1) {
+	for _, match := range regexp.MustCompile(`[^=]\$\{([A-Z0-9_]+)\}`).FindAllSubmatch(content, -1) {
 		if name := string(match[1]); !slices.Contains(own, name) && !slices.Contains(found, name) {
 			found = append(found, name)
 		}
@@ -219,7 +222,7 @@ func (s *scenario) generate(file string, variables map[string]string) []*unstruc
 	s.Expect(err).NotTo(HaveOccurred())
 
 	for _, name := range required(s.t, content) {
-		s.Expect(variables).To(HaveKey(name), "give it a default, or say it in the test and in docs/how-to/infrastructure.md")
+		s.Expect(variables).To(HaveKey(name), "give it a default, or say it in the test and in docs/quick-start.md")
 	}
 
 	command, err := tools.ClusterctlCommand(s.Ctx, s.t.TempDir(), "generate", "cluster", "c", "--from", file, "--target-namespace", s.Namespace,

@@ -38,7 +38,7 @@ import (
 // ladder lists the Kubernetes versions that the ClusterClass upgrades through, one per minor.
 var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 
-// The cluster uses the class in templates/, on machines without Kubernetes. Topology and class settings reach the control plane and
+// The cluster uses the class in templates/sim, on machines without Kubernetes. Topology and class settings reach the control plane and
 // workers, and a new template in the class is rolled out.
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
@@ -134,12 +134,12 @@ func (s *scenario) rejectsASkippedMinor(version string) {
 	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
 }
 
-// class creates the ClusterClass in templates/ and its templates, for machines of the given fidelity. The control plane gets the name that
+// class creates the ClusterClass in templates/sim and its templates, for machines of the given fidelity. The control plane gets the name that
 // scenarios expect.
 func (s *scenario) class(fidelity string, change func(*clusterv1.ClusterClass)) {
 	s.t.Helper()
 
-	content, err := os.ReadFile(filepath.Join("..", "..", "..", "templates", "clusterclass-ichor.yaml"))
+	content, err := os.ReadFile(filepath.Join("..", "..", "..", "templates", "sim", "clusterclass-ichor.yaml"))
 	s.Expect(err).NotTo(HaveOccurred())
 
 	objects, err := management.DecodeYAML(content)

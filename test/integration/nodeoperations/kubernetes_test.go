@@ -104,7 +104,7 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 	created, replicas := suite.New(t), tier.Pick(2, 5)
 
-	for _, object := range manifests(created, "templates/clusterclass-ichor.yaml") {
+	for _, object := range manifests(created, "templates/sim/clusterclass-ichor.yaml") {
 		switch object.GetKind() {
 		case "SimClusterTemplate":
 			created.Expect(unstructured.SetNestedField(object.Object, "Full", "spec", "template", "spec", "fidelity")).To(Succeed())
