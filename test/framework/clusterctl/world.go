@@ -44,6 +44,9 @@ type Options struct {
 
 	// FastRetry runs a build of Cluster API's core manager that retries connecting to a workload cluster every second instead of every 30.
 	FastRetry bool
+
+	// Confined runs Ichor's managers without the host's files; see pods.Image.
+	Confined bool
 }
 
 // World is an initially empty management cluster with a clusterctl repository.
@@ -192,7 +195,7 @@ func (w *World) images(ctx context.Context, providers []provider, options Option
 			}
 
 			if !provider.RepositoryOnly {
-				image.LeaseNamespaceFlag = "--leader-elect-namespace"
+				image.LeaseNamespaceFlag, image.Confined = "--leader-elect-namespace", options.Confined
 			}
 
 			images[provider.Image+":"+version] = image

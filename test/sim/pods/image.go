@@ -16,6 +16,9 @@ type Image struct {
 	// empty if the manager has no such flag.
 	LeaseNamespaceFlag string
 
+	// Confined hides the host's files from the manager, as an image that holds nothing else does, and makes its root read-only.
+	Confined bool
+
 	// ExclusivePorts are fixed ports that the manager always binds. The Pod waits until no other test process on this host uses them, as it
 	// would for host ports.
 	ExclusivePorts []int

@@ -82,9 +82,10 @@ func (p *pod) start(ctx context.Context, object *corev1.Pod) error {
 		grace = time.Duration(*seconds) * time.Second
 	}
 
+	path, arguments := image.command(p.dir, p.arguments(image, object, container))
+
 	p.process, err = process.Start(ctx, p.runner.options.LogDir, process.Program{
-		Name: object.Namespace + "_" + object.Name, Path: image.Program, Grace: grace,
-		Args: p.arguments(image, object, container),
+		Name: object.Namespace + "_" + object.Name, Path: path, Args: arguments, Grace: grace,
 		// Pass the ServiceAccount token in a kubeconfig, because the process has no in-cluster config outside a container.
 		Env:   append(env, clientcmd.RecommendedConfigPathEnvVar+"="+kubeconfig),
 		Ready: func(context.Context) error { return nil },

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package tier_test
+
+import (
+	"testing"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+type outcome string
+
+func (*outcome) Helper()        {}
+func (o *outcome) Skip(...any)  { *o = "skipped" }
+func (o *outcome) Fatal(...any) { *o = "failed" }
+
+func TestMissingInputFailsWhereInputsAreRequired(t *testing.T) {
+	for required, want := range map[string]outcome{"": "skipped", "true": "failed"} {
+		t.Setenv("ICHOR_REQUIRE_INPUTS", required)
+
+		var got outcome
+		if tier.Missing(&got, "no input"); got != want {
+			t.Errorf("with ICHOR_REQUIRE_INPUTS=%q, the test %s", required, got)
+		}
+	}
+}
