@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/sops"
 	"github.com/maesh-dev/ichor/internal/cli/statekey"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -25,7 +26,7 @@ func useSOPS(t *testing.T, rule string) {
 
 	for _, program := range []string{"sops", "age-keygen"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(program + " is not on the PATH")
+			tier.Missing(t, program+" is not on the PATH")
 		}
 	}
 

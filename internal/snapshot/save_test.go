@@ -70,7 +70,7 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 
 func TestSnapshotsAreSavedToS3(t *testing.T) {
 	if _, err := exec.LookPath("rclone"); err != nil && !tier.Long() {
-		t.Skip("rclone 1.65 or later is not on the PATH")
+		tier.Missing(t, "rclone 1.65 or later is not on the PATH")
 	}
 
 	g, files := NewWithT(t), t.TempDir()

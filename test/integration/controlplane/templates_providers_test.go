@@ -163,7 +163,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 	tier.OnlyReal(t)
 	dir := os.Getenv("ICHOR_PROVIDER_CRDS")
 	if dir == "" {
-		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
+		tier.Missing(t, "set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
 	}
 
 	cluster := harness.ForTest(t, harness.Options{})
@@ -184,7 +184,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 	for _, provider := range providerTemplates {
 		t.Run(provider.name, func(t *testing.T) {
 			if absent[provider.name] {
-				t.Skip("ICHOR_PROVIDER_CRDS has no directory for this provider")
+				tier.Missing(t, "ICHOR_PROVIDER_CRDS has no directory for this provider")
 			}
 
 			s, server := newScenario(t), cluster.Client()
@@ -198,7 +198,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 				t.Run(object.GetKind(), func(t *testing.T) {
 					err := server.Create(s.Ctx, object, client.FieldValidation(metav1.FieldValidationStrict))
 					if object.GetKind() == "Metal3DataTemplate" && meta.IsNoMatchError(err) {
-						t.Skip("ICHOR_PROVIDER_CRDS has no CRD for this kind")
+						tier.Missing(t, "ICHOR_PROVIDER_CRDS has no CRD for this kind")
 					}
 
 					check.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	_ "github.com/maesh-dev/ichor/controlplane/setup" // registers the control-plane manager's metrics
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 var (
@@ -103,7 +104,7 @@ func TestMonitoringManifestsReferOnlyToMetricsThatTheManagersExport(t *testing.T
 
 func TestAlertsPassPromtool(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is not on the PATH; Debian's package prometheus has it")
+		tier.Missing(t, "promtool is not on the PATH; Debian's package prometheus has it")
 	}
 
 	g, directory := NewWithT(t), t.TempDir()

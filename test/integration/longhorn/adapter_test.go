@@ -53,7 +53,7 @@ func TestAdapterWorksWithRealCRDs(t *testing.T) {
 
 	dir := os.Getenv(realCRDs)
 	if dir == "" {
-		t.Skipf("set %s to a directory with Longhorn's CRDs", realCRDs)
+		tier.Missing(t, "set "+realCRDs+" to a directory with Longhorn's CRDs")
 	}
 
 	crds, err := harness.ReadCRDs(dir)

@@ -22,6 +22,7 @@ import (
 	"github.com/chromedp/chromedp"
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/framework/webui"
 )
 
@@ -56,7 +57,7 @@ func findChromium(t *testing.T) string {
 
 	path, err := chromium()
 	if err != nil {
-		t.Skip(err)
+		tier.Missing(t, err.Error())
 	}
 
 	return path
