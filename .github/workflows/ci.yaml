@@ -19,8 +19,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # for Chromium's sandbox
-      - run: go install github.com/rclone/rclone@v1.73.3
+      - uses: ./.github/actions/test-inputs
       - run: .ci/run
 
   # The race detector needs its own build of every dependency.
@@ -58,8 +57,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go install github.com/rclone/rclone@v1.73.3
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # for Chromium's sandbox
+      - uses: ./.github/actions/test-inputs
       - run: make $TARGET
         env:
           TARGET: ${{ matrix.target }}
