@@ -9,9 +9,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -23,14 +23,17 @@ import (
 // egressConfig routes the API server's cluster traffic, which is calls to webhook Services, through a proxy. Webhooks with a URL bypass it.
 const egressConfig = "egress.yaml"
 
-// resolver finds the process behind a port of a Service's cluster IP.
-type resolver func(ctx context.Context, clusterIP string, port int) (string, error)
+// resolver finds the process behind a port of a Service's cluster IP or DNS name.
+type resolver func(ctx context.Context, host string, port int) (string, error)
 
 // egress is the proxy from the API server to Pod processes. It replaces kube-proxy and the pod network by connecting cluster IPs to local
 // ports. Webhook configurations therefore stay as installed, and certificates are verified against the Service's name.
 type egress struct {
 	server  *http.Server
 	resolve atomic.Pointer[resolver]
+
+	// url serves the same proxy to Pods, as for Cluster API's calls to a runtime extension.
+	url string
 }
 
 func (mc *ManagementCluster) startEgress() (*egress, error) {
@@ -49,6 +52,13 @@ func (mc *ManagementCluster) startEgress() (*egress, error) {
 	e.server = &http.Server{Handler: e, ReadHeaderTimeout: time.Minute}
 	go e.server.Serve(listener) //nolint:errcheck // It ends with Close.
 	mc.parts = append(mc.parts, e.server.Close)
+
+	forPods, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("egress: %w", err)
+	}
+	e.url = "http://" + forPods.Addr().String()
+	go e.server.Serve(forPods) //nolint:errcheck // It ends with Close.
 
 	content, err := yaml.Marshal(map[string]any{
 		"apiVersion": "apiserver.k8s.io/v1beta1",
@@ -100,7 +110,11 @@ func (e *egress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e *egress) dial(ctx context.Context, address string) (net.Conn, error) {
-	service, err := netip.ParseAddrPort(address)
+	host, digits, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	port, err := strconv.Atoi(digits)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +122,7 @@ func (e *egress) dial(ctx context.Context, address string) (net.Conn, error) {
 	if resolve == nil {
 		return nil, errors.New("no Pods run yet")
 	}
-	endpoint, err := (*resolve)(ctx, service.Addr().String(), int(service.Port()))
+	endpoint, err := (*resolve)(ctx, host, port)
 	if err != nil {
 		return nil, err
 	}

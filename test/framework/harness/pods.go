@@ -38,7 +38,7 @@ func (mc *ManagementCluster) startPods(ctx context.Context) error {
 	mc.parts = append(mc.parts, stop)
 
 	runner, err := pods.Start(ctx, pods.Options{
-		Config: mc.Config(), Images: mc.options.Images,
+		Config: mc.Config(), Images: mc.options.Images, Proxy: mc.egress.url,
 		Dir: filepath.Join(mc.dir, "pods"), LogDir: mc.logDir,
 		ReservePort: mc.ports.Port, ReserveExclusive: loopback.WaitForPort,
 	})

@@ -12,7 +12,8 @@ import (
 // namespaces are the flags of unshare that let any user mount file systems.
 var namespaces = []string{"--map-root-user", "--mount"}
 
-// confinement runs a program in a read-only root that holds only the program and the Pod's directory.
+// confinement runs a program in a read-only root that holds only the program and the Pod's directory. Container runtimes set
+// the same HOME for a user that the image does not know.
 const confinement = `
 dir=$1 program=$2 root=$1/root
 shift 2
@@ -23,7 +24,7 @@ touch "$root/manager"
 mount --bind "$dir" "$root$dir"
 mount --bind "$program" "$root/manager"
 mount -o remount,bind,ro "$root"
-exec env -u HOME -u TMPDIR unshare --root="$root" /manager "$@"`
+exec env -u TMPDIR HOME=/ unshare --root="$root" /manager "$@"`
 
 // CanConfine returns an error if this host cannot run an Image with Confined.
 func CanConfine(ctx context.Context) error {

@@ -35,6 +35,9 @@ type Options struct {
 	// Images maps an image's last path element, optionally with a tag, to a binary. Pods with other images never start.
 	Images map[string]Image
 
+	// Proxy is the URL of the proxy through which Pods call Services. Calls to loopback addresses bypass it.
+	Proxy string
+
 	// ReservePort reserves a free port. ReserveExclusive waits for a specific port, and returns a function that releases it.
 	ReservePort      func() (int, error)
 	ReserveExclusive func(ctx context.Context, port int) (release func() error, err error)

@@ -13,21 +13,21 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Endpoint resolves a Service's cluster IP and port to the address of a ready Pod's process, as kube-proxy would. An error explains what
+// Endpoint resolves a Service's cluster IP or DNS name, and a port, to the address of a ready Pod's process. An error explains what
 // the Service lacks.
-func (r *Runner) Endpoint(ctx context.Context, clusterIP string, port int) (string, error) {
+func (r *Runner) Endpoint(ctx context.Context, host string, port int) (string, error) {
 	services := &corev1.ServiceList{}
 	if err := r.List(ctx, services); err != nil {
 		return "", fmt.Errorf("services: %w", err)
 	}
 
 	for i := range services.Items {
-		if services.Items[i].Spec.ClusterIP == clusterIP {
-			return r.behind(ctx, &services.Items[i], port)
+		if service := &services.Items[i]; host == service.Spec.ClusterIP || host == service.Name+"."+service.Namespace+".svc" {
+			return r.behind(ctx, service, port)
 		}
 	}
 
-	return "", fmt.Errorf("no Service has the address %s", clusterIP)
+	return "", fmt.Errorf("no Service has the address %s", host)
 }
 
 func (r *Runner) behind(ctx context.Context, service *corev1.Service, port int) (string, error) {

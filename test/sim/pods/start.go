@@ -87,7 +87,7 @@ func (p *pod) start(ctx context.Context, object *corev1.Pod) error {
 	p.process, err = process.Start(ctx, p.runner.options.LogDir, process.Program{
 		Name: object.Namespace + "_" + object.Name, Path: path, Args: arguments, Grace: grace,
 		// Pass the ServiceAccount token in a kubeconfig, because the process has no in-cluster config outside a container.
-		Env:   append(env, clientcmd.RecommendedConfigPathEnvVar+"="+kubeconfig),
+		Env:   append(env, clientcmd.RecommendedConfigPathEnvVar+"="+kubeconfig, "HTTPS_PROXY="+p.runner.options.Proxy),
 		Ready: func(context.Context) error { return nil },
 	})
 	if err != nil {
