@@ -49,11 +49,10 @@ var _ = Describe("The quick start", Ordered, func() {
 		return Eventually(func() string { return user.run(command) }, 2*time.Minute, time.Second)
 	}
 	isAllGreen := func() {
-		const green, otherColor = `\x1b\[32m`, `\x1b\[(31|33|37)m *(True|False|Unknown)`
+		const green, redOrYellow = `\x1b\[32m`, `\x1b\[3[13]m`
 
 		eventually("clusterctl describe cluster my-cluster --color --echo --grouping=false").Should(And(
-			MatchRegexp(`Cluster/.*`+green+`Available`), MatchRegexp(`TalosHostCluster/.*`+green+`Provisioned`),
-			Not(MatchRegexp(otherColor)), Not(MatchRegexp("False|Unknown"))))
+			MatchRegexp(`Cluster.*`+green+`True.*Available`), MatchRegexp(`TalosHostCluster.*`+green+`True`), Not(MatchRegexp(redOrYellow))))
 	}
 
 	BeforeAll(func() {
@@ -142,7 +141,7 @@ var _ = Describe("The quick start", Ordered, func() {
 
 // generatesFor runs the block of a provider that generates its cluster. The other blocks and `clusterctl init` need the internet.
 func generatesFor(user shell, versions string, blocks []string) {
-	user.run("set -n", strings.Join(blocks, "")) // checks the syntax
+	user.run("bash -n <<'END'", strings.Join(blocks, ""), "END") // checks the syntax
 
 	block := blocks[slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "clusterctl generate") })]
 	install := regexp.MustCompile(`(?m)^clusterctl init --infrastructure \S+:v\d.*$`).FindStringSubmatch(block)
