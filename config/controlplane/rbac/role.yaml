@@ -55,6 +55,14 @@ rules:
 - apiGroups:
   - bootstrap.ichor.maesh.dev
   resources:
+  - talosclusterconfigs/status
+  - talosconfigpatches/status
+  - talosstorages/status
+  verbs:
+  - patch
+- apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
   - talosconfigs
   verbs:
   - create
@@ -62,14 +70,6 @@ rules:
   - list
   - patch
   - watch
-- apiGroups:
-  - bootstrap.ichor.maesh.dev
-  resources:
-  - talosclusterconfigs/status
-  - talosconfigpatches/status
-  - talosstorages/status
-  verbs:
-  - patch
 - apiGroups:
   - cluster.x-k8s.io
   resources:

@@ -793,7 +793,8 @@ spec:
             properties:
               conditions:
                 description: 'conditions of the TalosClusterConfig: Ready, RegistriesResolved,
-                  SecretsBundleAvailable, SchematicsRegistered, Movable, Paused.'
+                  SecretsBundleAvailable, SchematicsRegistered, RolledOut, Movable,
+                  Paused.'
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -11471,7 +11471,7 @@ spec:
             properties:
               conditions:
                 description: 'conditions of the TalosConfigPatch: Ready, Valid, Effective,
-                  Movable, Paused.'
+                  RolledOut, Movable, Paused.'
                 items:
                   properties:
                     lastTransitionTime:

@@ -451,7 +451,7 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 description: 'conditions of the TalosStorage: Ready, StorageSystemConsistent,
-                  ExtensionsPresent, DisksReady, StorageSafe.'
+                  ExtensionsPresent, DisksReady, StorageSafe, RolledOut.'
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -1413,7 +1413,7 @@ spec:
                 description: |-
                   conditions of the control plane: Available, Initialized, CertificatesAvailable, EtcdClusterHealthy,
                   ControlPlaneComponentsHealthy, MachinesReady, MachinesUpToDate, RollingOut, ScalingUp, ScalingDown, Remediating, Deleting,
-                  Paused, NodeOperations.
+                  Paused, NodeOperations, RolledOut.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
