@@ -32,7 +32,11 @@ func TestManifestsBundleAndSnapshotBringALostClusterBack(t *testing.T) {
 	const controlPlane, renamed = "c-cp-1", "reinstalled"
 
 	l := newLab(t, infrav1.FidelityFull)
-	folder := l.Init("--endpoint", l.endpoint, "--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", 1))
+	for _, name := range []string{controlPlane, firstWorker} {
+		l.nodes[name] = l.Boot(talossim.NodeOptions{Name: name, Image: "ghcr.io/siderolabs/installer:" + nextTalos})
+	}
+
+	folder := l.Init("--endpoint", l.endpoint, "--control-plane", l.nodes[controlPlane].Address(), "--worker", l.nodes[firstWorker].Address())
 	worker, snapshot, bundle := l.nodes[firstWorker], filepath.Join(t.TempDir(), "snapshot"), &corev1.Secret{}
 
 	etcd := func(command string) string {
