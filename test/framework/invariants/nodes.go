@@ -24,14 +24,14 @@ const (
 	// UserAgent marks the requests that a test makes as a user.
 	UserAgent = "test-user"
 
-	// restoreAgent is the etcd restore command, which deletes the Nodes of the control plane that the user has discarded.
-	restoreAgent = "ichor-etcd-restore"
-
 	clusterAPIAgent = "cluster-api-controller-manager"
 
 	// vSphereAgent deletes the Node of a VM that it has destroyed. Source: cluster-api-provider-vsphere, vmReconciler.deleteNode.
 	vSphereAgent = "cluster-api-vsphere-manager"
 )
+
+// restoreAgent is the etcd restore command. A snapshot brings back Nodes whose machines no longer exist.
+const restoreAgent = "ichor-etcd-restore"
 
 // deletion is a request to delete a Node, or all Nodes if the name is empty.
 type deletion struct {
@@ -40,7 +40,7 @@ type deletion struct {
 }
 
 func (d deletion) byIchor() bool {
-	return d.agent != UserAgent && d.agent != restoreAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
+	return d.agent != UserAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
 }
 
 // MemoryAudit takes the place of an audit log for the API servers in memory. The zero value is ready, and serves any number of clusters.
@@ -115,6 +115,8 @@ func (w *Watch) checkNodes() error {
 		return err
 	}
 
+	machines := w.options.Nodes()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
@@ -127,7 +129,10 @@ func (w *Watch) checkNodes() error {
 	for _, d := range deletions {
 		w.deleted[d.node] = d.agent
 
-		if d.byIchor() && !w.hostWasBlank(d) {
+		running := slices.ContainsFunc(machines, func(machine *talossim.Node) bool { return machine.RunsNode(d.node) })
+		onlyInSnapshot := d.agent == restoreAgent && d.node != "" && !running
+
+		if d.byIchor() && !w.hostWasBlank(d) && !onlyInSnapshot {
 			w.fault(Nodes, "%s deletes the Node %s, whose host has not been reset", d.agent, d.node)
 		}
 	}

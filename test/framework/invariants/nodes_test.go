@@ -67,8 +67,9 @@ func TestIchorMayDeleteANodeOnlyWhileItsHostIsReset(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 
 	host := c.Nodes()[2]
-	deleteNode := func(name string) string {
+	deleteNode := func(name, agent string) string {
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodDelete, "/api/v1/nodes/"+name, http.NoBody)
+		request.Header.Set("User-Agent", agent)
 		audit.Wrap(c.Nodes()[0], http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), request)
 
 		return c.broken()[invariants.Nodes]
@@ -79,6 +80,8 @@ func TestIchorMayDeleteANodeOnlyWhileItsHostIsReset(t *testing.T) {
 	c.Expect(talos.Reset(t.Context(), false, true)).To(Succeed())
 	c.Expect(talos.Close()).To(Succeed())
 
-	c.Expect(deleteNode("cp3")).To(BeEmpty())
-	c.Expect(deleteNode("cp2")).To(ContainSubstring("deletes the Node cp2, whose host has not been reset"))
+	c.Expect(deleteNode("cp3", "")).To(BeEmpty())
+	c.Expect(deleteNode("gone", "ichor-etcd-restore")).To(BeEmpty())
+	c.Expect(deleteNode("cp1", "ichor-etcd-restore")).To(ContainSubstring("deletes the Node cp1"))
+	c.Expect(deleteNode("cp2", "")).To(ContainSubstring("deletes the Node cp2, whose host has not been reset"))
 }

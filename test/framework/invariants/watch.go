@@ -39,7 +39,7 @@ const (
 	Leaves Invariant = "leaves"
 
 	// Nodes requires that Ichor deletes a Node only while its host is reset, because a deleted Node cannot be drained. It does so for a
-	// Node that was never linked. Cluster API deletes all others.
+	// Node that was never linked. An etcd restore may also delete a Node that no machine runs. Cluster API deletes all others.
 	Nodes Invariant = "nodes"
 
 	// Secrets requires that secret values appear only in Secrets.

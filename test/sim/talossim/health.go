@@ -63,6 +63,12 @@ func (n *Node) ControlPlane() bool {
 	return b != nil && b.config() != nil && b.config().controlPlane()
 }
 
+// RunsNode reports whether the machine runs a config that gives its Kubernetes Node this name.
+func (n *Node) RunsNode(name string) bool {
+	b := n.current()
+	return b != nil && b.config() != nil && b.config().nodename(n) == name
+}
+
 // EtcdRuns reports whether the node's etcd member is serving.
 func (n *Node) EtcdRuns() bool {
 	etcd := n.member()
