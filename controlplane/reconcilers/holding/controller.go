@@ -179,9 +179,10 @@ func claim(ctx context.Context, c client.Writer, held *workload.Holding, cluster
 	return held.Write(ctx, c)
 }
 
-// pause never interrupts a deletion. One that began during the pause waits, because it would destroy the holder's machines.
+// pause also holds a deletion, which would destroy the holder's machines. The user may unpause the Cluster to let it finish.
 func pause(cluster *clusterv1.Cluster, record holder.Record) {
-	if !cluster.DeletionTimestamp.IsZero() && !ptr.Deref(cluster.Spec.Paused, false) {
+	unpausedByUser := pausedByIchor(cluster) && !ptr.Deref(cluster.Spec.Paused, false)
+	if unpausedByUser && !cluster.DeletionTimestamp.IsZero() {
 		return
 	}
 

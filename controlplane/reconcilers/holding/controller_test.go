@@ -190,7 +190,7 @@ func TestOwnerStopsItsCopyBeforeItActs(t *testing.T) {
 	m.Expect(copied.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]).To(HaveSuffix(`with UID own"`))
 }
 
-func TestDeletionWaitsOnlyIfItBeganDuringThePause(t *testing.T) {
+func TestDeletionOfAnotherHoldersClusterWaitsUntilTheOwnerOverrules(t *testing.T) {
 	for _, pausedFirst := range []bool{false, true} {
 		m := newHolder(t)
 		m.store(otherRecord)
@@ -200,7 +200,7 @@ func TestDeletionWaitsOnlyIfItBeganDuringThePause(t *testing.T) {
 		}
 
 		m.Expect(m.Client.Delete(m.ctx, m.cluster())).To(Succeed())
-		m.Expect(m.pauses()).To(Equal(pausedFirst))
+		m.Expect(m.pauses()).To(BeTrue())
 
 		m.annotate(controlplanev1.TakeOverAnnotation, "own")
 		m.Expect(m.pauses()).To(BeFalse())
