@@ -42,6 +42,10 @@ healthCheckExprs:
     status.plan.reason in ['Paused', 'HeldElsewhere'] ||
     status.conditions.exists(c, c.type == 'RolledOut' && c.reason == 'RolloutStopped')
   current: status.conditions.exists(c, c.type == 'RolledOut' && c.status == 'True' && c.observedGeneration == metadata.generation)
+# A spare host may be off. One that a Machine needs holds up its control plane or MachineDeployment.
+- apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
+  kind: TalosHost
+  current: "true"
 # Right after an edit, Cluster API still counts the old Machines as up to date, so their versions are compared too.
 - apiVersion: cluster.x-k8s.io/v1beta2
   kind: MachineDeployment

@@ -34,6 +34,9 @@ func (c Connection) Connect() (client.WithWatch, string, error) {
 
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 
+	// The user agent names the field manager. It would be the name of the program, and Flux removes every field that kubectl-ichor has set.
+	config.UserAgent = "clusterctl-ichor"
+
 	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return nil, "", err

@@ -12,6 +12,7 @@ import (
 
 var otherGroups = map[string]string{
 	"TalosControlPlane": "controlplane.ichor.maesh.dev/v1alpha1", "Cluster": "cluster.x-k8s.io/v1beta2", "MachineDeployment": "cluster.x-k8s.io/v1beta2",
+	"TalosHost": "infrastructure.ichor.maesh.dev/v1alpha1",
 }
 
 func apiVersionOf(kind string) string { return cmp.Or(otherGroups[kind], group+"/v1alpha1") }

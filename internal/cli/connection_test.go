@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"sync/atomic"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+
+	"github.com/maesh-dev/ichor/internal/cli/input"
+)
+
+// Flux removes the fields of every manager whose name starts with kubectl, such as the annotations of a running restore.
+func TestFieldManagerDoesNotDependOnTheNameOfTheProgram(t *testing.T) {
+	var agent atomic.Value
+
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		agent.Store(r.UserAgent())
+		http.NotFound(w, r)
+	}))
+	defer server.Close()
+
+	g, flags := NewWithT(t), genericclioptions.NewConfigFlags(false)
+	flags.APIServer, flags.KubeConfig = &server.URL, new(os.DevNull)
+
+	g.Expect(input.Connection{ConfigFlags: flags}.Cluster(t.Context(), "c")).Error().To(HaveOccurred())
+	g.Expect(agent.Load()).To(Equal("clusterctl-ichor"))
+}
