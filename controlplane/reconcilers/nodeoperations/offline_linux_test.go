@@ -3,29 +3,37 @@
 package nodeoperations
 
 import (
-	"runtime"
-	"syscall"
+	"os"
+	"os/exec"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
+// The test runs itself again in a new network namespace, whose only link is down.
 func TestLossOfTheRouteToANodeIsDetected(t *testing.T) {
-	g, machine := NewWithT(t), &clusterv1.Machine{}
+	const offlineVariable = "ICHOR_TEST_OFFLINE"
+
+	g, machine, offline := NewWithT(t), &clusterv1.Machine{}, os.Getenv(offlineVariable) != ""
 
 	machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "node"}}
 	g.Expect(hasNoRoute(machine)).To(BeFalse(), "a name says nothing about routes")
 
 	machine.Status.Addresses = append(machine.Status.Addresses, clusterv1.MachineAddress{Address: "127.0.0.1"})
-	g.Expect(hasNoRoute(machine)).To(BeFalse())
+	g.Expect(hasNoRoute(machine)).To(Equal(offline))
 
-	// The thread ends with the test, because it stays locked. The only link of its new network namespace is down.
-	runtime.LockOSThread()
-
-	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skip("a network namespace needs root:", err)
+	if offline {
+		return
 	}
 
-	g.Expect(hasNoRoute(machine)).To(BeTrue())
+	if err := exec.CommandContext(t.Context(), "unshare", "-rn", "true").Run(); err != nil {
+		tier.Missing(t, "unshare cannot create a network namespace: "+err.Error())
+	}
+
+	output, err := exec.CommandContext(t.Context(), "unshare", "-rn", "env", offlineVariable+"=true", os.Args[0], "-test.v", "-test.run", t.Name()).CombinedOutput()
+	g.Expect(err).NotTo(HaveOccurred(), string(output))
+	g.Expect(string(output)).To(ContainSubstring("--- PASS: " + t.Name()))
 }
