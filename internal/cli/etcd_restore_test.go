@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/etcdbackup"
 	"github.com/maesh-dev/ichor/internal/cli/uninstall"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -312,7 +313,7 @@ func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
 			delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
 
 			if test.workerHasRun {
-				worker.Spec.ProviderID = "ichor://team/w1"
+				worker.Status.NodeRef.Name = "w1"
 			}
 
 			if test.adopted {
@@ -327,4 +328,37 @@ func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
 			r.Expect(metav1.HasAnnotation(r.controlPlane().ObjectMeta, controlplanev1.AdoptedAnnotation)).To(Equal(test.adopted))
 		})
 	}
+}
+
+func TestEtcdRestoreWithoutMachinesRejectsAnotherClustersSnapshot(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+	r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
+	r.write([]byte("other"), nil)
+
+	r.Expect(r.run()).To(MatchError(ContainSubstring("from another cluster")))
+	r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
+}
+
+func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Kind = infrastructurev1.TalosHostMachineTemplateKind
+	})
+
+	old := &r.machines()[0]
+	old.Status.NodeRef.Name = "old"
+	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
+	r.report(controlplanev1.PlanWaitingForRestoreReason)
+	r.confirm()
+	r.Expect(r.run()).To(MatchError(ContainSubstring("run the command again")))
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+	r.Expect(r.controlPlane().NodeOperationsEnabled()).To(BeFalse())
+
+	r.Expect(r.client.Create(t.Context(), newControlPlaneMachine("new"))).To(Succeed())
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Annotations[controlplanev1.BootstrapAnnotation] = `{"machine":"new","done":true}`
+	})
+
+	r.Expect(r.run()).To(MatchError(ContainSubstring("the Nodes of the old control plane remain")))
+	r.Expect(r.controlPlane().Annotations).To(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 }

@@ -4,7 +4,6 @@ package cli
 
 import (
 	"encoding/base64"
-	"errors"
 	"testing"
 	"time"
 
@@ -12,14 +11,13 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -35,9 +33,6 @@ func newSimulatedCluster(g Gomega) *talossim.Cluster {
 
 // newManagementCluster holds Cluster team/c, its secrets bundle and more objects.
 func newManagementCluster(g Gomega, bundle *secrets.Bundle, objects ...client.Object) (client.WithWatch, *clusterv1.Cluster) {
-	scheme := runtime.NewScheme()
-	g.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), bootstrapv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
-
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c", UID: "uid"}}
 
 	contract, err := version.ParseContract("v1.13")
@@ -46,7 +41,7 @@ func newManagementCluster(g Gomega, bundle *secrets.Bundle, objects ...client.Ob
 	secret, err := secrets.BundleSecret(cluster, bundle, contract)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, secret).WithObjects(objects...).Build(), cluster
+	return fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(cluster, secret).WithObjects(objects...).Build(), cluster
 }
 
 func newControlPlaneMachine(name string) *clusterv1.Machine {

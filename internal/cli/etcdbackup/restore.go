@@ -56,7 +56,7 @@ type restoration struct {
 	size     int64
 	checksum string
 
-	// recreated is true if no worker Machine has ever run, as in a Cluster that was created again from its manifests.
+	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its manifests.
 	recreated bool
 
 	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
@@ -98,7 +98,9 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 		return fmt.Errorf("the restore has not finished; check talosctl logs etcd, and run the command again: %w", err)
 	}
 
-	r.updateNodes(ctx)
+	if err := r.updateNodes(ctx); err != nil {
+		return err
+	}
 
 	if err := r.setProgress(ctx, ""); err != nil {
 		return err
@@ -134,7 +136,7 @@ func (r *restoration) begin(ctx context.Context) error {
 	case r.apiServerResponds(ctx):
 		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.Cluster.Name)
 	case r.progress() != r.checksum:
-		if err := r.checkVolumes(ctx); err != nil {
+		if err := r.checkRestorable(ctx, nil); err != nil {
 			return err
 		}
 	}

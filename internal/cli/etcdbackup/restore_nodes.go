@@ -30,18 +30,26 @@ const (
 	nodesTimeout = time.Minute
 )
 
-// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only reports a failure.
-func (r *restoration) updateNodes(ctx context.Context) {
+// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only reports what the
+// user can do by hand. On hosts, an old Node has the provider ID of a new Machine, so the restore is unfinished until it is deleted.
+func (r *restoration) updateNodes(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, nodesTimeout)
 	defer cancel()
 
-	if r.poll(limited, r.deleteOldNodes) != nil {
+	if err := r.poll(limited, r.deleteOldNodes); err != nil {
+		if r.onHosts() {
+			return fmt.Errorf("etcd is restored, but the Nodes of the old control plane remain; check that you can reach %s, and run the command again: %w",
+				r.Cluster.Spec.ControlPlaneEndpoint, err)
+		}
+
 		r.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
 	}
 
 	if err := r.restartKubelets(ctx); err != nil {
 		r.report("Failed to restart kubelets; run talosctl service kubelet restart on those workers: %v", err)
 	}
+
+	return nil
 }
 
 // deleteOldNodes deletes the control-plane Nodes that no Machine runs. It is done after a pass that finds none, because Cluster API may

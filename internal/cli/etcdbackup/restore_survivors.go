@@ -18,14 +18,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its workers, such a host was
-// removed on purpose.
+// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its Machines, such a host was
+// removed on purpose, unless the user or an earlier run has marked it.
 func (r *restoration) findSurvivors(ctx context.Context) error {
-	workers, err := r.workers(ctx)
-	r.recreated = !slices.ContainsFunc(workers, func(m clusterv1.Machine) bool { return m.Spec.ProviderID != "" })
+	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+	r.recreated = r.progress() == "" && !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 
-	onHosts := r.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineKind+clusterv1.TemplateSuffix
-	if err != nil || !r.recreated || !onHosts {
+	if err != nil || !r.onHosts() {
 		return err
 	}
 
@@ -36,8 +35,12 @@ func (r *restoration) findSurvivors(ctx context.Context) error {
 
 	var free []talos.Machine
 
+	marked := map[string]bool{}
+
 	for _, host := range list.Items {
-		if hosts.MayHaveSurvived(&host) {
+		marked[host.Name] = host.Annotations[infrastructurev1.SurvivorAnnotation] == r.Cluster.Name
+
+		if hosts.MayHaveSurvived(&host) && (r.recreated || marked[host.Name]) {
 			free = append(free, talos.Machine{Name: host.Name, Addresses: []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: host.Spec.Address}}})
 		}
 	}
@@ -45,12 +48,16 @@ func (r *restoration) findSurvivors(ctx context.Context) error {
 	names, err := r.nodeNames(ctx, free)
 
 	for i, name := range names {
-		if free[i].NodeName = name; name != "" {
+		if free[i].NodeName = name; name != "" || marked[free[i].Name] {
 			r.survivors = append(r.survivors, free[i])
 		}
 	}
 
 	return err
+}
+
+func (r *restoration) onHosts() bool {
+	return r.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineTemplateKind
 }
 
 // nodeNames returns the name that each node reports for its Node, or "" unless it responds with the cluster's CA and in the given role.
@@ -80,7 +87,7 @@ func (r *restoration) markSurvivors(ctx context.Context) error {
 			return fmt.Errorf("annotate TalosHost %s: %w", host.Name, err)
 		}
 
-		r.report("TalosHost %s still runs a worker of the cluster. A new Machine will adopt it, without a reset", host.Name)
+		r.report("TalosHost %s still runs a worker of the cluster. The next worker Machine that selects it adopts it, without a reset", host.Name)
 	}
 
 	return nil

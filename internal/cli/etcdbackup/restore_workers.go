@@ -68,13 +68,23 @@ func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) 
 	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
 }
 
-// workerNodes returns the names of the Nodes that outlast the restore.
+// workerNodes returns the names of the Nodes that outlast the restore. A Machine that has adopted its host during the outage has no Node
+// yet, so its node is queried.
 func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error) {
 	workers, err := r.workers(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var unlinked []clusterv1.Machine
 
 	for _, m := range workers {
-		if m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero() {
+		switch {
+		case !m.DeletionTimestamp.IsZero():
+		case m.Status.NodeRef.IsDefined():
 			names = append(names, m.Status.NodeRef.Name)
+		default:
+			unlinked = append(unlinked, m)
 		}
 	}
 
@@ -82,5 +92,7 @@ func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error)
 		names = append(names, survivor.NodeName)
 	}
 
-	return names, err
+	reported, err := r.nodeNames(ctx, analysis.Locate(ctx, r.Client, unlinked))
+
+	return slices.DeleteFunc(append(names, reported...), func(name string) bool { return name == "" }), err
 }
