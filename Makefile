@@ -204,8 +204,9 @@ verify-clean:
 
 # Stripped test binaries link faster, and make lint runs go vet.
 GO_TEST = go test -vet=off -ldflags='-s -w'
-# The product's concurrent packages: those that start a goroutine, or import a package for synchronization.
-RACE_PACKAGES ?= $(addprefix ./,$(sort $(dir $(shell git grep -lE '^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- \
+# The product's concurrent packages: those that start a goroutine, or import a package for synchronization. internal/cli has the
+# tests of the packages below it.
+RACE_PACKAGES ?= ./internal/cli/ $(addprefix ./,$(sort $(dir $(shell git grep -lE '^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- \
 	'*.go' ':!*_test.go' ':!test' ':!*/testdata/*'))))
 # One line per tested package that is not in SKIP_PACKAGES: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... \
@@ -349,6 +350,7 @@ COUNT_PACKAGES = { count=0; while IFS= read -r line; do \
 demo: ## Create a simulated cluster with Longhorn, upgrade Talos in place, and evacuate a worker
 	@echo "Build 1 of 3: Ichor, its libraries and the simulators. The first build takes long; later ones use the cache"
 	@go list -export -v ./test/demo 2>&1 | $(COUNT_PACKAGES)
+	@$(TOOL) -n kustomize >/dev/null
 	@DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) DEMO_TOUR=$(DEMO_TOUR) go run ./test/demo up
 
 .PHONY: demo-down

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// The limits for a run with nothing to do are a quarter of what it takes to start the management cluster.
+	// The limits for a run with nothing to do are a quarter of what it takes to start the management cluster on the machine of
+	// docs/performance.md.
 	maxIdleUpSeconds   = 3.25
 	maxIdleUpMegabytes = 240
 
