@@ -88,11 +88,7 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	go func() {
-		if err := serveLonghorn(ctx, s, farm); err != nil {
-			ctrl.Log.Error(err, "Failed to start the simulated Longhorn")
-		}
-	}()
+	go serveLonghornOrLog(ctx, s, farm)
 
 	select {
 	case <-ctx.Done():
@@ -101,6 +97,12 @@ func serve(ctx context.Context, s state) (err error) {
 		return fmt.Errorf("%s exited: see its log in %s", installation.Bootstrap.Account, s.path("logs"))
 	case <-controlPlaneManager.Done():
 		return fmt.Errorf("%s exited: see its log in %s", installation.ControlPlane.Account, s.path("logs"))
+	}
+}
+
+func serveLonghornOrLog(ctx context.Context, s state, farm *machines.Farm) {
+	if err := serveLonghorn(ctx, s, farm); err != nil {
+		ctrl.Log.Error(err, "Failed to start the simulated Longhorn")
 	}
 }
 

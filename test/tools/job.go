@@ -36,7 +36,7 @@ func (j job) run() error {
 	}
 	args := append([]string{"build", "-modfile=" + j.tool.goModFile(), "-o", j.output},
 		buildFlags(j.tool, j.identity.version)...)
-	_, err := j.command("go", append(args, j.tool.mainPackage)...)
+	_, err := j.goCommand(append(args, j.tool.mainPackage)...)
 	return err
 }
 
@@ -72,7 +72,7 @@ func kustomizeModule(module, directory string) func(job) error {
 		}
 		kustomization := filepath.Join(moduleDir, filepath.FromSlash(directory))
 		j.platform = "" // kustomize runs on this computer.
-		rendered, err := j.command("go", "-C", "../../..", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", kustomization)
+		rendered, err := j.goCommand("-C", "../../..", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", kustomization)
 		if err != nil {
 			return err
 		}
@@ -82,17 +82,17 @@ func kustomizeModule(module, directory string) func(job) error {
 
 // download returns the source directory of a dependency.
 func (j job) download(module string) (string, error) {
-	if _, err := j.command("go", "mod", "download", module); err != nil {
+	if _, err := j.goCommand("mod", "download", module); err != nil {
 		return "", err
 	}
-	dir, err := j.command("go", "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
+	dir, err := j.goCommand("list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
 	return strings.TrimSpace(string(dir)), err
 }
 
-// command runs a program in the nested module and returns its stdout. An error includes stderr.
-func (j job) command(name string, args ...string) ([]byte, error) {
+// goCommand runs the go command in the nested module and returns its stdout. An error includes stderr.
+func (j job) goCommand(args ...string) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(j.ctx, name, args...)
+	cmd := exec.CommandContext(j.ctx, "go", args...)
 	cmd.Dir = j.moduleDir
 	cmd.Env = append(os.Environ(), goBuildEnvironment...)
 	if system, architecture, cross := strings.Cut(j.platform, "_"); cross {
@@ -106,7 +106,7 @@ func (j job) command(name string, args ...string) ([]byte, error) {
 		if j.ctx.Err() != nil {
 			return nil, j.ctx.Err()
 		}
-		return nil, fmt.Errorf("%s %s: %w\n%s", filepath.Base(name), args[0], err, lastLines(stderr.String(), 30))
+		return nil, fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, lastLines(stderr.String(), 30))
 	}
 	return stdout.Bytes(), nil
 }
