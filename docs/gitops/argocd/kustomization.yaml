@@ -17,3 +17,4 @@ configMapGenerator:
   - resource.customizations.health.cluster.x-k8s.io_Cluster=cluster.x-k8s.io/Cluster/health.lua
   - resource.customizations.health.cluster.x-k8s.io_MachineDeployment=cluster.x-k8s.io/MachineDeployment/health.lua
   - resource.customizations.health.controlplane.ichor.maesh.dev_TalosControlPlane=controlplane.ichor.maesh.dev/TalosControlPlane/health.lua
+  - resource.customizations.health.infrastructure.ichor.maesh.dev_TalosHost=infrastructure.ichor.maesh.dev/TalosHost/health.lua

@@ -95,12 +95,3 @@ func evaluate(t *testing.T, expression string, variables map[string]any) (bool, 
 
 	return holds, nil
 }
-
-func TestFluxDoesNotWaitForASpareHostThatIsOff(t *testing.T) {
-	host := &unstructured.Unstructured{}
-	check.NoError(t, yaml.Unmarshal([]byte("kind: TalosHost\nmetadata: {generation: 2}\n"+statusOf(condition("Ready", "False", "Unreachable", ""))), host))
-
-	if got := fluxExpressions(t)["TalosHost"].status(t, host); got != "Current" {
-		t.Errorf("Flux reports %s, want Current", got)
-	}
-}

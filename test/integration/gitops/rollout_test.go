@@ -85,6 +85,10 @@ func clusterRollouts() map[string]state {
 	const two, class = "replicas: 2, upToDateReplicas: 2, readyReplicas: 2", "topology: {version: v1.36.1}"
 
 	return map[string]state{
+		"a spare host that is off": {
+			kind: "TalosHost", status: statusOf(condition("Ready", "False", "Unreachable", "")), want: verdicts{healthy, status.InProgressStatus, "Current"},
+		},
+
 		"a new control plane":      {kind: "TalosControlPlane", want: notSeen},
 		"a control plane at rest":  controlPlane("UpToDate", rolledOut("RolledOut"), fine),
 		"an edited control plane":  controlPlane("UpToDate", stale(rolledOut("RolledOut")), rolling),
