@@ -69,8 +69,11 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 
 	var plan schedule.Plan
 
+	stored := c.plan()
+	stored.Settings = "" // only the managers read it
+
 	c.Expect(json.Unmarshal([]byte(c.run("plan", "-o", "json")), &plan)).To(Succeed())
-	c.Expect(plan).To(Equal(c.plan()))
+	c.Expect(plan).To(Equal(stored))
 	c.Expect(c.run("plan", "--cluster", scenario.Cluster)).To(MatchRegexp(`BLOCKER\nw1 +\S+ +v1.13.9 +v1.14.1 +Upgrade +- +node operations are not activated`))
 
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
