@@ -219,7 +219,7 @@ VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
 SEPARATE_PACKAGES = /test/(demo|framework/graceful|integration/(hosts|up)|realtalos|stress)$$
 # What make test leaves to make test-slow: the tests of the project's own tools and simulators, and the longer suites.
 TOOLING_PACKAGES = /(internal/(codegen|tools)|test/(bench|framework|sim|tools))(/|$$)
-SLOW_PACKAGES = $(TOOLING_PACKAGES)|/test/(e2e|stories/(availability|controlplane)|integration/(admission|compat|controlplane|longhorn|nodeoperations|operations|ui))$$
+SLOW_PACKAGES = $(TOOLING_PACKAGES)|/test/(e2e|stories/.*|integration/(admission|compat|controlplane|longhorn|nodeoperations|operations|ui))$$
 PATHS = cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
 UNIT_PACKAGES = $(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
