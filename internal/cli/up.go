@@ -30,7 +30,7 @@ nothing else of that kind: if more becomes necessary, it asks again.
 It keeps its state encrypted in the cluster, so any computer with the folder and the secrets file can run it, one at a time. The working
 copy, with the cluster's secrets unencrypted, is in $XDG_STATE_HOME/ichor or ~/.local/state/ichor.
 
-The exit status is 0 once nothing is left to do. It is 1 if the folder is invalid, or if the cluster is blocked or the run was interrupted.`,
+The exit status is 0 once nothing is left to do. It is 1 if the folder is invalid or outdated, or if the cluster is blocked or the run was interrupted.`,
 		Example: `  clusterctl ichor up lab
   clusterctl ichor up lab --secrets-file lab-secrets.yaml
   clusterctl ichor up lab --watch`,
@@ -47,6 +47,7 @@ The exit status is 0 once nothing is left to do. It is 1 if the folder is invali
 	flags.BoolVarP(&o.Yes, "yes", "y", false, "do not ask before erasing a disk, rebooting a node or deleting a Machine")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "only show what would change")
 	flags.BoolVar(&o.Prune, "prune", false, "delete the objects that have left the folder, and the Machines of such hosts")
+	flags.BoolVar(&o.Revert, "revert", false, "apply the folder even if it is older than the one that was applied last")
 	flags.BoolVarP(&o.Watch, "watch", "w", false, "keep running, for remediation, maintenance windows, scheduled snapshots and kubectl")
 	flags.BoolVar(&o.TakeOver, "take-over", false, "manage the cluster from this state, although another manager holds it or may have a newer state")
 	flags.BoolVarP(&o.Input.Recursive, "recursive", "R", false, "read subdirectories too")

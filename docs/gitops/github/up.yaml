@@ -22,6 +22,7 @@ jobs:
     permissions: {contents: read, pull-requests: write}
     steps:
       - uses: actions/checkout@v5
+        with: {fetch-depth: 0} # The history tells a revert from an older checkout.
       - run: clusterctl-ichor up lab --secrets-file lab-secrets.yaml --prune --dry-run 2>&1 | tee preview.txt
       - if: ${{ !cancelled() }}
         run: sed 's/^/    /' preview.txt | gh pr comment "$PR" --body-file -
@@ -37,4 +38,5 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
+        with: {fetch-depth: 0} # The history tells a revert from an older checkout.
       - run: clusterctl-ichor up lab --secrets-file lab-secrets.yaml --prune --yes

@@ -16,6 +16,7 @@ import (
 	"github.com/blang/semver/v4"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	"github.com/maesh-dev/ichor/internal/cli/checkout"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
@@ -58,6 +59,9 @@ type Record struct {
 
 	// Objects are those that were applied, or were about to be.
 	Objects []Entry `json:"objects,omitempty"`
+
+	// History tells an older folder from a newer one.
+	History checkout.History `json:"history,omitzero"`
 }
 
 // Entry is an applied object.
@@ -72,9 +76,6 @@ type Entry struct {
 
 	// Keep is true for an object that is not expected to stay in the folder, and is never pruned.
 	Keep bool `json:"keep,omitempty"`
-
-	// Foreign is true if another computer has applied or deleted the object, and no folder here has agreed with that yet.
-	Foreign bool `json:"foreign,omitempty"`
 }
 
 // State is the state directory of one Cluster.

@@ -135,7 +135,7 @@ type Standing struct {
 	// Shared is true if the cluster has ever had a copy of the state.
 	Shared bool
 
-	// Confirmed is true if the cluster's record shows that this computer was the last holder.
+	// Confirmed is true if the cluster's record shows that no other computer has held it since.
 	Confirmed bool
 }
 

@@ -24,7 +24,7 @@ type position struct {
 	// Pending is the ID of a write whose result is unknown.
 	Pending string `json:"pending,omitempty"`
 
-	// Held is true if this directory wrote that copy, and has not seen another since.
+	// Held is true if this directory wrote that copy or read it after its run had ended, and has not seen another since.
 	Held bool `json:"held,omitempty"`
 
 	// Ahead is true while this directory may have changes that the copy lacks.

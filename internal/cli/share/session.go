@@ -192,6 +192,8 @@ func (s *Session) Join(ctx context.Context, writes bool) error {
 
 func (s *Session) checkOtherRun(ctx context.Context, writes bool) error {
 	switch otherRun := s.HasCopy() && s.found.Run.Active && !s.Standing().Confirmed; {
+	case s.deletedElsewhere() && !s.TakeOver:
+		return heldf("Cluster %s was deleted by %q: to start again from hosts in maintenance mode or with adopt, delete %s", s.Cluster.Name, s.found.Name, s.State.Dir)
 	case otherRun && writes:
 		return s.awaitTurn(ctx)
 	case otherRun:
@@ -201,6 +203,13 @@ func (s *Session) checkOtherRun(ctx context.Context, writes bool) error {
 	}
 
 	return nil
+}
+
+// deletedElsewhere reports whether another computer that shared this state has deleted the Cluster. Its last write removes the copy.
+func (s *Session) deletedElsewhere() bool {
+	deleted := s.found != nil && s.found.Released && len(s.found.State) == 0
+
+	return deleted && s.found.ID == s.position.Manager && !s.position.covers(s.found.Record)
 }
 
 // awaitTurn returns an error if the run on another computer is active. Comparing clocks could not tell that from a killed run.
@@ -241,35 +250,14 @@ func (s *Session) pull() error {
 	}
 
 	pulled := *s.archive
-	pulled.Record.Foreign, pulled.Record.Objects = true, markForeign(s.archive.Record.Objects, s.State.Objects)
-	s.position = position{Manager: s.found.ID, Version: s.found.Run.Version}
+	pulled.Record.Foreign = true
+	s.position = position{Manager: s.found.ID, Version: s.found.Run.Version, Held: !s.found.Run.Active}
 
 	if err := errors.Join(s.State.Replace(&pulled), writeKey(s.State, s.key, s.Cluster)); err != nil {
 		return fmt.Errorf("replace state %s: %w", s.State.Dir, err)
 	}
 
 	return s.position.save(s.State)
-}
-
-// markForeign returns the pulled entries, with those marked that another computer has edited or deleted.
-func markForeign(pulled, own []local.Entry) []local.Entry {
-	var entries []local.Entry
-
-	for _, entry := range pulled {
-		entry.Foreign = !slices.ContainsFunc(own, func(known local.Entry) bool {
-			return known.Ref == entry.Ref && known.Digest == entry.Digest && !known.Foreign
-		})
-		entries = append(entries, entry)
-	}
-
-	for _, entry := range own {
-		if !slices.ContainsFunc(pulled, func(kept local.Entry) bool { return kept.Ref == entry.Ref }) {
-			entry.Digest, entry.Foreign = "", true
-			entries = append(entries, entry)
-		}
-	}
-
-	return entries
 }
 
 // Current returns the state's objects and a client for the workload cluster, if the cluster's copy is known to equal the state.

@@ -40,25 +40,9 @@ type changes struct {
 
 	// entries are all objects to remember.
 	entries []local.Entry
-
-	// contested are the changed objects that another computer has applied or deleted.
-	contested []string
 }
 
 func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || prune && len(c.left) > 0 }
-
-// undone names the objects whose last edit came from another computer, and that the run replaces or deletes. The folder may be older.
-func (c *changes) undone(prune bool) []string {
-	names := slices.Clone(c.contested)
-
-	for _, entry := range c.left {
-		if prune && entry.Foreign {
-			names = append(names, entry.Ref.String())
-		}
-	}
-
-	return names
-}
 
 // compare reads the stored objects. After an adoption, it leaves the control-plane Machines to their TalosControlPlane.
 func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, error) {
@@ -77,10 +61,7 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 
 		entry, previous := each.Entry, ""
 		if i := slices.IndexFunc(remaining, func(other local.Entry) bool { return other.Ref == each.Ref }); i >= 0 {
-			if previous = remaining[i].Digest; remaining[i].Foreign && previous != each.Digest {
-				c.contested = append(c.contested, each.Ref.String())
-			}
-
+			previous = remaining[i].Digest
 			remaining = slices.Delete(remaining, i, i+1)
 		}
 
@@ -174,7 +155,9 @@ func (r *run) apply(ctx context.Context, each object, options ...client.ApplyOpt
 
 // store records the objects before it applies them, so that none is forgotten after an interruption.
 func (r *run) store(ctx context.Context, c *changes) error {
-	r.State.Objects, r.State.Foreign = c.entries, false
+	r.recordFolder(ctx, c)
+
+	r.State.Foreign = false
 	if err := r.State.Save(); err != nil {
 		return err
 	}

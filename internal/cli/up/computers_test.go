@@ -42,6 +42,7 @@ func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *tes
 				users.Go(func() { s.haveOutages(rand.New(rand.NewPCG(seed, 9))) })
 				users.Wait()
 
+				s.computers[seed%2].revert = true
 				s.convergesFrom(s.computers[seed%2])
 			})
 		})
@@ -50,7 +51,7 @@ func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *tes
 	if t.Log(seen); *editSeed == 0 {
 		NewWithT(t).Expect(slices.Collect(maps.Keys(seen))).To(ContainElements(
 			"changed a node", "changed a node alone", "killed", "restored", "is in use by", "was killed or cut off", "Continuing from the state",
-			"May undo an edit", "cannot confirm"))
+			"is older", "May undo an edit", "cannot confirm"))
 	}
 }
 
@@ -115,6 +116,7 @@ func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("was changed from elsewhere: run the command on the computer that ran it last")))
 		a.Expect(a.output.String()).NotTo(ContainSubstring("Only this computer"))
 
+		a.pull(b)
 		b.edit()
 		s.convergesFrom(b)
 		b.Expect(b.output.String()).To(And(ContainSubstring("cannot confirm"), ContainSubstring("Only this computer has the latest state")))
@@ -123,6 +125,63 @@ func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 		s.down.Store(false)
 		s.convergesFrom(a)
 		a.Expect(a.output.String()).To(ContainSubstring("May overwrite a config that was changed from elsewhere"))
+	})
+}
+
+func TestOlderCheckoutDeletesAColleaguesHostOnlyWithRevert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		b.checkout.hosts = append(b.checkout.hosts, hostFile{"new", "worker", "192.0.2.99", "/dev/sda"})
+		b.edit()
+		s.convergesFrom(b)
+		b.Expect(b.output.String()).NotTo(ContainSubstring("May undo"), "a current checkout gets no warning")
+
+		a.Expect(a.up(time.Hour, false)).To(MatchError(MatchRegexp(`lab is older than .*TalosHost ns/new.*add --revert`)))
+		a.Expect(a.snapshot().host("new")).NotTo(BeNil())
+
+		a.revert = true
+		s.convergesFrom(a)
+		a.Expect(a.output.String()).To(ContainSubstring("Delete TalosHost ns/new"))
+	})
+}
+
+func TestComputerThatOnlyReadTheLatestStateRepairsWithoutTheKubernetesAPI(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		s.convergesFrom(b)
+
+		idle := a.options(false)
+		a.must(idle.open(t.Context()))
+		idle.State.Unlock()
+
+		s.down.Store(true)
+		a.edit()
+		s.convergesFrom(a)
+	})
+}
+
+func TestDeletionByAnotherComputerIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1, map[string]int{})
+		a, b := s.computers[0], s.computers[1]
+
+		s.convergesFrom(b)
+
+		held, err := workload.ReadHolding(t.Context(), s.workload)
+		a.must(err)
+
+		held.Released, held.State = true, nil
+		a.must(held.Write(t.Context(), s.workload))
+
+		for _, dryRun := range []bool{true, false} {
+			o := a.options(false)
+			o.DryRun = dryRun
+			a.Expect(o.open(t.Context())).To(MatchError(And(ContainSubstring(`was deleted by "up on B"`), Not(ContainSubstring("--take-over")))))
+		}
 	})
 }
 

@@ -61,6 +61,7 @@ type computer struct {
 	name     string
 	key      *statekey.Key
 	takeOver bool
+	revert   bool
 
 	// lossy is true while the reply to every tenth write to the cluster is lost.
 	lossy bool
@@ -150,7 +151,7 @@ func (c *computer) pull(other *computer) {
 	maps.Copy(c.known, other.known)
 }
 
-var outcome = regexp.MustCompile(`is in use by|was killed or cut off|Continuing from the state|May undo an edit|May overwrite|cannot confirm|has taken|has stopped`)
+var outcome = regexp.MustCompile(`is in use by|was killed or cut off|Continuing from the state|is older|May undo an edit|May overwrite|cannot confirm|has taken|has stopped`)
 
 // up runs the command with --yes, and kills it after its lifetime.
 func (c *computer) up(lifetime time.Duration, watch bool) (err error) {
@@ -198,6 +199,8 @@ func (c *computer) options(watch bool) Options {
 	o.State = &local.State{Dir: c.state.Dir}
 	o.State.Record, _ = o.State.Saved() // Lock reports an error.
 	o.Watch, o.Timeout, o.Confirm = watch, time.Minute, func(context.Context) error { return nil }
+
+	o.Prune, o.Revert = true, c.revert
 
 	o.Share.State, o.Share.Given, o.Share.Name, o.Share.TakeOver = o.State, c.key, "up on "+c.name, c.takeOver
 	o.Share.Connect = func(*clusterv1.Cluster, statekey.CA) (client.Client, error) { return c.workloadClient(), nil }
@@ -317,12 +320,12 @@ func (c *computer) change(host, config string) {
 
 var warning = regexp.MustCompile(`(?m)^.*(May undo an edit|changed from elsewhere).*$`)
 
-// acceptWarnings lets the user replace the current config of each host that this run has warned about.
+// acceptWarnings lets the user replace the current config of each host that this run has warned about, and any with --revert.
 func (c *computer) acceptWarnings() {
 	warnings := strings.Join(warning.FindAllString(c.output.String(), -1), "\n")
 
 	for host, config := range c.site.configs {
-		c.known[config] = c.known[config] || strings.Contains(warnings, host)
+		c.known[config] = c.known[config] || c.revert || strings.Contains(warnings, host)
 	}
 
 	maps.DeleteFunc(c.known, func(_ string, known bool) bool { return !known })

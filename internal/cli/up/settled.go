@@ -36,6 +36,10 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 		return "to check the cluster", nil
 	}
 
+	if _, err := r.checkAge(ctx); err != nil {
+		return "", err
+	}
+
 	r.reader = local.Reader{Objects: objects, Scheme: r.Scheme}
 
 	now, observeErr := r.observe(ctx)
@@ -52,18 +56,26 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 		return "for a node that has changed or is unhealthy", nil
 	}
 
+	return "", r.finishIdle(ctx, c, now)
+}
+
+func (r *run) finishIdle(ctx context.Context, c *changes, now snapshot) error {
 	r.printf("%s has no changes to apply\n", r.Folder.Path)
 	r.noteLeft(c)
 
 	f := &follower{run: r, started: time.Now(), printed: map[string]string{}}
 	if err := f.writeCredentials(ctx); err != nil {
-		return "", err
+		return err
 	}
 
 	f.print(now.cluster.Name, "All nodes are up to date")
-	r.latest, r.State.Objects = now, c.entries
+	r.latest = now
 
-	return "", r.finish(ctx, now)
+	if !r.DryRun {
+		r.recordFolder(ctx, c)
+	}
+
+	return r.finish(ctx, now)
 }
 
 // atRest reports whether the last plan had nothing left to do, and no scheduled work has come due.

@@ -41,6 +41,9 @@ type Options struct {
 
 	Prune, DryRun, Watch bool
 
+	// Revert applies a folder even if it is older than the applied one.
+	Revert bool
+
 	// Port is that of the API server, or 0.
 	Port int
 
@@ -215,8 +218,10 @@ func (r *run) run(ctx context.Context) error {
 
 // applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
 func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
-	c, err := r.compare(ctx, now.adoptionComplete())
-	if err != nil {
+	doubtful, ageErr := r.checkAge(ctx)
+	c, compareErr := r.compare(ctx, now.adoptionComplete())
+
+	if err := cmp.Or(ageErr, compareErr); err != nil {
 		return nil, err
 	}
 
@@ -232,7 +237,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 		}
 	}
 
-	if err := r.review(ctx, c, now); err != nil || r.DryRun {
+	if err := r.review(ctx, c, now, doubtful); err != nil || r.DryRun {
 		return nil, err
 	}
 
@@ -249,7 +254,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 	return pruneLater, r.prune(ctx, first)
 }
 
-func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
+func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []string) error {
 	p, err := newPreview(c, r.Prune, now, r.compareWithNodes(ctx, now))
 	if err != nil {
 		return &RefusalError{err}
@@ -262,7 +267,7 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 	}
 
 	r.noteLeft(c)
-	p.disruptions.Add(consent.Undoes, c.undone(r.Prune)...)
+	p.disruptions.Add(consent.Undoes, doubtful...)
 	p.disruptions.Add(consent.Drifted, r.overwritten...)
 	p.addInstalls(ctx, r.Inspect)
 	r.addVolumeDisks(ctx, p.disruptions, p.after)
