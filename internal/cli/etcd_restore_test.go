@@ -14,6 +14,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -26,7 +27,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+const (
+	volumeKey    = "/registry/longhorn.io/volumes/longhorn-system/data"
+	replicaKey   = "/registry/longhorn.io/replicas/longhorn-system/data-r"
+	storedVolume = `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data"}}`
+)
+
+func replicaOn(node string) string {
+	return `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data-r"},
+		"spec": {"volumeName": "data", "nodeID": "` + node + `", "active": true, "healthyAt": "earlier"}}`
+}
 
 // restoreTest is a fixture for the etcd restore command: a Cluster with one control-plane Machine, and no controllers.
 type restoreTest struct {
@@ -38,6 +51,7 @@ type restoreTest struct {
 	ca      []byte
 	file    string
 	options etcdbackup.RestoreOptions
+	output  strings.Builder
 }
 
 func newRestoreTest(t *testing.T, bundle *secrets.Bundle) *restoreTest {
@@ -94,7 +108,11 @@ func (r *restoreTest) run() error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 50*time.Millisecond)
 	defer cancel()
 
-	e := &etcdbackup.Etcd{Client: r.client, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &strings.Builder{}}
+	return r.runUntil(ctx)
+}
+
+func (r *restoreTest) runUntil(ctx context.Context) error {
+	e := &etcdbackup.Etcd{Client: r.client, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &r.output}
 
 	return e.Restore(ctx, r.file, r.options)
 }
@@ -249,17 +267,7 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 // The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd snapshot, because the
 // workload cluster's API is unreachable when etcd has no quorum.
 func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testing.T) {
-	const (
-		volumeKey  = "/registry/longhorn.io/volumes/longhorn-system/data"
-		replicaKey = "/registry/longhorn.io/replicas/longhorn-system/data-r"
-		volume     = `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data"}}`
-	)
-
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
-	replicaOn := func(node string) string {
-		return `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data-r"},
-			"spec": {"volumeName": "data", "nodeID": "` + node + `", "active": true, "healthyAt": "earlier"}}`
-	}
 
 	for name, test := range map[string]struct {
 		replica    string
@@ -275,7 +283,7 @@ func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testin
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRestoreTest(t, bundle)
-			r.write(r.ca, map[string]string{volumeKey: volume, replicaKey: test.replica})
+			r.write(r.ca, map[string]string{volumeKey: storedVolume, replicaKey: test.replica})
 
 			worker := newControlPlaneMachine("worker")
 			worker.Status.NodeRef.Name = "worker"
@@ -361,4 +369,49 @@ func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *te
 
 	r.Expect(r.run()).To(MatchError(ContainSubstring("the Nodes of the old control plane remain")))
 	r.Expect(r.controlPlane().Annotations).To(HaveKey(controlplanev1.EtcdRestoreAnnotation))
+}
+
+// Git has the Machines of adopted workers. They claim their hosts during the outage, but get no Node.
+func TestEtcdRestoreCountsTheReplicasOfAWorkerWithoutANode(t *testing.T) {
+	simulated := newSimulatedCluster(NewWithT(t))
+	r := newRestoreTest(t, simulated.Bundle())
+	r.write(r.ca, map[string]string{volumeKey: storedVolume, replicaKey: replicaOn("w1")})
+
+	world, address := talossim.ForTest(t, talossim.Options{}), ""
+
+	for _, role := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
+		config, err := simulated.Config(role)
+		r.Expect(err).NotTo(HaveOccurred())
+
+		node, err := world.Start(t.Context(), talossim.NodeOptions{Name: role.String()[:1] + "1"}, config)
+		r.Expect(err).NotTo(HaveOccurred())
+
+		address = node.Address()
+	}
+
+	r.Expect(r.run()).To(MatchError(ContainSubstring("still on a worker: data;")))
+
+	worker := newControlPlaneMachine("worker")
+	worker.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: address}}
+	delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
+	r.Expect(r.client.Create(t.Context(), worker)).To(Succeed())
+
+	r.Eventually(r.runUntil).WithArguments(t.Context()).Within(time.Minute).Should(MatchError(ContainSubstring("--confirm=")))
+}
+
+func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+	r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Kind = infrastructurev1.TalosHostMachineTemplateKind
+	})
+
+	for name, cluster := range map[string]string{"marked": "c", "foreign": "another"} {
+		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: name}}
+		host.Annotations, host.Spec.Address = map[string]string{infrastructurev1.SurvivorAnnotation: cluster}, "127.0.0.1"
+		r.Expect(r.client.Create(t.Context(), host)).To(Succeed())
+	}
+
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+	r.Expect(r.output.String()).To(And(ContainSubstring("TalosHost marked still runs"), Not(ContainSubstring("TalosHost foreign"))))
 }

@@ -18,8 +18,14 @@ import (
 
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/site"
@@ -41,6 +47,7 @@ func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
 	l.Expect(os.Stat(l.state())).To(HaveField("Mode()", os.ModeDir|0o700))
 	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))
 
+	l.becomesAvailable()
 	l.listensOnlyOnLoopback()
 	l.Expect(l.exits(l.startUp(), 2)).To(ContainSubstring("is in use by 'up' in process %d", watch.Process.Pid))
 	l.refusesAnotherComputer()
@@ -66,6 +73,21 @@ func newFullLab(t *testing.T) *lab {
 	l.upgradesAlthoughKilled()
 
 	return l
+}
+
+func (l *lab) becomesAvailable() {
+	config, err := clientcmd.BuildConfigFromFlags("", l.state("management.kubeconfig"))
+	l.Expect(err).NotTo(HaveOccurred())
+
+	c, err := client.New(config, client.Options{Scheme: input.NewScheme()})
+	l.Expect(err).NotTo(HaveOccurred())
+
+	l.Eventually(func() (*metav1.Condition, error) {
+		cluster := &clusterv1.Cluster{}
+		err := c.Get(l.t.Context(), client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "lab"}, cluster)
+
+		return conditions.Get(cluster, clusterv1.AvailableCondition), err
+	}).Should(HaveField("Status", metav1.ConditionTrue))
 }
 
 func (l *lab) allUpToDate() OmegaMatcher {
