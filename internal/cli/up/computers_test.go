@@ -139,11 +139,11 @@ func TestOlderCheckoutDeletesAColleaguesHostOnlyWithRevert(t *testing.T) {
 		b.Expect(b.output.String()).NotTo(ContainSubstring("May undo"), "a current checkout gets no warning")
 
 		a.Expect(a.up(time.Hour, false)).To(MatchError(MatchRegexp(`lab is older than .*TalosHost ns/new.*add --revert`)))
-		a.Expect(a.snapshot().host("new")).NotTo(BeNil())
+		a.Expect(a.snapshot().host("new").DeletionTimestamp).To(BeNil())
 
+		// The site has no controller that would release the host.
 		a.revert = true
-		s.convergesFrom(a)
-		a.Expect(a.output.String()).To(ContainSubstring("Delete TalosHost ns/new"))
+		a.Expect(a.up(time.Hour, false)).To(MatchError(ContainSubstring("new: Removing")))
 	})
 }
 
