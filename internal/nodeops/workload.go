@@ -2,6 +2,8 @@
 
 package nodeops
 
+import "k8s.io/apimachinery/pkg/types"
+
 // Kinds of workloads. They are stored in annotations: never rename one.
 const (
 	KindDeployment  = "Deployment"
@@ -23,6 +25,9 @@ type Workload struct {
 	// Available counts its available replicas in the cluster, and OnNode its ready pods on the node. Earlier releases stored no OnNode.
 	Available int32 `json:"available"`
 	OnNode    int32 `json:"onNode,omitempty"`
+
+	// Operator is the UID of the custom resource that controls a long-running Pod. Available then counts that resource's pods.
+	Operator types.UID `json:"operator,omitempty"`
 
 	// Generation is that of its controller, or zero if that is unknown.
 	Generation int64 `json:"generation,omitempty"`

@@ -80,9 +80,15 @@ func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 
 	for _, w := range slices.SortedFunc(maps.Keys(pods), func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) }) {
-		w.OnNode = count(pods[w], func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
+		own := pods[w]
+
+		w.OnNode = count(own, func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
 		if w.OnNode == 0 || a.unwanted(w) {
 			continue
+		}
+
+		if w.Kind == nodeops.KindPod {
+			w.Operator = operatorOf(own[0])
 		}
 
 		found, err := readController(ctx, a.Client, w)
@@ -150,6 +156,8 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	ended := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
 
 	switch {
+	case ended && w.Operator != "":
+		return a.operatorOutage(ctx, w)
 	case stayed, ended, a.unwanted(w):
 		return nodeops.Outage{}, nil
 	case w.Kind == nodeops.KindPod, w.Kind == nodeops.KindStaticPod:
@@ -173,6 +181,16 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	outage.Blamed = outage.Blamed && !edited
 
 	return outage, err
+}
+
+// operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want fewer pods now.
+func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
+	found, err := readController(ctx, a.Client, w)
+	if err != nil || found.available >= w.Available {
+		return nodeops.Outage{}, err
+	}
+
+	return nodeops.Outage{Cause: "its operator has no ready replacement for it"}, nil
 }
 
 // outageOnNode explains why none of some pods serves. One that may still do so takes precedence over one that has ended.

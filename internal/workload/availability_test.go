@@ -291,3 +291,29 @@ func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 		NewWithT(t).Expect(awaitedSystemPods(t.Context(), w.availability().Client)).To(Equal(test.want), name)
 	}
 }
+
+func TestPodOfAnOperatorIsAwaitedOnAnyNode(t *testing.T) {
+	g, w := NewWithT(t), newWorkloads()
+	instance := func(name, node string) {
+		pod := w.add(name, "", "")
+		pod.Spec.NodeName = node
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "postgresql.cnpg.io/v1", Kind: "Cluster", Name: "pg", UID: "pg", Controller: new(true)}}
+	}
+
+	instance("pg-1", "w1")
+	instance("pg-2", "w2")
+	w.pods["job"].OwnerReferences = []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", UID: "job", Controller: new(true)}}
+
+	before, err := w.availability().OnNode(t.Context())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	for _, step := range []outageCase{
+		{func(w *workloads) { delete(w.pods, "pg-1"); delete(w.pods, "job") }, "pg-1: its operator has no ready replacement for it"},
+		{func(w *workloads) { instance("pg-1", "w1"); w.crash("pg-1", "w1") }, "pg-1: Pod pg-1 has a container in CrashLoopBackOff, blamed"},
+		{func(*workloads) { instance("pg-1", "w1") }, ""},
+		{func(w *workloads) { delete(w.pods, "pg-1"); instance("pg-3", "w3") }, ""},
+	} {
+		step.change(w)
+		g.Expect(w.availability().Outages(t.Context(), before)).To(WithTransform(describeOutages, Equal(step.want)))
+	}
+}

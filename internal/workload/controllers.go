@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
@@ -42,6 +43,35 @@ func workloadOf(pod *corev1.Pod) nodeops.Workload {
 	}
 }
 
+// operatorOf returns the UID of the object that keeps a Pod running, or "" if the Pod has none or ends by itself.
+func operatorOf(pod *corev1.Pod) types.UID {
+	if owner := metav1.GetControllerOf(pod); owner != nil && shouldRun(pod) {
+		return owner.UID
+	}
+
+	return ""
+}
+
+// operatedPods counts the ready pods of a workload's operator, whose own status has no standard form.
+func operatedPods(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (ready int32, err error) {
+	if w.Operator == "" {
+		return 0, nil
+	}
+
+	list, err := c.CoreV1().Pods(w.Namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return 0, err
+	}
+
+	for i := range list.Items {
+		if pod := &list.Items[i]; operatorOf(pod) == w.Operator && serving(pod) {
+			ready++
+		}
+	}
+
+	return ready, nil
+}
+
 // controller is the state of a Deployment, StatefulSet, ReplicaSet or DaemonSet.
 type controller struct {
 	generation, observedGeneration       int64
@@ -68,6 +98,8 @@ func daemonSetController(d *appsv1.DaemonSet) controller {
 // readController returns the zero value if the workload has no controller, or no longer exists.
 func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found controller, err error) {
 	switch apps := c.AppsV1(); w.Kind {
+	case nodeops.KindPod:
+		found.available, err = operatedPods(ctx, c, w)
 	case nodeops.KindDeployment:
 		var d *appsv1.Deployment
 		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {

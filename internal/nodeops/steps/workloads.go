@@ -37,7 +37,7 @@ func (o *Operation) checksStaticPods() bool {
 
 // recreatable leaves out the Pods that nothing is known to create again.
 func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
-	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod })
+	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod && w.Operator == "" })
 }
 
 // withWorkloads records what must be available after the change.
