@@ -180,6 +180,7 @@ linters:
             - k8s.io/apiserver/pkg/authorization/cel
             - k8s.io/client-go/util/cert
             - k8s.io/component-base/config
+            - k8s.io/component-helpers/scheduling
             - k8s.io/kube-proxy/config
             - k8s.io/kube-scheduler/config
             - k8s.io/kubelet/config
@@ -248,7 +249,7 @@ linters:
             - "${base-path}/internal/controller/clustersecrets/**"
             - "${base-path}/internal/controller/inputs/**"
             - "${base-path}/internal/imagefactory/**"
-            - "${base-path}/internal/longhorn/**"
+            - "${base-path}/internal/longhornapi/**"
             - "${base-path}/internal/disruption/**"
             - "${base-path}/internal/snapshot/**"
             - "${base-path}/internal/talos/**"

@@ -30,7 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/internal/workload/restconfig"
@@ -159,7 +159,7 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	}
 
 	// All controllers that use the connections share one cache of Longhorn's objects.
-	cache := longhorn.NewCache(longhornCacheIdle)
+	cache := longhornapi.NewCache(longhornCacheIdle)
 
 	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
 }

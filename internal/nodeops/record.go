@@ -13,7 +13,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -69,7 +69,7 @@ type Record struct {
 	Workloads []Workload   `json:"workloads,omitempty"`
 
 	// Storage is the state to which Longhorn must heal.
-	Storage *storage.Baseline `json:"storage,omitempty"`
+	Storage *longhorn.Baseline `json:"storage,omitempty"`
 
 	// StorageNamespace is where Longhorn was found.
 	StorageNamespace string `json:"storageNamespace,omitempty"`

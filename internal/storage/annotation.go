@@ -20,9 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
+// The types of a Longhorn disk.
 const (
 	diskTypeFilesystem = "filesystem"
-	diskTypeBlock      = "block"
+	LonghornBlockDisk  = "block"
 )
 
 // diskDrivers lists the V2 engine's block disk drivers. An empty value lets Longhorn choose.
@@ -122,12 +123,12 @@ func checkDisk(i int, disk longhornDisk) error {
 	switch {
 	case disk.Path == "":
 		fault("path", "must be set")
-	case disk.DiskType != diskTypeBlock && !path.IsAbs(disk.Path):
+	case disk.DiskType != LonghornBlockDisk && !path.IsAbs(disk.Path):
 		fault("path", "%q must be an absolute path", disk.Path)
 	}
 
-	if disk.DiskType != "" && disk.DiskType != diskTypeFilesystem && disk.DiskType != diskTypeBlock {
-		fault("diskType", "%q must be %s or %s", disk.DiskType, diskTypeFilesystem, diskTypeBlock)
+	if disk.DiskType != "" && disk.DiskType != diskTypeFilesystem && disk.DiskType != LonghornBlockDisk {
+		fault("diskType", "%q must be %s or %s", disk.DiskType, diskTypeFilesystem, LonghornBlockDisk)
 	}
 
 	if !slices.Contains(diskDrivers, disk.DiskDriver) {
@@ -200,7 +201,7 @@ func checkUnique(seen map[string]int, i int, field, value string) error {
 // checkOneDiskPerVolume rejects a second disk in one user volume. Longhorn allows one disk per file system (longhorn#1285).
 func checkOneDiskPerVolume(seen map[string]int, i int, disk longhornDisk) error {
 	below, found := strings.CutPrefix(cleanPath(disk.Path), constants.UserVolumeMountPoint+"/")
-	if !found || disk.DiskType == diskTypeBlock {
+	if !found || disk.DiskType == LonghornBlockDisk {
 		return nil
 	}
 

@@ -65,8 +65,11 @@ type Request struct {
 	// Acknowledged are the strict-local volumes that may be unavailable during a reboot.
 	Acknowledged []string
 
-	// AcceptedLosses are the volumes and backing images that a deletion may destroy.
+	// AcceptedLosses are the volumes, backing images and OSDs that a deletion may destroy.
 	AcceptedLosses []string
+
+	// Gone is true if the node's machine no longer exists.
+	Gone bool
 }
 
 // WithAnnotations returns the request with Acknowledged and AcceptedLosses taken from the annotations of a Machine.

@@ -79,6 +79,17 @@ const (
 	ReasonDataLossAccepted        Reason = "DataLossAccepted"
 )
 
+// Reasons about other systems than Longhorn.
+const (
+	ReasonLocalVolume       Reason = "LocalVolume"
+	ReasonVolumesUnreadable Reason = "VolumesUnreadable"
+	ReasonCephUnknown       Reason = "CephUnknown"
+	ReasonCephDaemonDown    Reason = "CephDaemonDown"
+	ReasonCephRecovering    Reason = "CephRecovering"
+	ReasonCephDaemonNeeded  Reason = "CephDaemonNeeded"
+	ReasonOSDNotEmpty       Reason = "OSDNotEmpty"
+)
+
 // Verdict is the result of a check of one node. The zero value is not ok.
 type Verdict struct {
 	Node   string
@@ -98,6 +109,9 @@ type Verdict struct {
 
 	// Progress is the sum of the rebuild percentages of the blocking volumes. It changes while data is being copied.
 	Progress int
+
+	// KeepsPods is true if the system will not release its pods on the node to the drain of a permitted deletion.
+	KeepsPods bool
 }
 
 // VolumeVerdict is the result for one volume.
@@ -111,8 +125,8 @@ type VolumeVerdict struct {
 	// Detail states the problem and the remedy. For an ok result it is a warning.
 	Detail string `json:"detail"`
 
-	// evictable is true if the volume stops blocking once eviction is requested.
-	evictable bool
+	// Evictable is true if the volume stops blocking once eviction is requested.
+	Evictable bool `json:"-"`
 
 	// Offline is true if the volume is permitted to go down with the node.
 	Offline bool `json:"-"`
@@ -127,8 +141,8 @@ func (v VolumeVerdict) String() string {
 	return fmt.Sprintf("claim %s/%s (volume %s): %s", v.Namespace, v.PVC, v.Name, v.Detail)
 }
 
-// because puts a problem before the remedy that the Detail holds. It leaves an ok result unchanged.
-func (v VolumeVerdict) because(problem string) VolumeVerdict {
+// Because puts a problem before the remedy that the Detail holds. It leaves an ok result unchanged.
+func (v VolumeVerdict) Because(problem string) VolumeVerdict {
 	if v.Result != ResultOK {
 		v.Detail = problem + ", so " + v.Detail
 	}
@@ -141,6 +155,15 @@ func (v Verdict) OK() bool { return v.Result == ResultOK }
 
 // MayStart reports whether an operation may begin: the verdict is ok, or eviction can make it so.
 func (v Verdict) MayStart() bool { return v.OK() || v.Eviction == EvictionFeasible }
+
+// Immovable returns the verdict of a system whose data Ichor cannot evict.
+func (v Verdict) Immovable() Verdict {
+	if !v.OK() {
+		v.Eviction = EvictionInfeasible
+	}
+
+	return v
+}
 
 // Has reports whether any of the reasons is a cause of the result.
 func (v Verdict) Has(reasons ...Reason) bool {
@@ -155,13 +178,13 @@ func (v Verdict) NeedsNode() bool {
 // Blocking returns the volumes that are not ok. If eviction is infeasible, it returns only those that make it so.
 func (v Verdict) Blocking() []VolumeVerdict {
 	return slices.DeleteFunc(slices.Clone(v.Volumes), func(volume VolumeVerdict) bool {
-		return volume.Result == ResultOK || (volume.evictable && v.Eviction == EvictionInfeasible)
+		return volume.Result == ResultOK || (volume.Evictable && v.Eviction == EvictionInfeasible)
 	})
 }
 
 // Message explains the verdict and names up to five volumes. It contains no times, and progress is rounded to 10%.
 func (v Verdict) Message() string {
-	if v.OK() || v.Detail != "" {
+	if v.OK() || len(v.Blocking()) == 0 {
 		return cmp.Or(v.Detail, "No volume blocks node "+v.Node)
 	}
 
@@ -175,11 +198,11 @@ func (v Verdict) Message() string {
 		subject = fmt.Sprintf("%d volumes block", len(parts))
 	}
 
-	return fmt.Sprintf("%s node %s: %s", subject, v.Node, prose.InOrder(parts))
+	return prose.JoinNonEmpty(". ", fmt.Sprintf("%s node %s: %s", subject, v.Node, prose.InOrder(parts)), v.Detail)
 }
 
-// add records the result for a volume. An unknown result takes precedence over a blocked one.
-func (v *Verdict) add(volume VolumeVerdict) {
+// Add records the result for a volume. An unknown result takes precedence over a blocked one.
+func (v *Verdict) Add(volume VolumeVerdict) {
 	v.Volumes = append(v.Volumes, volume)
 
 	if volume.Result == ResultOK {
@@ -199,23 +222,17 @@ func (v *Verdict) add(volume VolumeVerdict) {
 	}
 }
 
-func permit(node string) Verdict {
+// Permit returns an ok verdict.
+func Permit(node string) Verdict {
 	return Verdict{Node: node, Result: ResultOK, Eviction: EvictionNotNeeded}
 }
 
-func nodeVerdict(node string, result Result, reason Reason, detail string) Verdict {
+// NodeVerdict returns a verdict whose cause concerns no single volume.
+func NodeVerdict(node string, result Result, reason Reason, detail string) Verdict {
 	return Verdict{Node: node, Result: result, Reasons: []Reason{reason}, Detail: detail, Eviction: EvictionNotNeeded}
 }
 
-func pass() VolumeVerdict { return VolumeVerdict{Result: ResultOK} }
-
-func warn(detail string) VolumeVerdict { return VolumeVerdict{Result: ResultOK, Detail: detail} }
-
-func deny(reason Reason, format string, arguments ...any) VolumeVerdict {
-	return VolumeVerdict{Result: ResultBlocked, Reason: reason, Detail: fmt.Sprintf(format, arguments...)}
-}
-
-// pending blocks until Longhorn finishes work that needs no action from the user.
-func pending(reason Reason, detail string) VolumeVerdict {
-	return VolumeVerdict{Result: ResultBlocked, Reason: reason, Detail: detail, evictable: true}
+// LossAccepted is the result for a volume that the user has given up.
+func LossAccepted() VolumeVerdict {
+	return VolumeVerdict{Result: ResultOK, Reason: ReasonDataLossAccepted, Detail: "the loss of its data on this node was accepted"}
 }

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 )
@@ -72,7 +72,7 @@ func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, speci
 	}
 
 	usable := slices.DeleteFunc(list.Items, func(class storagev1.StorageClass) bool {
-		selected := class.Name == specified || specified == "" && class.Provisioner == longhorn.CSIDriver
+		selected := class.Name == specified || specified == "" && class.Provisioner == longhornapi.CSIDriver
 
 		return !selected || ptr.Deref(class.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete) != corev1.PersistentVolumeReclaimDelete
 	})

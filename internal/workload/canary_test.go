@@ -18,7 +18,7 @@ import (
 	podsecurity "k8s.io/pod-security-admission/api"
 	"k8s.io/pod-security-admission/policy"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -137,9 +137,9 @@ func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: driver, ReclaimPolicy: &reclaim}
 	}
 	c := kubernetesfake.NewClientset(
-		class("keep", longhorn.CSIDriver, "Retain"), class("longhorn", longhorn.CSIDriver, "Delete"), class("longhorn-static", longhorn.CSIDriver, "Delete"),
+		class("keep", longhornapi.CSIDriver, "Retain"), class("longhorn", longhornapi.CSIDriver, "Delete"), class("longhorn-static", longhornapi.CSIDriver, "Delete"),
 		class("ceph", "rbd", "Delete"), class("nfs", "nfs", "Delete"),
-		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhorn.CSIDriver}, {Name: "rbd"}}}},
+		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhornapi.CSIDriver}, {Name: "rbd"}}}},
 	)
 
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "")).To(Equal("longhorn"))

@@ -11,14 +11,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 // Clusters is a manager's ClusterCache together with its cache of Longhorn's objects.
 type Clusters struct {
 	clustercache.ClusterCache
 
-	Longhorn *longhorn.Cache
+	Longhorn *longhornapi.Cache
 }
 
 // GetClusterSource returns a source that keeps receiving events after its controller has stopped, when the queue discards them.

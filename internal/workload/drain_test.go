@@ -17,7 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 const (
@@ -69,7 +69,7 @@ func attached(objects ...runtime.Object) []runtime.Object {
 	return append(objects,
 		&corev1.PersistentVolume{ObjectMeta: meta, Spec: corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{Namespace: "default", Name: "data"}}},
 		&storagev1.VolumeAttachment{ObjectMeta: meta, Status: storagev1.VolumeAttachmentStatus{Attached: true}, Spec: storagev1.VolumeAttachmentSpec{
-			Attacher: longhorn.CSIDriver, NodeName: "node", Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &meta.Name},
+			Attacher: longhornapi.CSIDriver, NodeName: "node", Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &meta.Name},
 		}})
 }
 
@@ -202,11 +202,11 @@ func TestDrainRespectsMachineDrainRules(t *testing.T) {
 
 func TestDrainEvictsLonghornPodsLastUnlessSkippedPodsNeedThem(t *testing.T) {
 	const (
-		shares        = longhorn.ComponentLabel + "=share-manager"
+		shares        = longhornapi.ComponentLabel + "=share-manager"
 		evictsManager = "waiting for pods to terminate: longhorn-system/manager"
 	)
 
-	storage, manager := Drain{Storage: true}, newPod("manager", longhorn.ComponentLabel+"=instance-manager", ofLonghorn)
+	storage, manager := Drain{Storage: true}, newPod("manager", longhornapi.ComponentLabel+"=instance-manager", ofLonghorn)
 
 	testDrains(t, map[string]drainCase{
 		"instance manager":        {drain: storage, workload: objects{manager, newPod("a", labelSkip)}, want: evictsManager},

@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 // drainedPod is a pod that the drain evicts or waits for.
@@ -115,7 +115,7 @@ func (d *Drain) withoutServingInstanceManagers(ctx context.Context, pods []drain
 	}
 
 	attachments, err := d.attachments(ctx)
-	keepsVolume := slices.ContainsFunc(attachments, func(a attachment) bool { return a.inUse && a.driver == longhorn.CSIDriver })
+	keepsVolume := slices.ContainsFunc(attachments, func(a attachment) bool { return a.inUse && a.driver == longhornapi.CSIDriver })
 
 	if keepsVolume || keepsShareManager {
 		pods = slices.DeleteFunc(pods, instanceManager)
@@ -128,7 +128,7 @@ func (d *Drain) withoutServingInstanceManagers(ctx context.Context, pods []drain
 // because the other pods need them to unmount.
 func firstBatch(pods []drainedPod) []drainedPod {
 	rank := func(pod drainedPod) int {
-		if pod.Labels[longhorn.ComponentLabel] != "" {
+		if pod.Labels[longhornapi.ComponentLabel] != "" {
 			return 1
 		}
 
@@ -145,9 +145,9 @@ func finished(pod *corev1.Pod) bool {
 }
 
 func isInstanceManager(pod *corev1.Pod) bool {
-	return pod.Labels[longhorn.ComponentLabel] == "instance-manager"
+	return pod.Labels[longhornapi.ComponentLabel] == "instance-manager"
 }
 
 func isShareManager(pod *corev1.Pod) bool {
-	return pod.Labels[longhorn.ComponentLabel] == "share-manager"
+	return pod.Labels[longhornapi.ComponentLabel] == "share-manager"
 }

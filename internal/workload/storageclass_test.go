@@ -10,17 +10,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kubernetesfake "k8s.io/client-go/kubernetes/fake"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 func TestCanaryVolumePrefersLonghornsOwnClass(t *testing.T) {
 	g, ctx := NewWithT(t), t.Context()
 	class := func(name string, parameters map[string]string) *storagev1.StorageClass {
-		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: longhorn.CSIDriver, Parameters: parameters}
+		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: longhornapi.CSIDriver, Parameters: parameters}
 	}
 	c := kubernetesfake.NewClientset(
 		class("fast", map[string]string{"diskSelector": "nvme"}), class("longhorn", map[string]string{"numberOfReplicas": "3"}), class("longhorn-static", nil),
-		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhorn.CSIDriver}}}},
+		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhornapi.CSIDriver}}}},
 	)
 
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "")).To(Equal("longhorn"))

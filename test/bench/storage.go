@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 const (
@@ -37,7 +38,7 @@ func measureStorage(context.Context, sizes) ([]result, error) {
 
 		for round := range took {
 			begin := time.Now()
-			state := storage.NewState(objects)
+			state := longhorn.NewState(objects)
 			reboot, deletion := state.Reboot(request), state.Delete(request)
 			took[round] = time.Since(begin)
 
@@ -61,22 +62,22 @@ func measureStorage(context.Context, sizes) ([]result, error) {
 
 func storageNode(i int) string { return fmt.Sprintf("node-%04d", i) }
 
-func storageObjects(nodes int) *storage.Objects {
-	o := &storage.Objects{
-		KubernetesNodes: make([]storage.KubernetesNode, nodes), Nodes: make([]storage.Node, nodes), InstanceManagers: make([]storage.InstanceManager, nodes),
-		Volumes: make([]storage.Volume, storageVolumes), Engines: make([]storage.Engine, storageVolumes), Replicas: make([]storage.Replica, storageVolumes*storageReplicas),
-		ManagerPods: make([]storage.ManagerPod, nodes),
+func storageObjects(nodes int) *longhorn.Objects {
+	o := &longhorn.Objects{
+		KubernetesNodes: make([]longhorn.KubernetesNode, nodes), Nodes: make([]longhorn.Node, nodes), InstanceManagers: make([]longhorn.InstanceManager, nodes),
+		Volumes: make([]longhorn.Volume, storageVolumes), Engines: make([]longhorn.Engine, storageVolumes), Replicas: make([]longhorn.Replica, storageVolumes*storageReplicas),
+		ManagerPods: make([]longhorn.ManagerPod, nodes),
 	}
-	healthy := storage.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
+	healthy := longhorn.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
 
 	for i := range nodes {
 		name, node := storageNode(i), &o.Nodes[i]
 		o.KubernetesNodes[i].Name, o.KubernetesNodes[i].Status.Conditions = name, healthy
 		o.InstanceManagers[i].Spec.NodeID, o.InstanceManagers[i].Status.CurrentState = name, "running"
-		o.ManagerPods[i].Spec.NodeName, o.ManagerPods[i].Status.Conditions = name, []storage.PodCondition{{Type: "Ready", Status: "True"}}
+		o.ManagerPods[i].Spec.NodeName, o.ManagerPods[i].Status.Conditions = name, []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
 		node.Name, node.Spec.AllowScheduling, node.Status.Conditions = name, true, healthy
-		node.Spec.Disks = map[string]storage.DiskSpec{"disk": {AllowScheduling: true}}
-		node.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {UUID: name, Conditions: healthy, StorageMaximum: 1 << 46, StorageAvailable: 1 << 46}}
+		node.Spec.Disks = map[string]longhorn.DiskSpec{"disk": {AllowScheduling: true}}
+		node.Status.DiskStatus = map[string]longhorn.DiskStatus{"disk": {UUID: name, Conditions: healthy, StorageMaximum: 1 << 46, StorageAvailable: 1 << 46}}
 	}
 
 	for i := range o.Volumes {

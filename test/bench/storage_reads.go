@@ -17,7 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -91,7 +91,7 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 
 // measureCheck times the storage check that the controllers and the CLI run, against a baseline that only sends the same list requests.
 func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
-	source, size := longhorn.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
+	source, size := longhornapi.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
 	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}
 
 	progress("comparing the check with bare lists")

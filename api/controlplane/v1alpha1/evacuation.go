@@ -4,7 +4,7 @@ package v1alpha1
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// Deletion hooks of Machines whose Longhorn volumes Ichor protects.
+// Deletion hooks of Machines whose volumes Ichor protects.
 const (
 	// StoragePreDrainHookAnnotation holds the drain of a deleted Machine until its node is evacuated.
 	StoragePreDrainHookAnnotation = clusterv1.PreDrainDeleteHookAnnotationPrefix + "/ichor-storage"
@@ -34,9 +34,9 @@ const (
 	// StorageWaitingForCapacityReason means that no other node can accept a replica.
 	StorageWaitingForCapacityReason = "WaitingForCapacity"
 
-	// StorageEvacuationBlockedReason means that a volume, or an error from Longhorn, prevents the deletion.
+	// StorageEvacuationBlockedReason means that a volume, a Ceph daemon or an error from Longhorn prevents the deletion.
 	StorageEvacuationBlockedReason = "EvacuationBlocked"
 
-	// StorageUnknownReason means that Longhorn's state or the storage policy cannot be read.
+	// StorageUnknownReason means that the state of a storage system or the storage policy cannot be read.
 	StorageUnknownReason = "StorageUnknown"
 )

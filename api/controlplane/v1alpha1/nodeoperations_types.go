@@ -93,6 +93,10 @@ type NodeOperationsSpec struct {
 	// +optional
 	StorageSafety StorageSafety `json:"storageSafety,omitempty"`
 
+	// storageChecks selects the storage that is protected in addition to Longhorn, unless storageSafety is Off.
+	// +optional
+	StorageChecks StorageChecks `json:"storageChecks,omitempty,omitzero"`
+
 	// pools override these settings for selected machines. The first match wins, and unset fields are inherited.
 	// +optional
 	// +listType=map
@@ -152,6 +156,44 @@ const (
 
 	// StorageSafetyOff does not.
 	StorageSafetyOff StorageSafety = "Off"
+)
+
+// StorageChecks configures the protection of local volumes and of Ceph.
+// +kubebuilder:validation:MinProperties=1
+type StorageChecks struct {
+	// localVolumes is Enforce, which blocks deleting or resetting a node that alone has a bound PersistentVolume, Warn (default), which
+	// only names the claims in the plan, or Ignore.
+	// +optional
+	LocalVolumes StorageCheckMode `json:"localVolumes,omitempty"`
+
+	// disposableStorageClasses names the StorageClasses whose local volumes may be lost with their node.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=253
+	DisposableStorageClasses []string `json:"disposableStorageClasses,omitempty"`
+
+	// ceph is Enforce, which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn (default), which
+	// only names the claims in the plan, or Ignore.
+	// +optional
+	Ceph StorageCheckMode `json:"ceph,omitempty"`
+}
+
+// StorageCheckMode specifies the effect of a storage check.
+// +kubebuilder:validation:Enum=Enforce;Warn;Ignore
+type StorageCheckMode string
+
+const (
+	// StorageCheckEnforce blocks a disruption that would endanger data.
+	StorageCheckEnforce StorageCheckMode = "Enforce"
+
+	// StorageCheckWarn reports unprotected data, and blocks nothing.
+	StorageCheckWarn StorageCheckMode = "Warn"
+
+	// StorageCheckIgnore skips the check.
+	StorageCheckIgnore StorageCheckMode = "Ignore"
 )
 
 // MaintenanceWindow is a recurring time in which operations may begin.

@@ -37,7 +37,7 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label of the Clusters to reconcile; see selects. Empty selects all.
 	WatchFilter string
 
-	// HealthInterval is how often a cluster without a TalosStorage is checked for Longhorn.
+	// HealthInterval is how often a cluster without a TalosStorage is checked for data to protect.
 	HealthInterval time.Duration
 
 	// PollInterval is the longest delay between two checks of a pending deletion or recovery.
@@ -51,7 +51,10 @@ type Reconciler struct {
 type memo struct {
 	cluster types.UID
 
-	nextProbe    time.Time
+	// nextProbe applies while the TalosControlPlane has the generation probed.
+	nextProbe time.Time
+	probed    int64
+
 	hasDrainRule bool
 
 	// checked are the joined Machines at the last search for same-name replacements.
@@ -102,7 +105,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, err
 	case len(seen.deleted) > 0, seen.memo.recovering:
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
-	case seen.awaitsLonghorn:
+	case seen.awaitsData:
 		return ctrl.Result{RequeueAfter: r.HealthInterval}, nil
 	}
 

@@ -18,9 +18,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -30,7 +31,7 @@ type pass struct {
 
 	lease  *disruption.Lease
 	remote client.Client
-	state  *storage.State
+	state  *longhorn.State
 }
 
 func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
@@ -71,25 +72,28 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 
 // plan decides from the cache, and again from a fresh state if a deletion would advance.
 func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion, identities []nodelookup.Identity) []storage.Step {
-	decide := func(state *storage.State) []storage.Step {
+	reader := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}
+	source := reader.Source(ctx)
+	others := seen.enforced.Open(source, p.Clock.Now())
+
+	decide := func(state *longhorn.State) []storage.Step {
 		p.state = state
 
-		nodes := state.Nodes()
+		cluster := state.Cluster().With(others, source)
 		for i, identity := range identities {
-			deletions[i].Request.Node = identity.Find(nodes)
+			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}
 
-		return state.PlanDeletions(deletions, seen.holders(p.lease))
+		return cluster.PlanDeletions(deletions, seen.holders(p.lease))
 	}
 
 	var err error
 
 	p.remote, err = workload.Connect(ctx, p.Client, p.ClusterCache, seen.key)
 	if err != nil {
-		return decide(storage.Unreadable(err))
+		return decide(longhorn.Unreadable(err))
 	}
 
-	reader := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}
 	namespace := deletions[0].Request.Policy.Namespace
 
 	steps := decide(reader.Cached(ctx, namespace))
@@ -181,16 +185,16 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step
 	case !p.state.Installed() || request.Node == "" || action == storage.StepWait:
 		return nil
 	case action == storage.StepEvict:
-		return longhorn.RequestEviction(ctx, p.remote, p.state.Namespace(), request.Node)
+		return longhornapi.RequestEviction(ctx, p.remote, p.state.Namespace(), request.Node)
 	case action == storage.StepYield:
-		return longhorn.Restore(ctx, p.remote, p.state.Namespace(), request.Node)
+		return longhornapi.Restore(ctx, p.remote, p.state.Namespace(), request.Node)
 	case step.SkipInstanceManagers:
-		if err := longhorn.SkipInstanceManagers(ctx, p.remote, p.state.Namespace(), request.Node); err != nil {
+		if err := longhornapi.SkipInstanceManagers(ctx, p.remote, p.state.Namespace(), request.Node); err != nil {
 			return err
 		}
 	}
 
-	err := longhorn.DisableScheduling(ctx, p.remote, p.state.Namespace(), request.Node)
+	err := longhornapi.DisableScheduling(ctx, p.remote, p.state.Namespace(), request.Node)
 	if err == nil {
 		return nil
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 func parse[T any](t *testing.T, text string) *T {
@@ -36,19 +37,19 @@ func parse[T any](t *testing.T, text string) *T {
 }
 
 // stateWith returns a state in which the given nodes are up and run longhorn-manager.
-func stateWith(t *testing.T, up ...string) *storage.State {
+func stateWith(t *testing.T, up ...string) *longhorn.State {
 	t.Helper()
 
 	const ready = `status: {conditions: [{type: Ready, status: "True"}]}`
 
-	objects := &storage.Objects{Namespace: "longhorn"}
+	objects := &longhorn.Objects{Namespace: "longhorn"}
 
 	for _, name := range up {
-		objects.KubernetesNodes = append(objects.KubernetesNodes, *parse[storage.KubernetesNode](t, "{metadata: {name: "+name+"}, "+ready+"}"))
-		objects.ManagerPods = append(objects.ManagerPods, *parse[storage.ManagerPod](t, "{spec: {nodeName: "+name+"}, "+ready+"}"))
+		objects.KubernetesNodes = append(objects.KubernetesNodes, *parse[longhorn.KubernetesNode](t, "{metadata: {name: "+name+"}, "+ready+"}"))
+		objects.ManagerPods = append(objects.ManagerPods, *parse[longhorn.ManagerPod](t, "{spec: {nodeName: "+name+"}, "+ready+"}"))
 	}
 
-	return storage.NewState(objects)
+	return longhorn.NewState(objects)
 }
 
 func longhornNode(t *testing.T) *unstructured.Unstructured {
@@ -82,7 +83,7 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 	timeout := apierrors.NewInternalError(errors.New("the webhook timed out"))
 
 	for name, test := range map[string]struct {
-		state    *storage.State
+		state    *longhorn.State
 		err      error
 		strategy bootstrapv1.StorageStrategy
 		holds    bool
@@ -93,7 +94,7 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 		"Longhorn rejects it for a dead node": {state: stateWith(t, "w2"), err: invalid},
 		"the managers do not respond":         {state: stateWith(t, "w2"), err: timeout, holds: true},
 		"no manager is left":                  {state: stateWith(t), err: timeout},
-		"Longhorn is not installed":           {state: storage.NotInstalled(), err: timeout},
+		"Longhorn is not installed":           {state: longhorn.NotInstalled(), err: timeout},
 	} {
 		p := pass{state: test.state, remote: interceptor.NewClient(newClient(longhornNode(t)), interceptor.Funcs{
 			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
@@ -129,7 +130,7 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 			g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{"c": *test.held})).To(Succeed())
 		}
 
-		p := pass{Reconciler: &Reconciler{Client: c, Recorder: recorder}, lease: lease, state: storage.NotInstalled()}
+		p := pass{Reconciler: &Reconciler{Client: c, Recorder: recorder}, lease: lease, state: longhorn.NotInstalled()}
 
 		for _, message := range []string{"10%", "20%"} {
 			step := storage.Step{Action: storage.StepEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
@@ -198,7 +199,7 @@ func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
 	lease, err := disruption.Read(t.Context(), r.Client, cluster)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	p := pass{Reconciler: r, lease: lease, state: storage.NotInstalled()}
+	p := pass{Reconciler: r, lease: lease, state: longhorn.NotInstalled()}
 	step := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
 	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: "c"}, step)).To(Succeed())
 	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))
@@ -212,4 +213,16 @@ func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
 
 	seen.deleted = []*clusterv1.Machine{{}}
 	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable))
+}
+
+func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
+	const remediated, nodeDeleted = `{type: HealthCheckSucceeded, status: "False"}`, "{type: NodeReady, reason: " + clusterv1.MachineNodeDeletedReason + "}"
+
+	for list, want := range map[string]bool{
+		remediated: false, nodeDeleted: false, remediated + "," + nodeDeleted: true,
+		"{type: InfrastructureReady, reason: " + clusterv1.MachineInfrastructureDeletedReason + "}": true,
+	} {
+		machine := parse[clusterv1.Machine](t, "status: {conditions: ["+list+"]}")
+		NewWithT(t).Expect(requestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", want), list)
+	}
 }

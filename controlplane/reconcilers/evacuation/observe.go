@@ -7,20 +7,21 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
-	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/checks"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -30,13 +31,14 @@ type observation struct {
 	cluster  *clusterv1.Cluster
 	key      client.ObjectKey
 	storages []bootstrapv1.TalosStorage
+	enforced checks.List
 	memo     *memo
 
 	// protected Machines must have the hooks and unprotected ones must not. deleted ones wait at a hook, oldest deletion first.
 	protected, unprotected, deleted []*clusterv1.Machine
 
-	// awaitsLonghorn is true if the cluster becomes protected once Longhorn is installed.
-	awaitsLonghorn bool
+	// awaitsData is true if the cluster becomes protected once it has data.
+	awaitsData bool
 
 	// initialized is true if the control plane was ever initialized.
 	initialized bool
@@ -54,18 +56,19 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 		return nil, err
 	}
 
-	tcp, err := r.controlPlaneOf(ctx, cluster)
+	tcp, err := controlPlaneOf(ctx, r.Client, cluster)
 	if err != nil {
 		return nil, err
 	}
 
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
 	seen.initialized = everInitialized(cluster, tcp)
+	seen.enforced = checks.Enforced(tcp)
 	protectAll := false
 
-	if cluster.DeletionTimestamp.IsZero() && tcp.NodeOperationsEnabled() && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff {
-		protectAll = r.usesLonghorn(ctx, seen, machines.Items)
-		seen.awaitsLonghorn = !protectAll
+	if cluster.DeletionTimestamp.IsZero() && (detectsLonghorn(tcp) || len(seen.enforced) > 0) {
+		protectAll = r.hasData(ctx, seen, tcp, machines.Items)
+		seen.awaitsData = !protectAll
 	}
 
 	for i := range machines.Items {
@@ -80,10 +83,10 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 }
 
 // controlPlaneOf returns an empty object if the Cluster has no TalosControlPlane.
-func (r *Reconciler) controlPlaneOf(ctx context.Context, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
+func controlPlaneOf(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
-		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
+		if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
 			return nil, fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
 		}
 	}
@@ -98,7 +101,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 		return true, nil
 	}
 
-	tcp, err := r.controlPlaneOf(ctx, cluster)
+	tcp, err := controlPlaneOf(ctx, r.Client, cluster)
 	if err != nil {
 		return false, err
 	}
@@ -153,40 +156,6 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 	}
 }
 
-// usesLonghorn decides whether Machines without a TalosStorage need hooks. A cluster that never had Longhorn gets none, so its deletions
-// do not depend on its API server. Existing hooks record that Longhorn was found, which keeps them in place during an outage.
-func (r *Reconciler) usesLonghorn(ctx context.Context, seen *observation, machines []clusterv1.Machine) bool {
-	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) }) {
-		return true
-	}
-
-	if r.Clock.Now().Before(seen.memo.nextProbe) {
-		return false
-	}
-
-	c, err := r.ClusterCache.GetUncachedClient(ctx, seen.key)
-
-	// The ClusterCache applies the watch filter to the Cluster alone.
-	if uncached := r.WatchFilter != "" && seen.cluster.Labels[clusterv1.WatchLabel] == ""; uncached && seen.initialized {
-		c, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
-	}
-
-	if err != nil {
-		return false
-	}
-
-	found, err := longhorn.HasCRDs(ctx, c)
-	if err != nil {
-		ctrl.LoggerFrom(ctx).V(3).Info("Failed to check for Longhorn", "err", err)
-	}
-
-	if !found {
-		seen.memo.nextProbe = r.Clock.Now().Add(r.HealthInterval)
-	}
-
-	return found
-}
-
 func listStorages(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]bootstrapv1.TalosStorage, error) {
 	list := &bootstrapv1.TalosStorageList{}
 	if err := c.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
@@ -199,7 +168,17 @@ func listStorages(ctx context.Context, c client.Reader, cluster *clusterv1.Clust
 func requestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, machine *clusterv1.Machine) (storage.Request, error) {
 	governing, err := storage.Select(cluster, storages, machine.Labels)
 
-	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing)}.WithAnnotations(machine.Annotations), err
+	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing), Gone: isGone(machine)}.WithAnnotations(machine.Annotations), err
+}
+
+// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A Node that is merely
+// unreachable may still have its disks.
+func isGone(machine *clusterv1.Machine) bool {
+	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
+	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason
+	remediated := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
+
+	return infrastructureDeleted || remediated && nodeDeleted
 }
 
 // Blocker explains why the deletion of a protected Machine could not complete, or returns "". It changes nothing.
@@ -214,16 +193,22 @@ func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, clu
 		return err.Error()
 	}
 
+	tcp, err := controlPlaneOf(ctx, c, cluster)
+	if err != nil {
+		return err.Error()
+	}
+
 	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
-	state := reader.Cached(ctx, request.Policy.Namespace)
+	source := reader.Source(ctx)
+	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
 
 	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
-	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes()); request.Node == "" {
+	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
 		return ""
 	}
 
-	verdict := state.Delete(request)
-	if verdict.MayStart() && state.Cached() {
+	verdict := state.Guards(request.Policy).Delete(request)
+	if verdict.MayStart() && state.Cached {
 		verdict = reader.Fresh(ctx, request.Policy.Namespace).Delete(request)
 	}
 

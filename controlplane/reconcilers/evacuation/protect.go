@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 const (
@@ -114,7 +114,7 @@ func drainRule(cluster *clusterv1.Cluster) *clusterv1.MachineDrainRule {
 			Drain:    clusterv1.MachineDrainRuleDrainConfig{Behavior: clusterv1.MachineDrainRuleDrainBehaviorDrain, Order: new(drainOrder)},
 			Machines: []clusterv1.MachineDrainRuleMachineSelector{{Selector: &metav1.LabelSelector{MatchLabels: labels}}},
 			Pods: []clusterv1.MachineDrainRulePodSelector{
-				pods(longhorn.ComponentLabel, "instance-manager", "share-manager"), pods("app", "csi-attacher", "csi-provisioner"),
+				pods(longhornapi.ComponentLabel, "instance-manager", "share-manager"), pods("app", "csi-attacher", "csi-provisioner"),
 			},
 		},
 	}

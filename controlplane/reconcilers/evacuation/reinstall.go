@@ -12,7 +12,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -30,7 +30,7 @@ func (r *Reconciler) recoverReplaced(ctx context.Context, seen *observation) err
 		return err
 	}
 
-	installed, err := longhorn.HasCRDs(ctx, remote)
+	installed, err := longhornapi.HasCRDs(ctx, remote)
 	if installed {
 		err = r.advanceRecovery(ctx, seen, remote)
 	} else if err == nil {
@@ -63,7 +63,7 @@ func (o *observation) joined() []types.UID {
 }
 
 func (r *Reconciler) advanceRecovery(ctx context.Context, seen *observation, remote client.Client) error {
-	replaced, err := longhorn.RestoreReplaced(ctx, remote)
+	replaced, err := longhornapi.RestoreReplaced(ctx, remote)
 	seen.memo.recovering = seen.memo.recovering || replaced
 
 	if err != nil {
@@ -84,7 +84,7 @@ func (r *Reconciler) advanceRecovery(ctx context.Context, seen *observation, rem
 	recovery := state.PlanRecovery()
 	seen.memo.recovering = recovery.Pending
 
-	if err := longhorn.Recover(ctx, remote, state.Namespace(), recovery); err != nil {
+	if err := longhornapi.Recover(ctx, remote, state.Namespace(), recovery); err != nil {
 		return err
 	}
 

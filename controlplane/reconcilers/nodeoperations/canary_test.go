@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -93,10 +93,10 @@ const otherSchedulerName = "{kind: KubeSchedulerConfig, kubeSchedulerConfig: {co
 var canaryStories = map[string]bubble.Story{
 	"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		placed := runCanaries(c, bubble.TalosNext)
-		bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhorn.CSIDriver}))
+		bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhornapi.CSIDriver}))
 
 		for _, name := range []string{"w1", "w2"} {
-			drivers := storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhorn.CSIDriver, NodeID: name}}}
+			drivers := storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhornapi.CSIDriver, NodeID: name}}}
 			bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: drivers}))
 		}
 

@@ -19,7 +19,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -261,7 +261,7 @@ func (o *operation) reportRemovedAPIs(ctx context.Context) error {
 }
 
 func (o *operation) evictReplicas(ctx context.Context, live client.Client) error {
-	return longhorn.RequestEviction(ctx, live, o.State.Record.StorageNamespace, o.nodeName(o.machine))
+	return longhornapi.RequestEviction(ctx, live, o.State.Record.StorageNamespace, o.nodeName(o.machine))
 }
 
 func (o *operation) evictPods(ctx context.Context, live client.Client) error {
@@ -295,7 +295,7 @@ func (o *operation) restore(ctx context.Context, live client.Client) error {
 		return nil
 	}
 
-	return longhorn.Restore(ctx, live, o.State.Record.StorageNamespace, node)
+	return longhornapi.Restore(ctx, live, o.State.Record.StorageNamespace, node)
 }
 
 // beforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.

@@ -61,6 +61,7 @@ type clusterMemory struct {
 	lastNoResponse      time.Time
 	managerNode         string
 	vitals              timedVitals
+	storageWarnings     storageWarnings
 }
 
 // changes names the Machines whose object or result has changed. inputs is true if anything has that several Machines share.

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/checks"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -31,8 +33,9 @@ type safetyReading struct {
 	// unused is true if the cluster has never served.
 	unused bool
 
-	storages []bootstrapv1.TalosStorage
-	longhorn *storage.State
+	storages     []bootstrapv1.TalosStorage
+	longhorn     *longhorn.State
+	otherStorage storage.Systems
 
 	// freshStorage makes readWorkload list Longhorn's objects instead of using the cache.
 	freshStorage bool
@@ -43,7 +46,7 @@ type safetyReading struct {
 	singleNode  bool
 }
 
-// readWorkload reads Longhorn and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
+// readWorkload reads the storage and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
 func (s *scope) readWorkload(ctx context.Context, into *safetyReading, machine *clusterv1.Machine) error {
 	list := &bootstrapv1.TalosStorageList{}
 	if err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace)); err != nil {
@@ -60,10 +63,11 @@ func (s *scope) readWorkload(ctx context.Context, into *safetyReading, machine *
 	policy, _ := s.policy(into, machine) // disruptionOf reports the error
 
 	reader := workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.key}
+	into.otherStorage = checks.Enforced(s.tcp).Open(reader.Source(ctx), s.Clock.Now())
 
 	switch {
 	case err != nil:
-		into.longhorn = storage.Unreadable(err)
+		into.longhorn = longhorn.Unreadable(err)
 	case s.tcp.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff:
 	case into.freshStorage:
 		into.longhorn = reader.Fresh(ctx, policy.Namespace)
@@ -120,7 +124,7 @@ func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, wo
 
 	d := safety.Disruption{
 		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: from.unused, APIServers: from.apiServers,
-		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
+		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Longhorn: from.longhorn, OtherStorage: from.otherStorage,
 		EndpointDown: s.shared.verdict().EndpointDown != "",
 		Request: storage.Request{
 			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: ptr.Deref(s.tcp.Spec.NodeOperations.AllowDowntime, false),
@@ -128,7 +132,7 @@ func (s *scope) disruptionOf(from *safetyReading, machine *clusterv1.Machine, wo
 	}
 
 	if err != nil {
-		d.Storage = storage.Unreadable(err)
+		d.Longhorn = longhorn.Unreadable(err)
 	}
 
 	return d

@@ -57,6 +57,7 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan schedule.Plan) 
 	}
 
 	plan = plan.WithPath(&s.path, v.Machines)
+	plan.Warnings = append(plan.Warnings, s.unprotectedData(ctx)...)
 	plan.Settings = s.settingsRevision
 
 	if v.heldDeletion.Blocks() {

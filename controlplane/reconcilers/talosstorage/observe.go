@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -28,7 +29,7 @@ type cluster struct {
 	machines []machine
 
 	// state is nil if no governed Machine has a Node.
-	state *storage.State
+	state *longhorn.State
 
 	// schematicProblem names the extensions that the schematic of a governed Machine lacks.
 	schematicProblem string
@@ -151,7 +152,7 @@ func (r *Reconciler) observeWorkload(ctx context.Context, c *cluster, object *bo
 
 	nodes, err := reader.Nodes(ctx)
 	if err != nil {
-		c.state = storage.Unreadable(err)
+		c.state = longhorn.Unreadable(err)
 		c.nodesErr = err
 
 		return

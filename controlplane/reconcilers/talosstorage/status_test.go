@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
@@ -28,23 +28,23 @@ func TestMisconfiguredNodeIsReported(t *testing.T) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1", Labels: map[string]string{"extensions.talos.dev/iscsi-tools": "v0.2.0"}}}
 	node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse("20Gi")}
 
-	longhornNode := storage.Node{Metadata: storage.Metadata{Name: "w1"}}
-	longhornNode.Spec.Disks = map[string]storage.DiskSpec{"disk": {Path: "/var/mnt/longhorn/"}}
-	longhornNode.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {StorageMaximum: 20 << 30, Conditions: storage.Conditions{{Type: "Ready", Status: "True"}}}}
+	longhornNode := longhorn.Node{Metadata: longhorn.Metadata{Name: "w1"}}
+	longhornNode.Spec.Disks = map[string]longhorn.DiskSpec{"disk": {Path: "/var/mnt/longhorn/"}}
+	longhornNode.Status.DiskStatus = map[string]longhorn.DiskStatus{"disk": {StorageMaximum: 20 << 30, Conditions: longhorn.Conditions{{Type: "Ready", Status: "True"}}}}
 
-	objects := &storage.Objects{
-		Namespace: "storage", Nodes: []storage.Node{longhornNode},
-		KubernetesNodes: make([]storage.KubernetesNode, 1), ManagerPods: make([]storage.ManagerPod, 1),
+	objects := &longhorn.Objects{
+		Namespace: "storage", Nodes: []longhorn.Node{longhornNode},
+		KubernetesNodes: make([]longhorn.KubernetesNode, 1), ManagerPods: make([]longhorn.ManagerPod, 1),
 	}
-	objects.KubernetesNodes[0].Name, objects.KubernetesNodes[0].Status.Conditions = "w1", storage.Conditions{{Type: "Ready", Status: "True"}}
-	objects.ManagerPods[0].Spec.NodeName, objects.ManagerPods[0].Status.Conditions = "w1", []storage.PodCondition{{Type: "Ready", Status: "True"}}
+	objects.KubernetesNodes[0].Name, objects.KubernetesNodes[0].Status.Conditions = "w1", longhorn.Conditions{{Type: "Ready", Status: "True"}}
+	objects.ManagerPods[0].Spec.NodeName, objects.ManagerPods[0].Status.Conditions = "w1", []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
 
 	object := &bootstrapv1.TalosStorage{}
 	object.Spec.Volume.Type = bootstrapv1.StorageVolumePartition
 
 	setStatus(object, []cluster{{
 		name: "c", machines: []machine{{Machine: &clusterv1.Machine{ObjectMeta: node.ObjectMeta}, node: node}},
-		state: storage.NewState(objects),
+		state: longhorn.NewState(objects),
 	}})
 
 	for condition, pattern := range map[string]string{
@@ -68,7 +68,7 @@ func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 
 	var (
 		list unstructured.UnstructuredList
-		dump longhorn.Dump
+		dump longhornapi.Dump
 	)
 
 	g.Expect(list.UnmarshalJSON(data)).To(Succeed())

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 )
 
 // Longhorn's support bundles are written by github.com/rancher/support-bundle-kit, in pkg/manager. Their layout is:
@@ -49,7 +49,7 @@ func (f *folder) isBundleExtra(name string) bool {
 
 // usedResource returns the resource whose path appears in s, or "" if verdicts do not use it.
 func usedResource(s string) string {
-	if match := resourcePath.FindStringSubmatch(s); match != nil && longhorn.UsesResource(match[1]) {
+	if match := resourcePath.FindStringSubmatch(s); match != nil && longhornapi.UsesResource(match[1]) {
 		return match[1]
 	}
 

@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/maesh-dev/ichor/internal/longhorn"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 const (
@@ -28,7 +28,7 @@ type Files struct {
 }
 
 // Read returns the state of the cluster that the files describe. Errors name the file.
-func Read(files Files) (*storage.State, error) {
+func Read(files Files) (*longhorn.State, error) {
 	l := &loader{Files: files, remaining: maxSize}
 
 	return l.load()
@@ -37,7 +37,7 @@ func Read(files Files) (*storage.State, error) {
 type loader struct {
 	Files
 
-	objects longhorn.Dump
+	objects longhornapi.Dump
 
 	// remaining is the number of bytes that may still be decoded.
 	remaining int64
@@ -46,7 +46,7 @@ type loader struct {
 	uncollected string
 }
 
-func (l *loader) load() (*storage.State, error) {
+func (l *loader) load() (*longhorn.State, error) {
 	for _, name := range l.Names {
 		if err := l.readInput(name); err != nil {
 			return nil, err
@@ -54,7 +54,7 @@ func (l *loader) load() (*storage.State, error) {
 	}
 
 	if l.uncollected != "" {
-		return storage.Incomplete("The support bundle lacks " + l.uncollected + " (see its " + bundleErrorLog + "); generate it again"), nil
+		return longhorn.Incomplete("The support bundle lacks " + l.uncollected + " (see its " + bundleErrorLog + "); generate it again"), nil
 	}
 
 	return l.objects.State(), nil

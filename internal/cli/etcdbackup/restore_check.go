@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/snapshot"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -52,12 +52,12 @@ func (r *restoration) checkVolumes(ctx context.Context) error {
 		return nil
 	}
 
-	stored, err := snapshot.Values(r.file.Name(), longhorn.IsVolumeKey)
+	stored, err := snapshot.Values(r.file.Name(), longhornapi.IsVolumeKey)
 	if err != nil {
 		return fmt.Errorf("%s: %w; use another snapshot", r.file.Name(), err)
 	}
 
-	restored, err := longhorn.StoredState(stored)
+	restored, err := longhornapi.StoredState(stored)
 	if err != nil {
 		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.file.Name(), err)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -16,12 +17,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/dump"
 	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/checks"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // Options configure a check.
@@ -38,6 +43,13 @@ type Options struct {
 	Request storage.Request
 
 	Operation, Strategy, MinHealthy, SingleReplica string
+
+	// Ignored names the storage checks to skip, and Disposable the StorageClasses whose local volumes may be lost.
+	Ignored, Disposable []string
+
+	// selected are the checks to run on a live cluster, and others their systems.
+	selected checks.List
+	others   storage.Systems
 }
 
 // storageReport is the JSON output. Its lists are never null.
@@ -75,6 +87,26 @@ func (o *Options) complete() error {
 		Delete:    bootstrapv1.StorageDeletePolicy{Strategy: strategy},
 	}})
 
+	return o.selectChecks()
+}
+
+func (o *Options) selectChecks() error {
+	var known []string
+
+	for _, c := range checks.All(controlplanev1.StorageChecks{DisposableStorageClasses: o.Disposable}) {
+		known = append(known, c.Field)
+
+		if !slices.Contains(o.Ignored, c.Field) {
+			o.selected = append(o.selected, c)
+		}
+	}
+
+	for _, name := range o.Ignored {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("--ignore is %q: must be %s", name, strings.Join(known, " or "))
+		}
+	}
+
 	return nil
 }
 
@@ -107,22 +139,23 @@ func (o *Options) Run(ctx context.Context) error {
 	return cmp.Or(o.Output.Write(o.Out, report, report.text()), outcome)
 }
 
-func (o *Options) evaluate(state *storage.State) storage.Verdict {
+func (o *Options) evaluate(state *longhorn.State) storage.Verdict {
 	// A misspelled node has no volumes, and must not pass for that reason.
 	for _, node := range append([]string{o.Request.Node}, o.Request.Disrupted...) {
 		if state.Installed() && !state.HasNode(node) {
-			state = storage.Incomplete("Node " + node + " was not found; check its name with kubectl get nodes")
+			state = longhorn.Incomplete("Node " + node + " was not found; check its name with kubectl get nodes")
 		}
 	}
 
+	systems := append(storage.Systems{state}, o.others...)
 	if o.Operation == "delete" {
-		return state.Delete(o.Request)
+		return systems.Delete(o.Request)
 	}
 
-	return state.Reboot(o.Request)
+	return systems.Reboot(o.Request)
 }
 
-func (o *Options) read(ctx context.Context) (*storage.State, error) {
+func (o *Options) read(ctx context.Context) (*longhorn.State, error) {
 	if len(o.Files) == 0 {
 		return o.readCluster(ctx)
 	}
@@ -132,7 +165,7 @@ func (o *Options) read(ctx context.Context) (*storage.State, error) {
 	return dump.Read(dump.Files{Names: o.Files, Stdin: o.In, Note: note})
 }
 
-func (o *Options) readCluster(ctx context.Context) (*storage.State, error) {
+func (o *Options) readCluster(ctx context.Context) (*longhorn.State, error) {
 	reader, _, err := o.Connection.Connect()
 	if err != nil {
 		return nil, err
@@ -143,12 +176,14 @@ func (o *Options) readCluster(ctx context.Context) (*storage.State, error) {
 		return nil, err
 	}
 
-	state := longhorn.Source{Reader: reader, Config: config}.Read(ctx, o.Request.Policy.Namespace)
+	connection := longhornapi.Source{Reader: reader, Config: config}
+	state := connection.Read(ctx, o.Request.Policy.Namespace)
+	o.others = o.selected.Open(workload.NewStorageSource(ctx, func() (longhornapi.Source, error) { return connection, nil }), time.Now())
 
 	// The management cluster has no Longhorn either, so make sure that this is the node's cluster.
 	if reason, _ := state.Unavailable(); reason == storage.ReasonNotInstalled {
 		if err := reader.Get(ctx, client.ObjectKey{Name: o.Request.Node}, &corev1.Node{}); err != nil {
-			state = storage.Incomplete("Check that the kubeconfig selects the workload cluster: " + err.Error())
+			state = longhorn.Incomplete("Check that the kubeconfig selects the workload cluster: " + err.Error())
 		}
 	}
 

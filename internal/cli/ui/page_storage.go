@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -42,7 +43,7 @@ type storageView struct {
 }
 
 type storageNode struct {
-	storage.NodeOverview
+	longhorn.NodeOverview
 
 	URL            string
 	Status         status
@@ -55,7 +56,7 @@ type verdictView struct {
 }
 
 type volumeRow struct {
-	storage.VolumeOverview
+	longhorn.VolumeOverview
 
 	Status status
 
@@ -102,15 +103,15 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 	}
 
 	// A volume without replicas is on every page, so that it is not missed.
-	volumes = slices.DeleteFunc(volumes, func(volume *storage.VolumeOverview) bool {
-		return len(volume.Replicas) > 0 && !slices.ContainsFunc(volume.Replicas, func(replica storage.ReplicaOverview) bool {
+	volumes = slices.DeleteFunc(volumes, func(volume *longhorn.VolumeOverview) bool {
+		return len(volume.Replicas) > 0 && !slices.ContainsFunc(volume.Replicas, func(replica longhorn.ReplicaOverview) bool {
 			_, shown := column[replica.Node]
 
 			return shown
 		})
 	})
 
-	slices.SortStableFunc(volumes, func(a, b *storage.VolumeOverview) int {
+	slices.SortStableFunc(volumes, func(a, b *longhorn.VolumeOverview) int {
 		return cmp.Compare(slices.Index(volumeHealths, a.Health), slices.Index(volumeHealths, b.Health))
 	})
 
@@ -123,10 +124,10 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 }
 
 // volumeHealths are in order of urgency.
-var volumeHealths = []storage.Health{storage.HealthFaulted, storage.HealthUnknown, storage.HealthDegraded, storage.HealthHealthy, storage.HealthEmpty}
+var volumeHealths = []longhorn.Health{longhorn.HealthFaulted, longhorn.HealthUnknown, longhorn.HealthDegraded, longhorn.HealthHealthy, longhorn.HealthEmpty}
 
-func countHealth(volumes []storage.VolumeOverview) []phaseCount {
-	counts := xslices.Map(volumeHealths, func(health storage.Health) phaseCount { return phaseCount{Phase: healthStatus(health)} })
+func countHealth(volumes []longhorn.VolumeOverview) []phaseCount {
+	counts := xslices.Map(volumeHealths, func(health longhorn.Health) phaseCount { return phaseCount{Phase: healthStatus(health)} })
 	for i := range volumes {
 		counts[slices.Index(volumeHealths, volumes[i].Health)].Count++
 	}
@@ -135,7 +136,7 @@ func countHealth(volumes []storage.VolumeOverview) []phaseCount {
 }
 
 // filter returns the matching nodes with their volumes, and the matching volumes with their nodes.
-func (v *storageView) filter(overview storage.Overview) (nodes []storage.NodeOverview, volumes []*storage.VolumeOverview) {
+func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeOverview, volumes []*longhorn.VolumeOverview) {
 	named, holders := map[string]bool{}, map[string]bool{}
 
 	for _, node := range overview.Nodes {
@@ -144,7 +145,7 @@ func (v *storageView) filter(overview storage.Overview) (nodes []storage.NodeOve
 
 	for i := range overview.Volumes {
 		volume := &overview.Volumes[i]
-		if fine := volume.Health == storage.HealthHealthy || volume.Health == storage.HealthEmpty; v.OnlyProblems && fine {
+		if fine := volume.Health == longhorn.HealthHealthy || volume.Health == longhorn.HealthEmpty; v.OnlyProblems && fine {
 			continue
 		}
 
@@ -160,12 +161,12 @@ func (v *storageView) filter(overview storage.Overview) (nodes []storage.NodeOve
 		}
 	}
 
-	return slices.DeleteFunc(slices.Clone(overview.Nodes), func(node storage.NodeOverview) bool {
+	return slices.DeleteFunc(slices.Clone(overview.Nodes), func(node longhorn.NodeOverview) bool {
 		return !holders[node.Name] && (v.OnlyProblems || !named[node.Name])
 	}), volumes
 }
 
-func newVolumeRow(volume *storage.VolumeOverview, column map[string]int) volumeRow {
+func newVolumeRow(volume *longhorn.VolumeOverview, column map[string]int) volumeRow {
 	row := volumeRow{VolumeOverview: *volume, Status: healthStatus(volume.Health), Cells: make([][]status, len(column))}
 
 	for _, replica := range volume.Replicas {
@@ -180,11 +181,11 @@ func newVolumeRow(volume *storage.VolumeOverview, column map[string]int) volumeR
 }
 
 // evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders of the lease.
-func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage.NodeOverview) []storageNode {
+func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
 	var shared storage.Request
 
 	if lease, err := disruption.Read(r.Context(), r.Objects, r.cluster); err != nil {
-		state = storage.Incomplete(err.Error())
+		state = longhorn.Incomplete(err.Error())
 	} else {
 		for _, entry := range lease.Entries {
 			shared.Disrupted = append(shared.Disrupted, entry.Node)
@@ -199,7 +200,7 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 
 	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
 	if r.Set.Live && len(v.Notices) > 0 {
-		state = storage.Incomplete("Needs current data")
+		state = longhorn.Incomplete("Needs current data")
 	}
 
 	machines, storages := r.MachinesOf(r.cluster), r.Storages(r.cluster.Namespace)
@@ -219,7 +220,7 @@ func (v *storageView) evaluate(r *request, state *storage.State, nodes []storage
 
 		governing, err := storage.Select(r.cluster, storages, machine.Labels)
 		if err != nil {
-			own = storage.Incomplete(err.Error())
+			own = longhorn.Incomplete(err.Error())
 		}
 
 		request.Node, request.Policy = node.Name, storage.PolicyOf(governing)
@@ -262,7 +263,7 @@ func newVerdictView(verdict storage.Verdict) verdictView {
 	return view
 }
 
-func nodeStatus(node storage.NodeOverview) status {
+func nodeStatus(node longhorn.NodeOverview) status {
 	switch {
 	case !node.Ready:
 		return status{toneBad, "Not ready"}

@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 // tone selects the icon and the color of a status. Each has its own shape.
@@ -115,12 +116,12 @@ func severityStatus(severity analysis.Severity) status {
 	return status{toneWarn, "Warning"}
 }
 
-var healthTones = map[storage.Health]tone{
-	storage.HealthHealthy: toneOK, storage.HealthRebuilding: toneBusy, storage.HealthEmpty: toneIdle,
-	storage.HealthDegraded: toneWarn, storage.HealthUnavailable: toneWarn, storage.HealthUnknown: toneUnknown,
+var healthTones = map[longhorn.Health]tone{
+	longhorn.HealthHealthy: toneOK, longhorn.HealthRebuilding: toneBusy, longhorn.HealthEmpty: toneIdle,
+	longhorn.HealthDegraded: toneWarn, longhorn.HealthUnavailable: toneWarn, longhorn.HealthUnknown: toneUnknown,
 }
 
-func healthStatus(health storage.Health) status {
+func healthStatus(health longhorn.Health) status {
 	return status{cmp.Or(healthTones[health], toneBad), string(health)}
 }
 

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -18,14 +19,17 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/checks"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host reports for its
-// Node, if that is known. Longhorn's state is read live.
+// Node, if that is known. The storage is read live.
 func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string) string {
 	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
 		return ""
@@ -47,7 +51,11 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 		ctrl.LoggerFrom(ctx).V(4).Info(message)
 	}
 
-	return r.obstacle(state)
+	source := workload.NewStorageSource(ctx, func() (longhornapi.Source, error) {
+		return workload.StorageSource(ctx, cached, client.ObjectKeyFromObject(cluster))
+	})
+
+	return r.obstacle(state, source)
 }
 
 // reset holds the objects of the management cluster that one reset depends on.
@@ -111,35 +119,49 @@ func (r *reset) waived() bool {
 	restoring := rollout.IsRestoreHold(r.controlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation])
 	discarded := util.IsControlPlaneMachine(r.machine) && (restoring || !r.controlPlane.DeletionTimestamp.IsZero())
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
+	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
 
-	return discarded || unprotected || storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
+	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(&r.controlPlane)) == 0
 }
-
-func (r *reset) obstacle(state *storage.State) string {
-	if reason, _ := state.Unavailable(); reason != "" {
-		// Without a sign of Longhorn, a broken node of a cluster that does not respond must stay replaceable.
-		hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)
-		protected := hadHooks || r.governing != nil || reason == storage.ReasonUnknownVersion
-		initialized := ptr.Deref(r.cluster.Status.Initialization.ControlPlaneInitialized, false)
-
-		if reason == storage.ReasonNotInstalled || !protected || !initialized {
-			return ""
-		}
-
-		// The cause is only logged, because a network error would change the host's record with every attempt.
-		return "Longhorn's state cannot be read; restore access to its objects in the workload cluster"
+func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
+	policy := storage.PolicyOf(r.governing)
+	if policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {
+		state = longhorn.NotInstalled()
 	}
 
-	nodes := state.Nodes()
-	request := storage.Request{Node: r.identity.Find(nodes)}.WithAnnotations(r.machine.Annotations)
+	cluster := state.Cluster().With(checks.Enforced(&r.controlPlane).Open(source, time.Now()), source)
+	guards := cluster.Guards(policy)
+
+	switch {
+	case len(guards) == 0:
+		return ""
+	case !cluster.NodesKnown:
+		return r.unreadable(state)
+	}
+
+	request := storage.Request{Node: r.identity.Find(cluster.Nodes)}.WithAnnotations(r.machine.Annotations)
 
 	for _, identity := range r.released {
-		request.Disrupted = append(request.Disrupted, identity.Find(nodes))
+		request.Disrupted = append(request.Disrupted, identity.Find(cluster.Nodes))
 	}
 
-	if verdict := state.Erase(request); request.Node != "" && !verdict.OK() {
+	if verdict := guards.Erase(request); request.Node != "" && !verdict.OK() {
 		return verdict.Message()
 	}
 
 	return ""
+}
+
+// unreadable holds a reset only after a sign of data, because a broken node of a cluster that does not respond must stay replaceable.
+func (r *reset) unreadable(state *longhorn.State) string {
+	reason, _ := state.Unavailable()
+	hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)
+	protected := hadHooks || r.governing != nil || reason == storage.ReasonUnknownVersion
+
+	if !protected || !ptr.Deref(r.cluster.Status.Initialization.ControlPlaneInitialized, false) {
+		return ""
+	}
+
+	// The cause is only logged, because a network error would change the host's record with every attempt.
+	return "the state of the volumes cannot be read; restore access to the workload cluster, and to Longhorn's objects if it has any"
 }

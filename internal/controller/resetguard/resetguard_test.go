@@ -13,8 +13,10 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
 func parse[T any](t *testing.T, text string) *T {
@@ -61,10 +63,10 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		initialized = "status: {initialization: {controlPlaneInitialized: true}}"
 	)
 
-	unreadable := storage.Unreadable(errors.New("timeout"))
+	unreadable := longhorn.Unreadable(errors.New("timeout"))
 
 	for name, test := range map[string]struct {
-		state            *storage.State
+		state            *longhorn.State
 		machine, cluster string
 		holds            bool
 	}{
@@ -72,12 +74,40 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		"its hooks were removed by hand": {unreadable, strings.Replace(protected, "True", "False", 1), initialized, true},
 		"without hooks":                  {unreadable, "", initialized, false},
 		"never initialized":              {unreadable, protected, "", false},
-		"without Longhorn":               {storage.NotInstalled(), protected, initialized, false},
+		"without Longhorn":               {longhorn.NotInstalled(), protected, initialized, false},
 	} {
 		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
-		NewWithT(t).Expect(r.obstacle(test.state) != "").To(Equal(test.holds), name)
+		NewWithT(t).Expect(r.obstacle(test.state, nil) != "").To(Equal(test.holds), name)
 	}
 
 	governed := reset{machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
-	NewWithT(t).Expect(governed.obstacle(unreadable)).NotTo(BeEmpty())
+	NewWithT(t).Expect(governed.obstacle(unreadable, nil)).NotTo(BeEmpty())
+}
+
+func TestEnforcedLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
+	const enforced = "storageChecks: {localVolumes: Enforce}"
+
+	volume, claim := storagetest.LocalVolume("db", "w1")
+	source := &storagetest.Source{Objects: []storagetest.Object{storagetest.Node("w1"), volume, claim}}
+
+	for name, test := range map[string]struct {
+		settings, accepted string
+		holds              bool
+	}{
+		"by default":            {},
+		"enforced":              {settings: enforced, holds: true},
+		"the loss is accepted":  {settings: enforced, accepted: "pv-db"},
+		"storage safety is off": {settings: enforced + `, storageSafety: "Off"`},
+	} {
+		machine := parse[clusterv1.Machine](t, "metadata: {name: w1}")
+		machine.Annotations = map[string]string{bootstrapv1.AcceptDataLossAnnotation: test.accepted}
+
+		r := reset{
+			machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"),
+			controlPlane: *parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
+		}
+
+		holds := !r.waived() && strings.Contains(r.obstacle(longhorn.NotInstalled(), source), "claim default/db")
+		NewWithT(t).Expect(holds).To(Equal(test.holds), name)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 // Disruption is a piece of work on a Machine, with the state of everything that it could endanger. The scheduler checks it before it
@@ -33,9 +34,10 @@ type Disruption struct {
 	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that is restarting.
 	EndpointDown bool
 
-	// Storage is nil under storageSafety: Off.
-	Storage *storage.State
-	Request storage.Request
+	// Longhorn is nil under storageSafety: Off. OtherStorage holds the enforced storage checks.
+	Longhorn     *longhorn.State
+	OtherStorage storage.Systems
+	Request      storage.Request
 }
 
 // Check returns what the disruption would endanger.
@@ -82,18 +84,20 @@ func (d Disruption) spareMember() bool {
 	return !healthy && d.Etcd.HasQuorum().OK
 }
 
-// checkLastReplicas cannot wait for Longhorn on a control-plane node that has to bring the Kubernetes API back.
+// checkLastReplicas cannot wait for an unreadable system on a control-plane node that has to bring the Kubernetes API back.
 func (d Disruption) checkLastReplicas() nodeops.Blocker {
-	if d.Storage == nil {
-		return nodeops.Blocker{}
-	}
-
 	restoresAPI := d.ControlPlane && !d.APIServers.ServedBy(d.Machine)
-	if restoresAPI && !d.Storage.Installed() {
-		return nodeops.Blocker{}
+
+	verdict := d.OtherStorage.Repair(d.Request)
+	if restoresAPI && verdict.Result == storage.ResultUnknown {
+		verdict = storage.Permit(d.Request.Node)
 	}
 
-	if verdict := d.Storage.Repair(d.Request); !verdict.OK() {
+	if d.Longhorn != nil && (d.Longhorn.Installed() || !restoresAPI) {
+		verdict = verdict.And(d.Longhorn.Repair(d.Request))
+	}
+
+	if !verdict.OK() {
 		return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
 	}
 
@@ -141,18 +145,19 @@ func (d Disruption) downtime(why string) nodeops.Blocker {
 }
 
 func (d Disruption) checkStorage() nodeops.Blocker {
-	if d.Storage == nil || !d.Work.Reboots() || d.Request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+	if d.Longhorn == nil || !d.Work.Reboots() {
 		return nodeops.Blocker{}
 	}
 
 	limit := d.Request.Policy.MaxConcurrentDisruptions
+	checksLonghorn := d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
 
-	countsAgainstLimit := !d.Request.Drained && d.Storage.HoldsData(d.Request.Node)
+	countsAgainstLimit := checksLonghorn && !d.Request.Drained && d.Longhorn.HoldsData(d.Request.Node)
 	if countsAgainstLimit && d.otherStorageNodes() >= limit {
 		return nodeops.Queued("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
 	}
 
-	verdict := d.Storage.Reboot(d.Request)
+	verdict := d.Longhorn.Reboot(d.Request).And(d.OtherStorage.Reboot(d.Request))
 	if verdict.OK() || verdict.MayStart() && !d.Request.Drained {
 		return nodeops.Blocker{}
 	}
@@ -162,19 +167,19 @@ func (d Disruption) checkStorage() nodeops.Blocker {
 
 // Evicts reports whether replicas are moved off the node before the reboot.
 func (d Disruption) Evicts() bool {
-	return d.Storage != nil && d.Storage.EvictsBeforeReboot(d.Request)
+	return d.Longhorn != nil && d.Longhorn.EvictsBeforeReboot(d.Request)
 }
 
 // SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain.
 func (d Disruption) SkipsInstanceManagers() bool {
-	return cmp.Or(d.Storage, storage.NotInstalled()).SkipsInstanceManagers(d.Request)
+	return cmp.Or(d.Longhorn, longhorn.NotInstalled()).SkipsInstanceManagers(d.Request)
 }
 
 func (d Disruption) otherStorageNodes() int {
 	count := 0
 
 	for _, node := range d.Request.Disrupted {
-		if node != d.Request.Node && d.Storage.HoldsData(node) {
+		if node != d.Request.Node && d.Longhorn.HoldsData(node) {
 			count++
 		}
 	}

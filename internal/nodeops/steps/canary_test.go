@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 var (
@@ -182,7 +182,7 @@ func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
 		g, n := NewWithT(t), newCanaryNode(upgrade, "", "volume")
 		n.before = func(n *canaryNode) {
 			if n.State.Record.Step == nodeops.StepDrain {
-				n.State.Record.Storage = &storage.Baseline{Ready: true, Cordoned: cordoned}
+				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
 			}
 		}
 		n.run(g)

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -344,4 +344,4 @@ func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 	}
 }
 
-func hasStorage(o *steps.Operation) { o.State.Record.Storage = &storage.Baseline{Ready: true} }
+func hasStorage(o *steps.Operation) { o.State.Record.Storage = &longhorn.Baseline{Ready: true} }

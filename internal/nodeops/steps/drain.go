@@ -21,10 +21,10 @@ func (o *Operation) prepare() Decision {
 	s := o.withWorkloads(o.withBaseline(), recreatable(o.Workloads))
 	d := o.Disruption
 
-	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
-	if checksStorage && d.Storage.Installed() {
-		s.Record.Storage = new(d.Storage.Baseline(d.Request.Node))
-		s.Record.StorageNamespace = d.Storage.Namespace()
+	checksStorage := d.Longhorn != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
+	if checksStorage && d.Longhorn.Installed() {
+		s.Record.Storage = new(d.Longhorn.Baseline(d.Request.Node))
+		s.Record.StorageNamespace = d.Longhorn.Namespace()
 	}
 
 	if d.Evicts() {
@@ -41,8 +41,13 @@ func (o *Operation) evict() Decision {
 		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
 	}
 
-	switch verdict := o.Disruption.Storage.Evacuation(o.Disruption.Request); {
+	switch verdict := o.Disruption.Longhorn.Evacuation(o.Disruption.Request); {
 	case verdict.OK():
+		// The eviction may have taken hours since the other systems agreed.
+		if others := o.Disruption.OtherStorage.Reboot(o.Disruption.Request); !others.OK() {
+			return o.wait("%s", others.Message())
+		}
+
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}
 	case verdict.Eviction == storage.EvictionInfeasible:
 		return store(o.postpone("%s", verdict.Message()))

@@ -440,7 +440,7 @@ func (o *Operation) wait(format string, args ...any) Decision {
 // has pods left to evict. Draining the workloads needs no verdict, because the step before and the step after it have one.
 func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	step := o.State.Record.Step
-	if o.Disruption.Storage == nil || !o.Disruption.Storage.Cached() || step == nodeops.StepDrain {
+	if o.Disruption.Longhorn == nil || !o.Disruption.Longhorn.Cached() || step == nodeops.StepDrain {
 		return false
 	}
 

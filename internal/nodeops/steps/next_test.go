@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -26,7 +27,7 @@ func unhealthy(o *steps.Operation) {
 }
 func undrained(o *steps.Operation) { o.Undrained = "waiting for pod x" }
 func unreadable(o *steps.Operation) {
-	o.Disruption.Storage = storage.Unreadable(errors.New("forbidden"))
+	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
 }
 func rebooted(o *steps.Operation)    { o.Node.BootID = "second" }
 func unconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
@@ -185,7 +186,7 @@ func TestOperationAdvancesToItsNextStep(t *testing.T) {
 
 func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
-	o.Disruption.Storage = storage.NotInstalled()
+	o.Disruption.Longhorn = longhorn.NotInstalled()
 
 	if record := steps.Next(*o).State.Record; record.Step != nodeops.StepDrain || record.Storage != nil {
 		t.Errorf("got %+v", record)

@@ -60,11 +60,11 @@ func (o *Operation) restored() nodeops.State {
 
 func (o *Operation) heal() Decision {
 	s := o.State
-	if o.Disruption.Storage == nil || s.Record.Storage == nil {
+	if o.Disruption.Longhorn == nil || s.Record.Storage == nil {
 		return store(o.conclude(s))
 	}
 
-	verdict := o.Disruption.Storage.Healed(o.Disruption.Request.Node, *s.Record.Storage)
+	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
 
 	// Healing may depend on that work or that deletion. Each has to pass its own storage verdict.
 	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff

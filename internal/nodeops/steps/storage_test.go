@@ -7,15 +7,15 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
-	cached, fresh := storage.NewState(&storage.Objects{Cached: true}), storage.NewState(&storage.Objects{})
+	cached, fresh := longhorn.NewState(&longhorn.Objects{Cached: true}), longhorn.NewState(&longhorn.Objects{})
 
 	for name, test := range map[string]struct {
-		state      *storage.State
+		state      *longhorn.State
 		from, to   nodeops.Step
 		action     steps.Action
 		evictsPods bool
@@ -38,8 +38,15 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 		var o steps.Operation
 
 		decision := steps.Decision{Action: test.action}
-		o.Disruption.Storage, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
+		o.Disruption.Longhorn, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
 
 		check.EqualIn(t, name, test.want, o.NeedsFreshStorage(decision, test.evictsPods))
 	}
+}
+
+func TestRebootAwaitsThePodsOfOperatorsButNoBarePod(t *testing.T) {
+	o := upgradeAt(nodeops.StepPrepare)
+	o.Workloads = []nodeops.Workload{{Kind: nodeops.KindPod, Name: "pg-1", Operator: "pg"}, {Kind: nodeops.KindPod, Name: "bare"}}
+
+	check.Equal(t, o.Workloads[:1], steps.Next(*o).State.Record.Workloads)
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // ProtectMachines adds the reconciler of evacuations to the manager, with api as its client, and waits until all Machines have its hooks.
-// Longhorn must be installed. The deletion of a Machine drains no pods.
+// The cluster must have data to protect. The deletion of a Machine drains no pods.
 func (c *Cluster) ProtectMachines(api client.Client) {
 	c.T.Helper()
 

@@ -4,9 +4,11 @@ package longhorn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,9 +23,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/storagetest"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -62,21 +66,43 @@ func TestAdapterWorksWithRealCRDs(t *testing.T) {
 }
 
 // check runs `clusterctl ichor storage check` and returns its exit status and output.
-func check(kubeconfig, node string) string {
+func check(kubeconfig, node string, more ...string) string {
 	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
-	code := cli.Main([]string{"clusterctl-ichor", "storage", "check", "--for", "reboot", "--node", node, "--kubeconfig", kubeconfig}, "test", streams)
+	arguments := []string{"clusterctl-ichor", "storage", "check", "--for", "reboot", "--node", node, "--kubeconfig", kubeconfig}
+	code := cli.Main(append(arguments, more...), "test", streams)
 
 	return fmt.Sprintf("%d %s%s", code, out, errOut)
+}
+
+func testLocalVolume(t *testing.T, cluster *harness.ManagementCluster) {
+	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
+
+	node := storagetest.Node("plain")
+	volume, claim := storagetest.LocalVolume("db", node.Name)
+	g.Expect(errors.Join(c.Create(ctx, node), c.Create(ctx, volume), c.Create(ctx, claim))).To(Succeed())
+
+	for flags, want := range map[string]string{
+		"--for reboot":                       "^0 ",
+		"--for delete":                       "(?s)^1 .*LocalVolume: claim default/db",
+		"--for delete --ignore localVolumes": "^0 ",
+		"--for delete --disposable-storage-classes local-path": "^0 ",
+		"--ignore rook": "^2 .*must be localVolumes or ceph",
+	} {
+		g.Expect(check(cluster.KubeconfigPath(), node.Name, strings.Fields(flags)...)).To(MatchRegexp(want), flags)
+	}
+
+	g.Expect(c.Delete(ctx, node)).To(Succeed())
 }
 
 func testAbsence(t *testing.T, cluster *harness.ManagementCluster) {
 	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
 	reasons := func() []storage.Reason {
-		return longhorn.Source{Reader: c, Config: cluster.Config()}.Read(ctx, namespace).Reboot(storage.Request{Node: "a"}).Reasons
+		return longhornapi.Source{Reader: c, Config: cluster.Config()}.Read(ctx, namespace).Reboot(storage.Request{Node: "a"}).Reasons
 	}
 
 	g.Expect(reasons()).To(ConsistOf(storage.ReasonNotInstalled))
 	g.Expect(check(cluster.KubeconfigPath(), "a")).To(MatchRegexp(`(?s)^3 .*selects the workload cluster`))
+	testLocalVolume(t, cluster)
 
 	g.Expect(c.Create(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "orphan"}, Spec: corev1.PersistentVolumeSpec{
 		Capacity: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}, AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
@@ -118,17 +144,17 @@ type fixture struct {
 	config *rest.Config
 }
 
-func (f fixture) read() *storage.State {
-	return longhorn.Source{Reader: f.c, Config: f.config}.Read(f.ctx, storage.LonghornDefaultNamespace)
+func (f fixture) read() *longhorn.State {
+	return longhornapi.Source{Reader: f.c, Config: f.config}.Read(f.ctx, storage.LonghornDefaultNamespace)
 }
 
 func (f fixture) must(errs ...error) { f.ExpectWithOffset(1, errs).To(HaveEach(Succeed())) }
 
-func (f fixture) scheduling(name string) longhorn.Scheduling {
+func (f fixture) scheduling(name string) longhornapi.Scheduling {
 	node := &lh.Node{}
 	f.must(f.c.Get(f.ctx, client.ObjectKey{Namespace: namespace, Name: name}, node))
 
-	return longhorn.Scheduling{AllowScheduling: node.Spec.AllowScheduling, EvictionRequested: node.Spec.EvictionRequested}
+	return longhornapi.Scheduling{AllowScheduling: node.Spec.AllowScheduling, EvictionRequested: node.Spec.EvictionRequested}
 }
 
 func testAdapter(t *testing.T, crds []*apiextensionsv1.CustomResourceDefinition) {
@@ -170,35 +196,35 @@ func testAdapter(t *testing.T, crds []*apiextensionsv1.CustomResourceDefinition)
 }
 
 func (f fixture) testRestore() {
-	open, closed, evicting := longhorn.Scheduling{AllowScheduling: true}, longhorn.Scheduling{}, longhorn.Scheduling{EvictionRequested: true}
-	set := func(s longhorn.Scheduling) error {
+	open, closed, evicting := longhornapi.Scheduling{AllowScheduling: true}, longhornapi.Scheduling{}, longhornapi.Scheduling{EvictionRequested: true}
+	set := func(s longhornapi.Scheduling) error {
 		return f.PatchNode(f.ctx, "c", func(spec *lh.NodeSpec) {
 			spec.AllowScheduling, spec.EvictionRequested = s.AllowScheduling, s.EvictionRequested
 		})
 	}
-	evict := func() error { return longhorn.RequestEviction(f.ctx, f.c, namespace, "c") }
-	restore := func() error { return longhorn.Restore(f.ctx, f.c, namespace, "c") }
+	evict := func() error { return longhornapi.RequestEviction(f.ctx, f.c, namespace, "c") }
+	restore := func() error { return longhornapi.Restore(f.ctx, f.c, namespace, "c") }
 
-	for _, original := range []longhorn.Scheduling{evicting, closed, open} {
+	for _, original := range []longhornapi.Scheduling{evicting, closed, open} {
 		f.must(set(original), evict(), evict())
 		f.Expect(f.scheduling("c")).To(Equal(evicting))
 		f.must(restore(), restore())
 		f.Expect(f.scheduling("c")).To(Equal(original))
 	}
 
-	f.must(longhorn.DisableScheduling(f.ctx, f.c, namespace, "c"), set(evicting), restore())
+	f.must(longhornapi.DisableScheduling(f.ctx, f.c, namespace, "c"), set(evicting), restore())
 	f.Expect(f.scheduling("c")).To(Equal(evicting), "the user requested eviction meanwhile")
 
 	f.must(set(closed), evict(), set(open), restore())
 	f.Expect(f.scheduling("c")).To(Equal(open), "the user enabled scheduling meanwhile")
 
 	f.must(evict())
-	f.Expect(longhorn.RestoreReplaced(f.ctx, f.c)).To(BeFalse())
+	f.Expect(longhornapi.RestoreReplaced(f.ctx, f.c)).To(BeFalse())
 	f.Expect(f.scheduling("c")).To(Equal(evicting), "the Node was not replaced")
 
 	f.must(f.c.Delete(f.ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c"}}), f.AddNodes(f.ctx, longhornsim.NewNode("c")))
 	f.Expect(f.scheduling("c")).To(Equal(evicting), "the new Node inherits the Longhorn node")
-	f.Expect(longhorn.RestoreReplaced(f.ctx, f.c)).To(BeTrue())
+	f.Expect(longhornapi.RestoreReplaced(f.ctx, f.c)).To(BeTrue())
 	f.Expect(f.scheduling("c")).To(Equal(open))
 }
 
@@ -230,10 +256,10 @@ func (f fixture) testEviction() {
 	f.RefuseAsSyncing(20)
 
 	for range 20 {
-		f.Expect(longhorn.RequestEviction(f.ctx, f.c, namespace, "a")).To(MatchError(ContainSubstring("syncing")))
+		f.Expect(longhornapi.RequestEviction(f.ctx, f.c, namespace, "a")).To(MatchError(ContainSubstring("syncing")))
 	}
 
-	f.must(longhorn.RequestEviction(f.ctx, f.c, namespace, "a"), f.Advance(f.ctx, 15*time.Minute))
+	f.must(longhornapi.RequestEviction(f.ctx, f.c, namespace, "a"), f.Advance(f.ctx, 15*time.Minute))
 	f.Expect(f.read().Delete(request).Message()).To(Equal("No volume blocks node a"))
 
 	before := f.read().Baseline("a")

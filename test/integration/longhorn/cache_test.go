@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/workload"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -105,7 +105,7 @@ func (f fixture) connect(t *testing.T, idle time.Duration) (_ workload.Clusters,
 	c := &connection{client: f.c, config: rest.CopyConfig(f.config)}
 	c.config.Wrap(c.observe)
 
-	cache := longhorn.NewCache(idle)
+	cache := longhornapi.NewCache(idle)
 	ctx, stop := context.WithCancel(f.ctx)
 	t.Cleanup(stop)
 

@@ -1027,6 +1027,41 @@ spec:
                     - Default
                     - PowerCycle
                     type: string
+                  storageChecks:
+                    description: storageChecks selects the storage that is protected
+                      in addition to Longhorn, unless storageSafety is Off.
+                    minProperties: 1
+                    properties:
+                      ceph:
+                        description: |-
+                          ceph is Enforce, which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn (default), which
+                          only names the claims in the plan, or Ignore.
+                        enum:
+                        - Enforce
+                        - Warn
+                        - Ignore
+                        type: string
+                      disposableStorageClasses:
+                        description: disposableStorageClasses names the StorageClasses
+                          whose local volumes may be lost with their node.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: set
+                      localVolumes:
+                        description: |-
+                          localVolumes is Enforce, which blocks deleting or resetting a node that alone has a bound PersistentVolume, Warn (default), which
+                          only names the claims in the plan, or Ignore.
+                        enum:
+                        - Enforce
+                        - Warn
+                        - Ignore
+                        type: string
+                    type: object
                   storageSafety:
                     description: |-
                       storageSafety is Auto (default), which blocks disruptions that would endanger a volume, or Off, which skips storage

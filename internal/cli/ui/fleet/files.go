@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 )
 
 // filesInterval is how often the files are checked for changes.
@@ -33,7 +33,7 @@ type FilesOptions struct {
 	Rules     *admission.Rules
 
 	// Storage is a dump of the only Cluster's Longhorn, or nil.
-	Storage *storage.State
+	Storage *longhorn.State
 }
 
 // Files reads manifests, and reads them again when they change. It is safe for concurrent use.

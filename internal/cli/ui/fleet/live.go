@@ -21,8 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -42,7 +43,7 @@ const (
 type Live struct {
 	client   client.WithWatch
 	mirrors  map[string]*mirror
-	longhorn *longhorn.Cache
+	longhorn *longhornapi.Cache
 	nodes    *talos.Pool
 
 	secrets    *polls[*corev1.Secret]
@@ -61,7 +62,7 @@ type Live struct {
 // Watch starts to watch a namespace, or all if it is empty, until ctx is done. It watches no Secrets: it gets those that a page needs.
 func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 	l := &Live{
-		client: c, mirrors: map[string]*mirror{}, longhorn: longhorn.NewCache(idleTimeout), nodes: talos.NewPool(talos.Options{}),
+		client: c, mirrors: map[string]*mirror{}, longhorn: longhornapi.NewCache(idleTimeout), nodes: talos.NewPool(talos.Options{}),
 		secrets: newPolls[*corev1.Secret](ctx, inputInterval), configMaps: newPolls[*corev1.ConfigMap](ctx, inputInterval),
 		etcd: newPolls[Etcd](ctx, etcdInterval), running: newPolls[analysis.MachineDiff](ctx, runningInterval),
 		storage: newPolls[Storage](ctx, storageInterval),
@@ -175,14 +176,14 @@ func (r reader) List(ctx context.Context, into client.ObjectList, options ...cli
 
 // Storage is the Longhorn state of a workload cluster.
 type Storage struct {
-	State *storage.State
+	State *longhorn.State
 
 	// Overview is computed once, when it is first needed.
-	Overview func() storage.Overview
+	Overview func() longhorn.Overview
 }
 
 // newStorage returns an error if the state is neither that of an installed Longhorn nor that of a cluster without one.
-func newStorage(state *storage.State) (Storage, error) {
+func newStorage(state *longhorn.State) (Storage, error) {
 	if reason, message := state.Unavailable(); !state.Installed() && reason != storage.ReasonNotInstalled {
 		return Storage{}, errors.New(message)
 	}
@@ -195,7 +196,7 @@ func (l *Live) Storage(ctx context.Context, cluster *clusterv1.Cluster) Reading[
 	key := client.ObjectKeyFromObject(cluster)
 
 	return l.storage.of(fmt.Sprintf("the storage of Cluster %s", key)).get(ctx, func(ctx context.Context) (Storage, error) {
-		return newStorage(l.longhorn.State(ctx, key, storage.LonghornDefaultNamespace, func() (longhorn.Source, error) {
+		return newStorage(l.longhorn.State(ctx, key, storage.LonghornDefaultNamespace, func() (longhornapi.Source, error) {
 			return workload.StorageSource(ctx, l.client, key)
 		}))
 	})

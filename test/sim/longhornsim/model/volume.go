@@ -207,6 +207,11 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 				r.Spec.LastHealthyAt = r.Spec.HealthyAt
 			}
 
+			// A salvaged replica keeps its healthyAt.
+			if r.Spec.LastHealthyAt <= r.Spec.LastFailedAt {
+				r.Spec.LastHealthyAt = s.stamp()
+			}
+
 			healthy++
 		case lh.ModeWO:
 		}

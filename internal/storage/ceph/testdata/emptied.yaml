@@ -1,0 +1,15 @@
+status -f json:
+  status: 0
+  stdout: '{"fsid":"5a1ad74b-7158-4516-8470-c898dff2ac2e","health":{"status":"HEALTH_OK","checks":{},"mutes":[]},"election_epoch":4,"quorum":[0,1,2],"quorum_names":["a","b","c"],"quorum_age":77,"monmap":{"epoch":1,"min_mon_release_name":"pacific","num_mons":3},"osdmap":{"epoch":21,"num_osds":4,"num_up_osds":4,"osd_up_since":1798824241,"num_in_osds":3,"osd_in_since":1798824269,"num_remapped_pgs":0},"pgmap":{"pgs_by_state":[{"state_name":"active+clean","count":32}],"num_pgs":32,"num_pools":1,"num_objects":200,"data_bytes":13107200,"bytes_used":952541184,"bytes_avail":5489909760,"bytes_total":6442450944,"recovering_objects_per_sec":7,"recovering_bytes_per_sec":513083,"recovering_keys_per_sec":0,"num_objects_recovered":94,"num_bytes_recovered":6160384,"num_keys_recovered":0},"fsmap":{"epoch":1,"by_rank":[],"up:standby":0},"mgrmap":{"available":true,"num_standbys":0,"modules":["iostat"],"services":{}},"servicemap":{"epoch":1,"modified":"2027-01-01T17:23:40.156316+0000","services":{}},"progress_events":{"cc382adc-c0f2-46c2-a9ad-8f017af8b0a1":{"message":"Rebalancing after osd.3 marked out (20s)\n      [=======================.....] (remaining: 4s)","progress":0.82407408952713013,"add_to_ceph_s":false}}}'
+osd tree -f json:
+  status: 0
+  stdout: '{"nodes":[{"id":-1,"name":"default","type":"root","type_id":11,"children":[-9,-7,-5,-3]},{"id":-3,"name":"node-0","type":"host","type_id":1,"pool_weights":{},"children":[0]},{"id":0,"device_class":"hdd","name":"osd.0","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":1,"primary_affinity":1},{"id":-5,"name":"node-1","type":"host","type_id":1,"pool_weights":{},"children":[1]},{"id":1,"device_class":"hdd","name":"osd.1","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":1,"primary_affinity":1},{"id":-7,"name":"node-2","type":"host","type_id":1,"pool_weights":{},"children":[2]},{"id":2,"device_class":"hdd","name":"osd.2","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":1,"primary_affinity":1},{"id":-9,"name":"node-3","type":"host","type_id":1,"pool_weights":{},"children":[3]},{"id":3,"device_class":"hdd","name":"osd.3","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":0,"primary_affinity":1}],"stray":[]}'
+osd ok-to-stop 0:
+  status: 0
+  stdout: '{"ok_to_stop":true,"osds":[0],"num_ok_pgs":32,"num_not_ok_pgs":0,"ok_become_degraded":["1.0","1.1","1.2","1.3","1.4","1.5","1.6","1.7","1.8","1.9","1.a","1.b","1.c","1.d","1.e","1.f","1.10","1.11","1.12","1.13","1.14","1.15","1.16","1.17","1.18","1.19","1.1a","1.1b","1.1c","1.1d","1.1e","1.1f"]}'
+osd ok-to-stop 3:
+  status: 0
+  stdout: '{"ok_to_stop":true,"osds":[3],"num_ok_pgs":0,"num_not_ok_pgs":0}'
+osd safe-to-destroy 3:
+  status: 0
+  stderr: 'OSD(s) 3 are safe to destroy without reducing data durability.'

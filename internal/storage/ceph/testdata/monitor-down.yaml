@@ -1,0 +1,6 @@
+status -f json:
+  status: 0
+  stdout: '{"fsid":"c2d4a31e-0cdb-4a7d-8334-f2f5616743b2","health":{"status":"HEALTH_WARN","checks":{"MON_DOWN":{"severity":"HEALTH_WARN","summary":{"message":"1/3 mons down, quorum a,b","count":1},"muted":false}},"mutes":[]},"election_epoch":12,"quorum":[0,1],"quorum_names":["a","b"],"quorum_age":1,"monmap":{"epoch":1,"min_mon_release_name":"pacific","num_mons":3},"osdmap":{"epoch":31,"num_osds":4,"num_up_osds":4,"osd_up_since":1798823446,"num_in_osds":4,"osd_in_since":1798823330,"num_remapped_pgs":0},"pgmap":{"pgs_by_state":[{"state_name":"active+clean","count":32}],"num_pgs":32,"num_pools":1,"num_objects":200,"data_bytes":13107200,"bytes_used":1257730048,"bytes_avail":7332204544,"bytes_total":8589934592},"fsmap":{"epoch":1,"by_rank":[],"up:standby":0},"mgrmap":{"available":true,"num_standbys":0,"modules":["iostat"],"services":{}},"servicemap":{"epoch":3,"modified":"2027-01-01T17:11:05.223532+0000","services":{}},"progress_events":{}}'
+osd ok-to-stop 0:
+  status: 0
+  stdout: '{"ok_to_stop":true,"osds":[0],"num_ok_pgs":21,"num_not_ok_pgs":0,"ok_become_degraded":["1.1","1.2","1.3","1.5","1.8","1.9","1.b","1.c","1.d","1.e","1.f","1.11","1.13","1.14","1.16","1.17","1.18","1.1b","1.1c","1.1d","1.1f"]}'

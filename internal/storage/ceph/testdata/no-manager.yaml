@@ -1,0 +1,2 @@
+osd ok-to-stop 0:
+  status: 124

@@ -1,0 +1,15 @@
+status -f json:
+  status: 0
+  stdout: '{"fsid":"d70deb13-3072-4377-857b-f9e02f7a77bb","health":{"status":"HEALTH_OK","checks":{},"mutes":[]},"election_epoch":14,"quorum":[0,1,2],"quorum_names":["a","b","c"],"quorum_age":125,"monmap":{"epoch":1,"min_mon_release_name":"pacific","num_mons":3},"osdmap":{"epoch":31,"num_osds":4,"num_up_osds":3,"osd_up_since":1798823857,"num_in_osds":2,"osd_in_since":1798823877,"num_remapped_pgs":32},"pgmap":{"pgs_by_state":[{"state_name":"active+clean+remapped","count":32}],"num_pgs":32,"num_pools":1,"num_objects":200,"data_bytes":13107200,"bytes_used":635191296,"bytes_avail":3659776000,"bytes_total":4294967296,"misplaced_objects":200,"misplaced_total":600,"misplaced_ratio":0.33333333333333326},"fsmap":{"epoch":1,"by_rank":[],"up:standby":0},"mgrmap":{"available":true,"num_standbys":0,"modules":["iostat"],"services":{}},"servicemap":{"epoch":5,"modified":"2027-01-01T17:18:24.623777+0000","services":{}},"progress_events":{}}'
+osd tree -f json:
+  status: 0
+  stdout: '{"nodes":[{"id":-1,"name":"default","type":"root","type_id":11,"children":[-9,-7,-5,-3]},{"id":-3,"name":"node-0","type":"host","type_id":1,"pool_weights":{},"children":[0]},{"id":0,"device_class":"hdd","name":"osd.0","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":1,"primary_affinity":1},{"id":-5,"name":"node-1","type":"host","type_id":1,"pool_weights":{},"children":[1]},{"id":1,"device_class":"hdd","name":"osd.1","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":1,"primary_affinity":1},{"id":-7,"name":"node-2","type":"host","type_id":1,"pool_weights":{},"children":[2]},{"id":2,"device_class":"hdd","name":"osd.2","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"up","reweight":0,"primary_affinity":1},{"id":-9,"name":"node-3","type":"host","type_id":1,"pool_weights":{},"children":[3]},{"id":3,"device_class":"hdd","name":"osd.3","type":"osd","type_id":0,"crush_weight":0.0019989013671875,"depth":2,"pool_weights":{},"exists":1,"status":"down","reweight":0,"primary_affinity":1}],"stray":[]}'
+osd ok-to-stop 0:
+  status: 0
+  stdout: '{"ok_to_stop":true,"osds":[0],"num_ok_pgs":32,"num_not_ok_pgs":0,"ok_become_degraded":["1.0","1.1","1.2","1.3","1.4","1.5","1.6","1.7","1.8","1.9","1.a","1.b","1.c","1.d","1.e","1.f","1.10","1.11","1.12","1.13","1.14","1.15","1.16","1.17","1.18","1.19","1.1a","1.1b","1.1c","1.1d","1.1e","1.1f"]}'
+osd ok-to-stop 2:
+  status: 0
+  stdout: '{"ok_to_stop":true,"osds":[2],"num_ok_pgs":32,"num_not_ok_pgs":0,"ok_become_degraded":["1.0","1.1","1.2","1.3","1.4","1.5","1.6","1.7","1.8","1.9","1.a","1.b","1.c","1.d","1.e","1.f","1.10","1.11","1.12","1.13","1.14","1.15","1.16","1.17","1.18","1.19","1.1a","1.1b","1.1c","1.1d","1.1e","1.1f"]}'
+osd safe-to-destroy 2:
+  status: 16
+  stderr: 'Error EBUSY: OSD(s) 2 have 32 pgs currently mapped to them.'

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package longhorn decides whether Longhorn's volumes allow a node to be rebooted or deleted. Its State is a storage.System.
+//
+// Verdicts count healthy replicas by distinct usable nodes. They do not rely on a volume's robustness, which is unknown while the volume
+// is detached and healthy even if all replicas share one node.
+//
+// The package is pure. Package longhornapi reads and writes the objects.
+package longhorn

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"cmp"
+	"slices"
+)
+
+// LostByRestore names the volumes that lose their data if etcd is rolled back to s, and only the remaining nodes keep their disks.
+// Longhorn then uses only the replicas and shards of s. Source: Longhorn, controller/monitor/disk_monitor.go.
+//
+// If current could be read, it shows which of them still exist, which nodes are down, and which volumes Longhorn would forget.
+func (s *State) LostByRestore(remaining []string, current *State) []string {
+	evaluated := s
+	if current.Installed() {
+		evaluated = current
+		remaining = slices.DeleteFunc(slices.Clone(remaining), func(node string) bool { return !current.Reachable(node) })
+	}
+
+	var lost []string
+
+	for i := range evaluated.volumes {
+		v := &evaluated.volumes[i]
+		if !v.used() || v.deleting() {
+			continue
+		}
+
+		if restored := s.volumeNamed(v.Name); restored == nil || !restored.survivesOn(remaining, v) {
+			lost = append(lost, v.Name)
+		}
+	}
+
+	return lost
+}
+
+func (s *State) volumeNamed(name string) *volumeState {
+	i, found := slices.BinarySearchFunc(s.volumes, name, func(v volumeState, name string) int { return cmp.Compare(v.Name, name) })
+	if !found {
+		return nil
+	}
+
+	return &s.volumes[i]
+}
+
+// survivesOn reports whether enough of v's data is on the nodes, and is still part of the latest known state of the volume.
+func (v *volumeState) survivesOn(nodes []string, latest *volumeState) bool {
+	if v.sharded() && v.group != nil {
+		intact := 0
+
+		for _, shard := range v.shards {
+			exists := slices.ContainsFunc(latest.shards, func(other *Shard) bool { return other.Name == shard.Name && other.Spec == shard.Spec })
+			if exists && slices.Contains(nodes, shard.Spec.NodeID) {
+				intact++
+			}
+		}
+
+		return intact >= v.group.Spec.DataChunks
+	}
+
+	return slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+		exists := slices.ContainsFunc(latest.replicas, func(other *Replica) bool {
+			return other.Name == r.Name && other.Spec.NodeID == r.Spec.NodeID && !other.empty()
+		})
+
+		return exists && v.healthy(r) && slices.Contains(nodes, r.Spec.NodeID)
+	})
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package availability_test
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/framework/storagetest"
+)
+
+func warns(c *bubble.Cluster, pattern string) {
+	c.T.Helper()
+	c.RunUntil("the plan warns of "+pattern, func() bool { return slices.ContainsFunc(c.Plan().Warnings, regexp.MustCompile(pattern).MatchString) })
+}
+
+func TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		for _, node := range []string{"w1", "w2"} {
+			volume, claim := storagetest.LocalVolume("db-"+node, node)
+			bubble.Must(errors.Join(c.Kubernetes.Create(c.Ctx, volume), c.Kubernetes.Create(c.Ctx, claim)))
+		}
+
+		warns(c, "default/db-w1, default/db-w2.*storageChecks.localVolumes to Enforce")
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.LocalVolumes = controlplanev1.StorageCheckEnforce
+		})
+		c.ProtectMachines(c.API)
+
+		for _, node := range []string{"w1", "w2"} {
+			c.DeleteMachine(node)
+			reportsEvacuation(c, node, "False EvacuationBlocked: 1 volume .*claim default/db-"+node)
+		}
+
+		c.RestartManagerAfter(bubble.Tick)
+		c.RunFor(time.Minute)
+		c.Expect(c.Machines()).To(HaveLen(3))
+		c.Expect(leaseEntries(c)).To(BeEmpty())
+		c.Expect(c.Plan().Warnings).To(BeEmpty())
+
+		c.Annotate("w", bootstrapv1.AcceptDataLossAnnotation, "pv-db-w2")
+		c.RunUntil("w2 is gone", func() bool { return !exists(c, "w2") })
+		c.Expect(exists(c, "w1")).To(BeTrue())
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.DisposableStorageClasses = []string{"local-path"}
+		})
+		c.RunUntil("w1 is gone", func() bool { return !exists(c, "w1") })
+	})
+}
+
+func TestCephThatCannotBeAskedHoldsItsNodesOnlyIfEnforced(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		for i, node := range []string{"w1", "w2"} {
+			bubble.Must(c.Kubernetes.Create(c.Ctx, storagetest.OSD(i, node)[0]))
+		}
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.Ceph = controlplanev1.StorageCheckEnforce
+		})
+		c.ProtectMachines(c.API)
+
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(controlplanev1.StorageUnsafeReason, "no pod of rook-ceph-operator is ready")
+		c.DeleteMachine("w2")
+		reportsEvacuation(c, "w2", "Unknown StorageUnknown: The state of Ceph")
+		c.Expect(c.Cordoned("w1")).To(BeFalse())
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.StorageChecks.Ceph = "" })
+		c.RunUntil("w2 is gone", func() bool { return !exists(c, "w2") })
+		c.Upgraded("w1")
+		warns(c, "Ceph in namespace rook-ceph.*storageChecks.ceph to Enforce")
+	})
+}
