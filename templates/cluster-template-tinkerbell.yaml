@@ -123,6 +123,11 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: TinkerbellMachineTemplate
         name: ${CLUSTER_NAME}
+  # Wait instead of erasing a local volume or endangering Ceph.
+  nodeOperations:
+    storageChecks:
+      localVolumes: Enforce
+      ceph: Enforce
   talosConfigSpec:
     hostname:
       source: MachineName

@@ -231,6 +231,11 @@ metadata:
 spec:
   template:
     spec:
+      # Wait instead of erasing a local volume or endangering Ceph.
+      nodeOperations:
+        storageChecks:
+          localVolumes: Enforce
+          ceph: Enforce
       talosConfigSpec:
         hostname:
           source: MachineName

@@ -151,7 +151,12 @@ func (model *Model) cluster(controlPlanes []*Member) []any {
 
 	template := ReferenceTo(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineTemplateKind, name)
 
-	return []any{cluster, model.ClusterConfig, model.ControlPlane(name, template), model.hostTemplate(name, controlPlanes[0])}
+	controlPlane := model.ControlPlane(name, template)
+	controlPlane.Spec.NodeOperations.StorageChecks = controlplanev1.StorageChecks{
+		LocalVolumes: controlplanev1.StorageCheckEnforce, Ceph: controlplanev1.StorageCheckEnforce,
+	}
+
+	return []any{cluster, model.ClusterConfig, controlPlane, model.hostTemplate(name, controlPlanes[0])}
 }
 
 // ContractOf returns the contract that the shared patches of some nodes are written for. It is empty if that is the cluster's.
