@@ -3,12 +3,8 @@
 package webhooks
 
 import (
-	"cmp"
-	"fmt"
-
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -26,34 +22,7 @@ func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosCo
 		return nil, nil
 	}
 
-	var errs field.ErrorList
-
-	path := field.NewPath("spec")
-	refuse := func(at *field.Path, same bool, why string) {
-		if !same {
-			errs = append(errs, field.Forbidden(at, why))
-		}
-	}
-
-	was, is := before.Spec, after.Spec
-	install := path.Child("install")
-
-	const installed = "Talos is already installed and cannot be moved to another disk: replace the machine"
-
-	refuse(install.Child("disk"), was.Install.Disk == is.Install.Disk, installed)
-	refuse(install.Child("diskSelector"), was.Install.DiskSelector == is.Install.DiskSelector, installed)
-	refuse(install.Child("wipe"), ptr.Deref(was.Install.Wipe, false) == ptr.Deref(is.Install.Wipe, false), installed)
-	refuse(path.Child("hostname", "source"), hostnameSource(was) == hostnameSource(is),
-		"the machine's Node cannot be renamed: replace the machine")
-
-	// Adopted bootstrap data has no pinned contract.
-	if pinned := before.Status.ConfigContract; pinned != "" {
-		contract := is.ConfigContract
-		refuse(path.Child("configContract"), contract == was.ConfigContract || contract == pinned || contract == "", fmt.Sprintf(
-			"the machine's config contract is pinned to %s: use that value, or replace the machine", pinned))
-	}
-
-	return errs, nil
+	return validation.ChangeOfRenderedConfig(before.Spec, after.Spec, before.Status.ConfigContract), nil
 }
 
 func isRendered(config *bootstrapv1.TalosConfig) bool {
@@ -62,10 +31,6 @@ func isRendered(config *bootstrapv1.TalosConfig) bool {
 
 func isOfPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
-}
-
-func hostnameSource(spec bootstrapv1.TalosConfigSpec) bootstrapv1.HostnameSource {
-	return cmp.Or(spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic)
 }
 
 // changeOfStorage allows every change, but warns that existing disk layouts stay unchanged.

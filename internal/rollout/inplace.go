@@ -24,6 +24,46 @@ func StrategyOf(spec *controlplanev1.TalosControlPlaneSpec) controlplanev1.Rollo
 	}
 }
 
+// Treatment is what a rollout does with a Machine.
+type Treatment int
+
+const (
+	// UpToDate means that the Machine has no difference.
+	UpToDate Treatment = iota
+
+	// InPlace leaves the Machine to node operations.
+	InPlace
+
+	// Replace creates another Machine and deletes this one.
+	Replace
+
+	// OnDelete keeps the Machine as it is until you delete it.
+	OnDelete
+
+	// Stuck means that the Machine can neither change in place nor be replaced.
+	Stuck
+)
+
+// TreatmentOf returns what a control plane's strategy does about the differences of a Machine.
+func TreatmentOf(spec *controlplanev1.TalosControlPlaneSpec, differences []Difference) Treatment {
+	forced := slices.ContainsFunc(differences, func(d Difference) bool { return d.Field == rolloutAfter })
+
+	switch strategy := StrategyOf(spec); {
+	case len(differences) == 0:
+		return UpToDate
+	case strategy == controlplanev1.OnDeleteRollout:
+		return OnDelete
+	case strategy == controlplanev1.RollingUpdateRollout, forced:
+		return Replace
+	case allInPlace(differences):
+		return InPlace
+	case spec.Rollout.Strategy.InPlace.Fallback == controlplanev1.ReplaceFallback:
+		return Replace
+	default:
+		return Stuck
+	}
+}
+
 // UpdatesInPlace reports whether a control-plane Machine differs from the spec, and node operations are to remove the difference.
 func UpdatesInPlace(spec *controlplanev1.TalosControlPlaneSpec, machine *clusterv1.Machine, config *bootstrapv1.TalosConfig, now time.Time) bool {
 	differences := Differences(spec, Stored{Machine: machine, Config: config}, now)

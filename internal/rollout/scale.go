@@ -4,7 +4,6 @@ package rollout
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -53,22 +52,13 @@ func (p *planner) outdated() []*Machine {
 	var replace, inPlace, stuck []*Machine
 
 	for _, m := range p.live {
-		if len(m.Differences) == 0 {
-			continue
-		}
-
-		possible := allInPlace(m.Differences)
-		asked := slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Field == rolloutAfter })
-
-		switch {
-		case strategy.Type == controlplanev1.OnDeleteRollout:
-			stuck = append(stuck, m)
-		case strategy.Type == controlplanev1.RollingUpdateRollout, asked,
-			!possible && strategy.InPlace.Fallback == controlplanev1.ReplaceFallback:
+		switch TreatmentOf(&p.ControlPlane.Spec, m.Differences) {
+		case UpToDate:
+		case Replace:
 			replace = append(replace, m)
-		case possible:
+		case InPlace:
 			inPlace = append(inPlace, m)
-		default:
+		case OnDelete, Stuck:
 			stuck = append(stuck, m)
 		}
 	}

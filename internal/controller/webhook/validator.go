@@ -215,6 +215,5 @@ func ChangeOfTemplate[T client.Object](request admission.Request, _, after T) (f
 		return nil, nil
 	}
 
-	return field.ErrorList{field.Forbidden(field.NewPath("spec"),
-		"templates are immutable: create a new template and reference it instead")}, nil
+	return validation.ChangeOfTemplate(), nil
 }
