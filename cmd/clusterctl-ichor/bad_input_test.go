@@ -141,7 +141,7 @@ var badInputs = map[string]struct {
 	"objects: a kind with a wrong version":     {add: strings.Replace(patch("deletions: [{kind: OOMConfig}]"), "v1alpha1", "v1beta1", 1)},
 	"objects: a kind that does not exist":      {add: object("TalosPatch", "clusterName: edge")},
 	"objects: the same one twice":              {add: patch("deletions: [{kind: OOMConfig}]") + "---\n" + patch("deletions: [{kind: OOMConfig}]")},
-	"objects: Cluster API's older version":     {old: "apiVersion: cluster.x-k8s.io/v1beta2\nkind: Machine", new: "apiVersion: cluster.x-k8s.io/v1beta1\nkind: Machine"},
+	"objects: Cluster API's older version":     {old: "apiVersion: cluster.x-k8s.io/v1beta2\nkind: Machine", new: "apiVersion: cluster.x-k8s.io/v1alpha4\nkind: Machine"},
 	"machine: no Cluster":                      {old: "clusterName: edge", new: "clusterName: egde"},
 	"machine: no TalosConfig":                  {old: "kind: TalosConfig, name: w-1", new: "kind: TalosConfig, name: w-2"},
 	"machine: nothing says which Talos":        {old: "{configContract: v1.14}", new: "{}"},

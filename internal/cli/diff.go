@@ -19,12 +19,13 @@ func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "diff [--from FILE -f FILE]",
 		Short: "Show which nodes a config change affects and which would reboot",
-		Long: `Show which machine configs change, and which nodes would reboot. Secrets are masked.
+		Long: `Show which machine configs change, which nodes would reboot, and which Machines a rollout would replace. Secrets are masked.
 
 With --from and -f, compare two sets of files, for example the base and the head of a pull request. Without them, compare the desired
 config in the management cluster with what each node runs. That needs access to the Talos API, and prints only the desired values.
 
-A change that Ichor would reject, such as a downgrade or a skipped minor version, is Impossible. -o markdown prints a pull request comment.
+A change that Ichor would reject, such as a downgrade, a skipped minor version or an edit of a template, is Impossible.
+-o markdown prints a pull request comment.
 
 The exit status is 0 whether or not anything changes. It is 1 if a manifest is invalid or a node is unreachable and, with
 --fail-on-impossible, if a change is Impossible.`,

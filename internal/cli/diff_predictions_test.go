@@ -63,7 +63,7 @@ func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 		},
 		"Talos patch downgrade": {file: plain, after: edits{"v1.13.9", "v1.13.4"}, want: `lab-cp: Impossible.*is a downgrade`, rejected: true},
 		"Talos minor downgrade": {file: plain, after: edits{"v1.13.9", "v1.12.6"}, want: `lab-cp: Impossible.*is a downgrade`, rejected: true},
-		"Kubernetes upgrade":    {file: plain, after: edits{"v1.35.2", "v1.36.1"}, want: `lab-workers: Restart.*lab-cp: Restart`},
+		"Kubernetes upgrade":    {file: plain, after: edits{"v1.35.2", "v1.36.1"}, want: `lab-workers: Replaced.*lab-cp: Restart`},
 		"Kubernetes skips a minor": {
 			file: plain, before: edits{"v1.35.2", "v1.33.1"}, rejected: true,
 			want: `lab-workers: Impossible.*newer than API server v1.33.1.*lab-cp: Impossible.*cannot skip a minor version: set a v1.34 version first`,
@@ -73,7 +73,7 @@ func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 			want: `kubelet is downgraded.*lab-cp: Impossible.*minor downgrades are not supported`,
 		},
 		"Kubernetes patch downgrade": {file: plain, after: edits{"v1.35.2", "v1.35.1"}, want: `lab-cp: Restart.*this is a downgrade to v1.35.1`},
-		"workers catch up":           {file: plain, before: edits{workers, "      version: v1.33.1"}, want: `lab-workers: Restart`},
+		"workers catch up":           {file: plain, before: edits{workers, "      version: v1.33.1"}, want: `lab-workers: Replaced`},
 		"workers go first":           {file: plain, after: edits{workers, "      version: v1.36.1"}, want: `lab-workers: Impossible.*upgrade the control plane first`, rejected: true},
 		"workers hold back the control plane": {
 			file: plain, before: edits{workers, "      version: v1.32.2"}, after: edits{workers, "      version: v1.32.2", "v1.35.2", "v1.36.1"}, rejected: true,

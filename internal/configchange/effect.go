@@ -92,6 +92,11 @@ func (c Changes) Obstacle() string {
 	return fmt.Sprintf("%s %s", prose.Names(alike.Paths()), first)
 }
 
+// TouchIdentity reports whether a change is to the cluster's identity, which a new Machine must share too.
+func (c Changes) TouchIdentity() bool {
+	return slices.ContainsFunc(c.With(Impossible), func(change Change) bool { return change.obstacle == clusterIdentity })
+}
+
 // OnlyInstallerImage reports whether nothing but the installer image changes. That image is not read again on an installed node.
 func (c Changes) OnlyInstallerImage() bool {
 	return !slices.ContainsFunc(c.Effective(), func(change Change) bool { return !change.under(installerImages...) })

@@ -4,15 +4,18 @@ package machineconfig
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
@@ -20,6 +23,31 @@ import (
 type Peer struct {
 	Machine     Machine
 	TalosConfig *bootstrapv1.TalosConfig
+}
+
+// ExclusiveAddresses returns the static addresses that no other machine may have. Machines can share link-local addresses, and those
+// of loopback and dummy links.
+func (c Config) ExclusiveAddresses() []netip.Addr {
+	documents := slices.DeleteFunc(slices.Clone(c.merged.Documents()), func(document config.Document) bool {
+		link, isLink := document.(config.NetworkCommonLinkConfig)
+
+		return isLink && link.Name() == "lo" || document.Kind() == network.DummyLinkKind
+	})
+
+	shared := map[string]bool{}
+
+	if machine, _ := merge.Legacy(documents); machine.MachineNetwork != nil {
+		for _, device := range machine.MachineNetwork.NetworkInterfaces {
+			for _, prefix := range device.Addresses() {
+				address, _, _ := strings.Cut(prefix, "/")
+				shared[address] = device.Dummy() || device.Interface() == "lo"
+			}
+		}
+	}
+
+	static, _ := rules.OnlyStaticAddresses(documents)
+
+	return slices.DeleteFunc(static, func(address netip.Addr) bool { return shared[address.String()] || !address.IsGlobalUnicast() })
 }
 
 // soleControlPlane is false if the Cluster's status does not tell.

@@ -47,6 +47,21 @@ func validateEach[T metav1.Object](fs *Findings, kind string, objects []T, valid
 	}
 }
 
+// checkReplicas finds the static addresses that all Machines of a group would share.
+func (fs *Findings) checkReplicas(subject *inventory.Subject, rendered inventory.Result) {
+	if !subject.IsTemplate() || subject.Replicas < 2 {
+		return
+	}
+
+	for _, address := range rendered.ExclusiveAddresses() {
+		allocated := slices.ContainsFunc(rendered.Samples, func(sample inventory.Sample) bool { return sample.Value == address.String() })
+		if !allocated {
+			fs.warn(subject.Ref, "spec.replicas", "", "all %d replicas get the static address %s: use DHCP, or give each its own with addressClaims",
+				subject.Replicas, address)
+		}
+	}
+}
+
 // warnUnused warns about objects that apply to no machine in the input. It does nothing if the input has no Cluster.
 func (fs *Findings) warnUnused(subjects []*inventory.Subject) {
 	if len(fs.set.Clusters) == 0 {

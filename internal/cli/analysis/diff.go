@@ -20,9 +20,13 @@ import (
 type MachineDiff struct {
 	Object manifest.Ref `json:"object"`
 
-	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created, Deleted, Reset or Unknown.
+	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created, Deleted, Replaced, Reset or Unknown.
 	Effect string `json:"effect"`
 	Reboot bool   `json:"reboot"`
+
+	// Replaced and Deleted count the Machines that a group loses. They are omitted for a TalosHost, and if replicas is not set.
+	Replaced int `json:"replaced,omitempty"`
+	Deleted  int `json:"deleted,omitempty"`
 
 	// NewTemplate is true if the machine template changes, which can replace the Machine.
 	NewTemplate bool `json:"-"`
@@ -60,13 +64,16 @@ const (
 	EffectCreated   = "Created"
 	EffectDeleted   = "Deleted"
 
+	// EffectReplaced is the effect of a rollout that deletes Machines and creates others.
+	EffectReplaced = "Replaced"
+
 	// EffectReset is the effect of deleting a Machine on a TalosHost.
 	EffectReset = "Reset"
 
 	// EffectUnknown is the effect of a change that only touches what the input lacks.
 	EffectUnknown = "Unknown"
 
-	// EffectNewMachinesOnly is the effect of an installer image that no running node installs.
+	// EffectNewMachinesOnly is the effect of a change that reaches no running node, such as an installer image.
 	EffectNewMachinesOnly = "NewMachinesOnly"
 )
 
@@ -75,7 +82,8 @@ var EffectImpossible = configchange.Impossible.String()
 
 // EffectOrder lists the effects that most need a review first.
 var EffectOrder = []string{
-	EffectImpossible, EffectReset, EffectDeleted, EffectUnknown, configchange.Reinstall.String(), configchange.Reboot.String(), configchange.Try.String(),
+	EffectImpossible, EffectReset, EffectReplaced, EffectDeleted, EffectUnknown,
+	configchange.Reinstall.String(), configchange.Reboot.String(), configchange.Try.String(),
 	configchange.Restart.String(), configchange.Immediate.String(), EffectNewMachinesOnly, EffectCreated, EffectUnchanged,
 }
 
@@ -113,11 +121,27 @@ func (m MachineDiff) LinesFor(names string) []string {
 	return slices.Concat([]string{fmt.Sprintf("%s: %s", names, m.Effect)}, changes, notes)
 }
 
-// Summary formats the result of CountChanges.
+// Summary formats the result of CountChanges, and adds the Machines that are lost.
 func Summary(machines []MachineDiff) string {
 	changed, reboots := CountChanges(machines)
+	summary := fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)
 
-	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)
+	var replaced, deleted int
+
+	for _, m := range machines {
+		replaced += m.Replaced
+		deleted += m.Deleted
+	}
+
+	if replaced > 0 {
+		summary += "; " + prose.Plural(replaced, "Machine") + " replaced"
+	}
+
+	if deleted > 0 {
+		summary += "; " + prose.Plural(deleted, "Machine") + " deleted"
+	}
+
+	return summary
 }
 
 // CountChanges returns the number of machines that change, and the number that reboot.

@@ -39,6 +39,9 @@ type diffSide struct {
 	// prunes is spec.nodeOperations.pruneManifests of the control plane.
 	prunes bool
 
+	// rolledOut is the effect of every field if only new Machines get this state, or "".
+	rolledOut string
+
 	result inventory.Result
 	notes  []string
 }
@@ -55,9 +58,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	side.prunes = subject.ControlPlane != nil && ptr.Deref(subject.ControlPlane.Spec.NodeOperations.PruneManifests, false)
 
 	for _, missing := range rendered.Missing {
-		if missing.Ref.Kind != machineconfig.KindCluster {
-			side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
-		}
+		side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
 	}
 
 	side.masked, err = configchange.Parse(masked)
@@ -76,6 +77,10 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	}
 
 	forecast := assess.ForecastOf(running)
+	if s.rolledOut != "" && s.renderErr == nil {
+		forecast = forNewMachine(forecast, running)
+	}
+
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
 		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), s.manifestNotes(running.Node), forecast.Remarks), NotReady: running.Node.NotReady != "",
@@ -98,7 +103,9 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	for _, change := range forecast.Changes {
 		field := FieldDiff{change.String(), change.Type, change.Effect.String(), previous.Value(change), s.masked.Value(change)}
 
-		if s.neverInstalled(configchange.Changes{change}, running.Node, forecast) {
+		if s.rolledOut != "" && len(forecast.Problems) == 0 {
+			field.Effect = s.rolledOut
+		} else if s.neverInstalled(configchange.Changes{change}, running.Node, forecast) {
 			field.Effect = EffectNewMachinesOnly
 			diff.Notes = append(diff.Notes, s.whyNotInstalled())
 		}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -23,6 +25,8 @@ import (
 type fileComparison struct {
 	before, after fileSide
 	paths         Paths
+
+	editedTemplates []manifest.Ref
 }
 
 // fileSide is one set of manifests.
@@ -49,6 +53,7 @@ func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
 	if err == nil {
 		s.checks.AddWarnings(subject, rendered.result)
 		s.checks.checkHost(subject, rendered.result)
+		s.checks.checkReplicas(subject, rendered.result)
 	}
 
 	return rendered, err
@@ -65,17 +70,36 @@ type Side struct {
 func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c := &fileComparison{before: newFileSide(before.Findings, before.Subjects, complete), after: newFileSide(after.Findings, after.Subjects, complete)}
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
+	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
+	c.keepEndpoints()
 	c.before.renderer.Stored = true
 	c.after.renderer.Pair(c.before.renderer)
 
-	diffs := c.machines(before.Subjects, after.Subjects)
+	diffs := c.machines(before.Subjects, after.Subjects, complete)
 	after.Findings.addIntroduced(c.before.checks, c.after.checks)
 
 	return diffs
 }
 
+// keepEndpoints ignores a new endpoint of an infrastructure cluster, because Cluster API copies only the first one to the Cluster.
+func (c *fileComparison) keepEndpoints() {
+	for _, cluster := range c.after.set.Clusters {
+		source := c.after.set.ResolutionOf(cluster).EndpointFrom
+		if source == nil || c.before.set.ResolutionOf(cluster).EndpointFrom == nil {
+			continue
+		}
+
+		if kept := manifest.Find(c.before.set.Clusters, cluster.Namespace, cluster.Name).Spec.ControlPlaneEndpoint; kept != cluster.Spec.ControlPlaneEndpoint {
+			cluster.Spec.ControlPlaneEndpoint = kept
+			c.after.warn(source.Ref, "spec.controlPlaneEndpoint", "", "Cluster API copies the endpoint only once, so Cluster %s keeps %s: revert the change", cluster.Name, kept)
+		}
+	}
+}
+
 // machines pairs the subjects by their owner too, because a Machine cannot move to another one.
-func (c *fileComparison) machines(earlier, subjects []*inventory.Subject) []MachineDiff {
+func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, complete bool) []MachineDiff {
+	var compared []*inventory.Subject
+
 	diffs, remaining := []MachineDiff{}, slices.Clone(earlier)
 
 	for _, subject := range subjects {
@@ -89,7 +113,7 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject) []Mach
 		}
 
 		if diff, ok := c.changed(remaining[i], subject, subjects); ok {
-			diffs = append(diffs, diff)
+			diffs, compared = append(diffs, diff), append(compared, subject)
 		}
 
 		remaining = slices.Delete(remaining, i, i+1)
@@ -99,8 +123,12 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject) []Mach
 		if onHost(old) {
 			diffs = append(diffs, c.leftPool(old))
 		} else {
-			diffs = append(diffs, MachineDiff{Object: old.Ref, Effect: EffectDeleted})
+			diffs = append(diffs, c.deleted(old))
 		}
+	}
+
+	if complete {
+		diffs = append(diffs, c.unusedEdits(compared)...)
 	}
 
 	return append(diffs, c.shrunkPools(earlier, subjects)...)
@@ -114,43 +142,82 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	}
 
 	// Existing Machines keep their config contract.
+	contract := before.input.Contract.String()
+	rejections := c.rejections(old, subject, contract)
+
+	var r groupRollout
+	if len(rejections) == 0 {
+		r = c.rolloutOf(old, subject, contract)
+	}
+
+	rolledOut := map[rollout.Treatment]string{rollout.Replace: EffectReplaced, rollout.OnDelete: EffectNewMachinesOnly}[r.treatment]
+	if rolledOut != "" {
+		contract = c.contractOfNew(subject, before)
+	}
+
 	subject.TalosConfig = subject.TalosConfig.DeepCopy()
-	subject.TalosConfig.Status.ConfigContract = before.input.Contract.String()
+	subject.TalosConfig.Status.ConfigContract = contract
 	subject.Running = before.config
 
 	// A config that does not render is still compared, because the cause may be a Talos downgrade.
 	after, err := c.after.render(subject)
-	after.stops = c.paths.Stops(subject)
+	after.stops, after.rolledOut = c.paths.Stops(subject), rolledOut
 
 	if warning := c.paths.earlyRollout(subject); warning != "" {
 		after.notes = append(after.notes, warning)
 	}
 
-	newTemplate := subject.Ref.Kind != machineconfig.KindMachine && templateChanged(old, subject)
-	if newTemplate && !staysInPlace(old, subject) {
-		after.notes = append(after.notes, "the machine template changes, which replaces the Machines unless in-place updates are enabled")
+	diff := after.diffFromFiles(subject.Ref, before)
+
+	if r.treatment == rollout.OnDelete && old.Replicas != 0 {
+		c.addKeptMachines(&diff, old, subject, before)
 	}
 
-	diff := after.diffFromFiles(subject.Ref, before)
-	diff.NewTemplate = newTemplate
+	if len(rejections) > 0 {
+		diff.raise(EffectImpossible, rejections...)
+	}
+
 	diff.addKubernetesStep(old, subject, all)
-	c.noteReplacement(&diff, old, subject)
 	c.paths.describe(&diff, subject)
+	c.addRollout(&diff, r, old, subject)
 
 	if err == nil {
 		diff.noteOverriddenEdits(before.result.Provenance, after.result.Provenance)
+		diff.noteGaps(before.result, after.result)
 	}
 
-	if err == nil && !slices.Equal(before.result.Unread, after.result.Unread) {
-		diff.noteUnseen("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
-			"so it may have more effects: add the decrypted object to both sides to see them")
-	}
-
-	if err == nil && !slices.Equal(before.result.Awaited, after.result.Awaited) {
-		diff.noteUnseen("the change touches a document whose values are not assigned yet, so it may have more effects")
+	if uncheckedTopologyChanges(old, subject) {
+		diff.noteUnseen("a part of the Cluster's topology is not checked, so the change may have more effects, such as replacing the Machines")
 	}
 
 	return diff, true
+}
+
+func uncheckedTopologyChanges(old, subject *inventory.Subject) bool {
+	if !old.Resolution.Partial && !subject.Resolution.Partial {
+		return false
+	}
+
+	return !equality.Semantic.DeepEqual(old.Cluster.Spec.Topology, subject.Cluster.Spec.Topology) ||
+		!equality.Semantic.DeepEqual(old.Resolution.Class, subject.Resolution.Class)
+}
+
+// noteGaps reports the changes to what the rendered configs lack.
+func (m *MachineDiff) noteGaps(before, after inventory.Result) {
+	if !slices.Equal(before.Unread, after.Unread) {
+		m.noteUnseen("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
+			"so it may have more effects: add the decrypted object to both sides to see them")
+	}
+
+	if !slices.Equal(before.Awaited, after.Awaited) {
+		m.noteUnseen("the change touches a document whose values are not assigned yet, so it may have more effects")
+	}
+
+	for _, sample := range after.Samples {
+		if strings.Contains(fmt.Sprint(m.Changes), sample.Value) {
+			m.Notes = append(m.Notes, fmt.Sprintf("%s is a sample for %s %s", sample.Value, sample.Object, sample.Path))
+		}
+	}
 }
 
 // noteUnseen records that the comparison lacks a part of the change.
@@ -177,11 +244,6 @@ func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
 	}
 
 	return diff
-}
-
-func templateChanged(before, after *inventory.Subject) bool {
-	return before.Machine.KubernetesVersion != after.Machine.KubernetesVersion || before.Template != after.Template ||
-		before.Infrastructure != after.Infrastructure || !equality.Semantic.DeepEqual(before.TalosConfig.Spec, after.TalosConfig.Spec)
 }
 
 // installed returns the image that a node runs if it was installed from this state. The version is empty if spec.talos has none.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -56,27 +55,6 @@ func (c *fileComparison) leftPool(old *inventory.Subject) MachineDiff {
 	}
 
 	return diff
-}
-
-// staysInPlace reports whether a control plane applies its new template without replacing a Machine.
-func staysInPlace(old, subject *inventory.Subject) bool {
-	return subject.Machine.ControlPlane && subject.ControlPlane != nil && old.Infrastructure == subject.Infrastructure &&
-		subject.ControlPlane.Spec.Rollout.Strategy.Type == controlplanev1.InPlaceRollout
-}
-
-// noteReplacement adds what a new machine template does to a host.
-func (c *fileComparison) noteReplacement(diff *MachineDiff, old, subject *inventory.Subject) {
-	if !onHost(subject) || !diff.NewTemplate || staysInPlace(old, subject) {
-		return
-	}
-
-	resets, outcome := c.release(old)
-	diff.Notes = append(diff.Notes, "if the Machine is replaced, "+outcome)
-
-	// No in-place update covers another infrastructure template.
-	if resets && old.Infrastructure != subject.Infrastructure && diff.Effect != EffectImpossible {
-		diff.Effect = EffectReset
-	}
 }
 
 // shrunkPools reports the deletion and the scale-down of pools on hosts, which have no entry of their own otherwise.

@@ -46,7 +46,9 @@ func checkControlPlaneStep(before, after *inventory.Subject) (warning string, er
 		return "", nil // rendering reports an invalid version
 	}
 
-	return rollout.RunningVersions{Oldest: running, Newest: running, Served: true, Stepwise: HasUpgradePath(after)}.CheckChange(wanted)
+	stepwise := HasUpgradePath(after) || chainsUpgrades(after)
+
+	return rollout.RunningVersions{Oldest: running, Newest: running, Served: true, Stepwise: stepwise}.CheckChange(wanted)
 }
 
 // checkInPlaceSkew finds a worker whose version keeps the in-place upgrade of its control plane from starting.

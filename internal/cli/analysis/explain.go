@@ -31,19 +31,25 @@ type MachineRef struct {
 
 	// ConfigContract is the format of its config.
 	ConfigContract string `json:"configContract"`
+
+	// Samples stand in for the values that a controller assigns later.
+	Samples []inventory.Sample `json:"samples,omitempty"`
 }
 
 // NewMachineRef describes a rendered machine.
 func NewMachineRef(subject *inventory.Subject, rendered inventory.Result) MachineRef {
 	return MachineRef{
 		Name: subject.Machine.Name, Object: subject.Ref, Cluster: subject.Cluster.Name,
-		Role: string(subject.Machine.Role()), ConfigContract: rendered.Contract.String(),
+		Role: string(subject.Machine.Role()), ConfigContract: rendered.Contract.String(), Samples: rendered.Samples,
 	}
 }
 
 // String returns a one-line description of the machine.
 func (m MachineRef) String() string {
-	return fmt.Sprintf("%s (%s), cluster %s, %s, config contract %s", m.Name, m.Object, m.Cluster, m.Role, m.ConfigContract)
+	text := fmt.Sprintf("%s (%s), cluster %s, %s, config contract %s", m.Name, m.Object, m.Cluster, m.Role, m.ConfigContract)
+	samples := xslices.Map(m.Samples, func(sample inventory.Sample) string { return ", sample " + sample.Value })
+
+	return text + strings.Join(samples, "")
 }
 
 // ExplainedValue is a value of a config and where it comes from.

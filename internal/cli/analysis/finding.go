@@ -240,3 +240,10 @@ func (fs *Findings) addWarnings(warnings []string, machine string) {
 		fs.Add(Finding{Severity: SeverityWarning, Message: warning}, machine)
 	}
 }
+
+// AddSamples warns about each sample in a rendered config.
+func (fs *Findings) AddSamples(rendered inventory.Result) {
+	for _, sample := range rendered.Samples {
+		fs.warn(sample.Object, sample.Path, "", "is not assigned yet: machine configs have the sample %s here; the controller waits for the real value", sample.Value)
+	}
+}

@@ -109,6 +109,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, true)
+		found.AddSamples(rendered)
 
 		for _, missing := range rendered.Missing {
 			found.warn(missing.Ref, missing.Field, "", "%s", missing.Message)
@@ -124,6 +125,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 		found.AddWarnings(subject, rendered)
 		found.checkVersions(subject, rendered)
 		found.checkHost(subject, rendered)
+		found.checkReplicas(subject, rendered)
 
 		for _, source := range rendered.Provenance.Ineffective {
 			if source.Kind == machineconfig.KindTalosConfigPatch {

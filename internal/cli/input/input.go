@@ -103,6 +103,8 @@ func (o *Options) SelectMachines(ctx context.Context) (*analysis.Findings, []*in
 
 	subjects := found.Subjects(o.PrintVerbose)
 	if len(subjects) == 0 && found.Count(analysis.SeverityError) == 0 {
+		_ = o.PrintFindings(found) // They are only warnings, which may name the cause.
+
 		return nil, nil, errors.New("the input has no machine that Ichor manages: add a Machine, MachinePool, MachineDeployment or MachineSet, " +
 			"or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
 	}
@@ -127,6 +129,7 @@ func (o *Options) SelectEarlier(ctx context.Context, from []string) (*analysis.F
 // the cause.
 func (o *Options) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
 	missing := analysis.NewFindings(set)
+	missing.AddProblems()
 
 	subject, err := findMachine(missing.Subjects(o.PrintVerbose), name)
 	if err != nil && o.PrintFindings(missing) != nil {

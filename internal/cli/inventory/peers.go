@@ -23,7 +23,7 @@ func linkPeers(subjects []*Subject) {
 			controlPlanes[subject.Cluster] = append(controlPlanes[subject.Cluster], subject.peer())
 		}
 
-		if !subject.isTemplate() {
+		if !subject.IsTemplate() {
 			machines[subject.Cluster] = append(machines[subject.Cluster], subject.peer())
 		}
 	}
@@ -33,7 +33,7 @@ func linkPeers(subjects []*Subject) {
 		subject.completeClusterStatus()
 
 		// A template stands for the Machines that it has already created, so it is only compared with itself.
-		if !subject.isTemplate() {
+		if !subject.IsTemplate() {
 			subject.Machines = machines[subject.Cluster]
 		} else if subject.Replicas > 1 {
 			replica := subject.peer()
@@ -68,8 +68,8 @@ func (s *Subject) peer() machineconfig.Peer {
 	return machineconfig.Peer{Machine: s.Machine, TalosConfig: s.TalosConfig}
 }
 
-// isTemplate reports whether the subject stands for any number of machines.
-func (s *Subject) isTemplate() bool {
+// IsTemplate reports whether the subject stands for any number of machines.
+func (s *Subject) IsTemplate() bool {
 	return s.Ref == s.owner && s.Ref.Kind != machineconfig.KindMachine
 }
 

@@ -4,7 +4,6 @@ package inventory
 
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -22,8 +21,10 @@ type Renderer struct {
 	// bundles are shared with the other side of a comparison. ownBundles were read from this one.
 	bundles, ownBundles map[manifest.Ref]*bundle
 
-	// AllowMissing allows placeholders for inputs that manifests often lack: Secrets, and an endpoint that the infrastructure
-	// provider sets. Result.Missing lists the placeholders used.
+	// Samples supplies what a controller assigns later: the endpoint and IPAM addresses. Result.Samples lists them.
+	Samples bool
+
+	// AllowMissing implies Samples, and allows placeholders for objects that manifests often lack, such as Secrets. Result.Missing lists them.
 	AllowMissing bool
 
 	// Stored treats files as objects that a cluster has already accepted.
@@ -56,6 +57,9 @@ type Result struct {
 	// ThrowawayBundle is true if the secrets bundle was generated only for this output.
 	ThrowawayBundle bool
 
+	// Samples lists the values that the real config will not have.
+	Samples []Sample
+
 	// Missing lists the placeholders used, and why.
 	Missing []MissingInput
 
@@ -63,7 +67,7 @@ type Result struct {
 	// If it differs between two results, so may the real configs.
 	Unread []string
 
-	// Awaited identifies the documents that were left out because the machine has no host or no addresses yet.
+	// Awaited identifies the documents that were left out because the machine has no host yet.
 	Awaited []string
 
 	// Omitted is a missing object for whose lack a whole document was left out, or the zero value.
@@ -107,14 +111,13 @@ func (r *Renderer) Pair(other *Renderer) {
 // AllPatches returns the parsed patches by namespace.
 func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.patches }
 
-// Render renders the config of one machine. Use machineconfig.Errors to inspect the error.
-func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
+func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	namespace := subject.Ref.Namespace
 	settings := inputs.Settings{
 		ClusterConfigs: manifest.In(r.set.TalosClusterConfigs, namespace), Storages: manifest.In(r.set.TalosStorages, namespace), Patches: r.patches[namespace],
 	}
 
-	cluster, missingEndpoint := r.cluster(subject)
+	cluster := subject.Cluster
 	owner := &metav1.ObjectMeta{Name: subject.Machine.Name}
 	observed := settings.Observe(inputs.Subject{TalosConfig: subject.TalosConfig, Cluster: cluster, Owner: owner, Machine: subject.Machine}, subject.controlPlanes)
 	result := Result{ClusterConfig: observed.ClusterConfig}
@@ -144,8 +147,6 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		return result, err
 	}
 
-	result.Missing = append(result.Missing, missingEndpoint...)
-
 	input.Bundle, input.CARotation, input.Contract = bundle.content, bundle.rotation, contract
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
 	input.Provenance, input.Running, input.Machines = provenance, subject.Running, subject.Machines
@@ -165,21 +166,4 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	err = r.renderWithPlaceholders(render, input, refs, &result)
 
 	return result, err
-}
-
-// cluster returns the machine's Cluster, with a placeholder endpoint if needed and allowed.
-func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []MissingInput) {
-	endpoint := subject.Cluster.Spec.ControlPlaneEndpoint
-	if !r.AllowMissing || endpoint.Host != "" || endpoint.Port != 0 {
-		return subject.Cluster, nil
-	}
-
-	cluster := subject.Cluster.DeepCopy()
-	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}
-
-	return cluster, []MissingInput{{
-		Ref:     manifest.RefTo(machineconfig.KindCluster, cluster),
-		Field:   "spec.controlPlaneEndpoint",
-		Message: "is not set: machine configs are checked with a placeholder endpoint; the controller waits for the real one",
-	}}
 }

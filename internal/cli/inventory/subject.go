@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/labels/format"
@@ -18,6 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/topology"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
 )
@@ -42,6 +44,9 @@ type Subject struct {
 	// Cluster is the Cluster of the machine.
 	Cluster *clusterv1.Cluster
 
+	// Resolution records how the Cluster was completed.
+	Resolution manifest.Resolution
+
 	// ControlPlane is the Cluster's TalosControlPlane, or nil if the input has none.
 	ControlPlane *controlplanev1.TalosControlPlane
 
@@ -57,8 +62,10 @@ type Subject struct {
 	// Replicas is the number of Machines that the owner specifies, or -1.
 	Replicas int32
 
-	// Infrastructure identifies the infrastructure template and the failure domain of a templated machine.
-	Infrastructure string
+	// Infrastructure, FailureDomain and RolloutAfter are those of the owner. A Machine has none.
+	Infrastructure clusterv1.ContractVersionedObjectReference
+	FailureDomain  string
+	RolloutAfter   metav1.Time
 
 	// Machines are those that must not share a hostname with this one.
 	Machines []machineconfig.Peer
@@ -118,6 +125,7 @@ type origin struct {
 	infrastructure clusterv1.ContractVersionedObjectReference
 	failureDomain  string
 	replicas       *int32
+	rolloutAfter   metav1.Time
 }
 
 // Subjects returns the set's machines, sorted by namespace, kind and name. Machines that Ichor does not configure are
@@ -176,7 +184,7 @@ func origins(set *manifest.Set) []origin {
 		all = append(all, origin{
 			ref:         manifest.RefTo(machineconfig.KindMachinePool, pool),
 			clusterName: pool.Spec.ClusterName, field: "spec.template.spec.bootstrap.configRef", bootstrap: template.Spec.Bootstrap,
-			machine: machineconfig.NewMachinePool(withDefaults),
+			machine: machineconfig.NewMachinePool(withDefaults), infrastructure: template.Spec.InfrastructureRef, replicas: pool.Spec.Replicas,
 		})
 	}
 
@@ -185,7 +193,9 @@ func origins(set *manifest.Set) []origin {
 	}
 
 	for _, d := range set.MachineDeployments {
-		all = append(all, templated(KindMachineDeployment, d, d.Spec.ClusterName, d.Spec.Template, d.Spec.Replicas, clusterv1.MachineDeploymentNameLabel))
+		deployment := templated(KindMachineDeployment, d, d.Spec.ClusterName, d.Spec.Template, d.Spec.Replicas, clusterv1.MachineDeploymentNameLabel)
+		deployment.rolloutAfter = d.Spec.Rollout.After
+		all = append(all, deployment)
 	}
 
 	for _, controlPlane := range set.TalosControlPlanes {
@@ -199,7 +209,11 @@ func origins(set *manifest.Set) []origin {
 
 // UsesTemplate reports whether an object refers to a TalosConfigTemplate, even if it has no host to create a machine on.
 func UsesTemplate(set *manifest.Set, template *bootstrapv1.TalosConfigTemplate) bool {
-	return slices.ContainsFunc(origins(set), func(o origin) bool {
+	inClass := slices.ContainsFunc(set.ClusterClasses, func(class *clusterv1.ClusterClass) bool {
+		return topology.Uses(class, KindTalosConfigTemplate, template.Namespace, template.Name)
+	})
+
+	return inClass || slices.ContainsFunc(origins(set), func(o origin) bool {
 		ref := o.bootstrap.ConfigRef
 
 		return o.ref.Namespace == template.Namespace && ref.APIGroup == bootstrapv1.GroupVersion.Group &&
@@ -230,7 +244,7 @@ func ControlPlaneOf(set *manifest.Set, cluster *clusterv1.Cluster) *controlplane
 // ofControlPlane returns the machine that a TalosControlPlane would create.
 func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster string) origin {
 	machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: controlPlane.Spec.Version, Taints: controlPlane.Spec.MachineTemplate.Spec.Taints}}
-	machine.Name, machine.Namespace = controlPlane.Name+"-template", controlPlane.Namespace
+	machine.Name, machine.Namespace = templateName(controlPlane.Name), controlPlane.Namespace
 	machine.Labels = maps.Clone(controlPlane.Spec.MachineTemplate.ObjectMeta.Labels)
 	machine.Annotations = controlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
 	machine.Spec.InfrastructureRef = controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
@@ -243,14 +257,15 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	return origin{
 		ref:         manifest.RefTo(KindTalosControlPlane, controlPlane),
 		clusterName: cluster, machine: machineconfig.NewMachine(machine), config: &controlPlane.Spec.TalosConfigSpec,
-		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef, replicas: controlPlane.Spec.Replicas,
+		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef,
+		replicas:       cmp.Or(controlPlane.Spec.Replicas, new(int32(1))), rolloutAfter: controlPlane.Spec.Rollout.After,
 	}
 }
 
 // templated returns the machine that Cluster API would create from a template.
 func templated(kind string, owner metav1.Object, clusterName string, template clusterv1.MachineTemplateSpec, replicas *int32, ownerLabel string) origin {
 	machine := &clusterv1.Machine{Spec: *template.Spec.DeepCopy()}
-	machine.Name, machine.Namespace = owner.GetName()+"-template", owner.GetNamespace()
+	machine.Name, machine.Namespace = templateName(owner.GetName()), owner.GetNamespace()
 	machine.Labels, machine.Annotations = maps.Clone(template.Labels), template.Annotations
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
@@ -261,6 +276,13 @@ func templated(kind string, owner metav1.Object, clusterName string, template cl
 		clusterName: clusterName, field: "spec.template.spec.bootstrap.configRef", bootstrap: template.Spec.Bootstrap,
 		machine: machineconfig.NewMachine(machine), infrastructure: template.Spec.InfrastructureRef, failureDomain: template.Spec.FailureDomain,
 	}
+}
+
+// templateName names the machine that stands for an owner's Machines. Like theirs, the name is shortened to fit a hostname.
+func templateName(owner string) string {
+	const suffix = "-template"
+
+	return owner[:min(len(owner), validation.DNS1123LabelMaxLength-len(suffix))] + suffix
 }
 
 // applyMachineDefaults adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the "v" of the version.
@@ -288,8 +310,8 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	}
 
 	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1), isNew: !o.installed}
-	subject.Infrastructure = o.infrastructure.Kind + "/" + o.infrastructure.Name + "/" + o.failureDomain
-	subject.ControlPlane = ControlPlaneOf(set, cluster)
+	subject.Infrastructure, subject.FailureDomain, subject.RolloutAfter = o.infrastructure, o.failureDomain, o.rolloutAfter
+	subject.ControlPlane, subject.Resolution = ControlPlaneOf(set, cluster), set.ResolutionOf(cluster)
 
 	// The TalosHost may be newer than the Machine's copy of its values.
 	if host := subject.Host(set); host != nil {
@@ -327,7 +349,8 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 }
 
 // Matches reports whether a command-line name selects the subject. It accepts the name of the machine or its owner,
-// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1".
+// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1". A generated name
+// matches without its suffix too.
 func (s *Subject) Matches(name string) bool {
 	prefix, rest, ok := strings.Cut(name, "/")
 	if ok {
@@ -337,7 +360,7 @@ func (s *Subject) Matches(name string) bool {
 		}
 	}
 
-	return name == s.Machine.Name || name == s.Ref.Name
+	return name == s.Machine.Name || name == s.Ref.Name || name+"-"+topology.SampleSuffix == s.Ref.Name
 }
 
 // Owner returns the object that has the machine's fields. It equals Ref, unless that is a TalosHost.
@@ -347,10 +370,13 @@ func (s *Subject) Owner() manifest.Ref { return s.owner }
 func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path string) {
 	ofControlPlane := s.owner.Kind == KindTalosControlPlane
 	isMachine := source.Kind == s.Machine.Kind && source.Name == s.Machine.Name
-	isConfig := source.Kind == machineconfig.KindTalosConfig
+	isConfig := source.Kind == machineconfig.KindTalosConfig && source.Name == s.TalosConfig.Name
+	isEndpoint := source.Kind == machineconfig.KindCluster && strings.HasPrefix(source.Path, "spec.controlPlaneEndpoint")
 
 	switch {
-	case ofControlPlane && isConfig && source.Name == s.Machine.Name:
+	case isEndpoint && s.Resolution.EndpointFrom != nil:
+		return s.Resolution.EndpointFrom.Ref, source.Path
+	case ofControlPlane && isConfig:
 		return s.owner, strings.Replace(source.Path, "spec", "spec.talosConfigSpec", 1)
 	case ofControlPlane && isMachine:
 		return s.owner, inControlPlane(source.Path)
@@ -358,7 +384,7 @@ func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path st
 		return s.owner, source.Path
 	case isMachine:
 		return s.owner, inTemplate(source.Path)
-	case isConfig && s.Template != "" && source.Name == s.TalosConfig.Name:
+	case isConfig && s.Template != "":
 		return manifest.Ref{Kind: KindTalosConfigTemplate, Namespace: s.Ref.Namespace, Name: s.Template}, inTemplate(source.Path)
 	default:
 		return manifest.Ref{Kind: source.Kind, Namespace: s.Ref.Namespace, Name: source.Name}, source.Path

@@ -19,8 +19,8 @@ var (
 	sopsConfigNames    = []string{".sops.yaml", ".sops.yml"}
 )
 
-// listing holds the files to read, and the subdirectories that were not entered.
-type listing struct{ files, skipped []string }
+// listing holds the files to read, the subdirectories that were not entered, and the manifests with capitals in their extension.
+type listing struct{ files, skipped, misnamed []string }
 
 // expand resolves a file or directory name to a list of files.
 func (f Files) expand(name string) (listing, error) {
@@ -40,6 +40,12 @@ func (f Files) expand(name string) (listing, error) {
 	found, err := listDirectory(name, f.Recursive)
 	if err != nil {
 		return found, unreadable("%s: %w", name, err)
+	}
+
+	for _, file := range found.misnamed {
+		if !slices.ContainsFunc(f.Names, func(other string) bool { return filepath.Clean(other) == file }) {
+			f.note(prose.InLine(file) + ": the file is not read, and kubectl skips it too: write its extension in lowercase")
+		}
 	}
 
 	if len(found.files) == 0 {
@@ -68,6 +74,8 @@ func listDirectory(directory string, recursive bool) (listing, error) {
 			found.skipped = append(found.skipped, path)
 		case slices.Contains(manifestExtensions, filepath.Ext(path)):
 			found.files = append(found.files, path)
+		case slices.Contains(manifestExtensions, strings.ToLower(filepath.Ext(path))):
+			found.misnamed = append(found.misnamed, path)
 		}
 
 		return nil

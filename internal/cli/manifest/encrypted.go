@@ -13,7 +13,14 @@ import (
 )
 
 // Encrypted reports whether the object is still encrypted with SOPS.
-func (o *Object) Encrypted() bool { return isEncrypted(o.content) }
+func (o *Object) Encrypted() bool { return o.sealed || isEncrypted(o.content) }
+
+// hidesContent is false for an object that only shares a file with encrypted ones.
+func (o *Object) hidesContent() bool {
+	mayBeSecret := o.Kind == "Secret" || o.Kind == ""
+
+	return hasCiphertext(o.content) || o.sealed && mayBeSecret
+}
 
 // isEncrypted also checks the values, because the items of a List have no metadata of SOPS, and a tool may have dropped it.
 func isEncrypted(content map[string]any) bool {
@@ -49,6 +56,11 @@ func (f file) objects(namespace string) ([]*Object, error) {
 
 	for _, object := range objects {
 		object.Decrypted, object.DecryptError = cause == nil, cause
+
+		// sops adds its metadata to every document of a file, and removes it when it decrypts.
+		if _, object.sealed = object.content["sops"].(map[string]any); object.sealed {
+			delete(object.content, "sops")
+		}
 	}
 
 	return objects, err

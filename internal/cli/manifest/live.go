@@ -67,7 +67,7 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 	for _, item := range items {
 		object := objectOf(item)
 
-		if _, relevant := kinds[object.GVK]; relevant {
+		if _, relevant := kindOf(object.GVK); relevant {
 			set.objects[object.Ref] = object
 			set.decode(object, false)
 		}

@@ -51,6 +51,9 @@ type Object struct {
 	// DecryptError is why the object's file is still encrypted, and what to do.
 	DecryptError error
 
+	// sealed is true if the object had metadata of SOPS, which content then lacks.
+	sealed bool
+
 	content map[string]any
 	node    *yaml.Node
 }
@@ -229,7 +232,7 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 // isList reports whether a kind is List, or the typed list of a kind that is read, such as MachineList.
 func isList(gvk schema.GroupVersionKind) bool {
 	itemKind, hasSuffix := strings.CutSuffix(gvk.Kind, "List")
-	_, relevant := kinds[gvk.GroupVersion().WithKind(itemKind)]
+	_, relevant := kindOf(gvk.GroupVersion().WithKind(itemKind))
 	generic := gvk.Group == "" && itemKind == ""
 
 	return hasSuffix && (generic || relevant)

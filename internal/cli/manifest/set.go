@@ -38,6 +38,7 @@ type Problem struct {
 // Set holds the loaded objects, grouped by kind. Objects with errors are excluded.
 type Set struct {
 	Clusters           []*clusterv1.Cluster
+	ClusterClasses     []*clusterv1.ClusterClass
 	Machines           []*clusterv1.Machine
 	MachinePools       []*clusterv1.MachinePool
 	MachineSets        []*clusterv1.MachineSet
@@ -73,6 +74,9 @@ type Set struct {
 	objects   map[Ref]*Object
 	files     []string
 	encrypted []*Object
+
+	generated   []*Object
+	resolutions map[Ref]Resolution
 }
 
 // FileNames returns the files that were read, in order.
@@ -81,7 +85,7 @@ func (s *Set) FileNames() []string { return s.files }
 // All returns every object that was read, in order, including those that are ignored.
 func (s *Set) All() []*Object { return s.all }
 
-// Object finds an object that was read, with or without problems.
+// Object finds an object that was read or generated, with or without problems.
 func (s *Set) Object(ref Ref) *Object { return s.objects[ref] }
 
 // Locate returns the position of an object's field in the files, or nil if they do not have the object.
@@ -147,6 +151,10 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 		}
 	}
 
+	if err := set.resolve(rules); err != nil {
+		return nil, err
+	}
+
 	return set, errors.Join(errs...)
 }
 
@@ -160,14 +168,14 @@ func (s *Set) warning(object *Object, field, format string, args ...any) {
 
 // add validates an object and adds it to the set. An error means that its CRD is invalid.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
-	if object.DecryptError != nil && object.Encrypted() && object.GVK.Group == "" {
+	if object.DecryptError != nil && object.hidesContent() && object.GVK.Group == "" {
 		s.encrypted = append(s.encrypted, object)
 		s.warning(object, "", "is encrypted with SOPS and is treated as absent, because %v", object.DecryptError)
 
 		return nil
 	}
 
-	k, relevant := kinds[object.GVK]
+	k, relevant := kindOf(object.GVK)
 	if !relevant {
 		s.addUnknownKind(object, rules)
 
@@ -181,6 +189,12 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	}
 
 	s.objects[object.Ref] = object
+
+	if k.strict && object.sealed && hasCiphertext(object.content) {
+		s.problem(object, "", "has values that are encrypted with SOPS, so it cannot be checked: move them to a Secret, and encrypt only data and stringData")
+
+		return nil
+	}
 
 	if k.strict {
 		findings, err := rules.Check(object.content)
@@ -204,7 +218,8 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 
 // kind describes how the objects of one kind are read.
 type kind struct {
-	empty func() metav1.Object
+	empty  func() metav1.Object
+	decode decoder
 
 	// keep adds an object that empty returned to the set.
 	keep func(*Set, metav1.Object)
@@ -220,6 +235,7 @@ func kindIn[S any, T interface {
 	return kind{
 		strict: strict,
 		empty:  func() metav1.Object { return T(new(S)) },
+		decode: func(data []byte, into metav1.Object) ([]error, error) { return kjson.UnmarshalStrict(data, into) },
 		keep:   func(s *Set, object metav1.Object) { *list(s) = append(*list(s), object.(T)) },
 	}
 }
@@ -227,6 +243,7 @@ func kindIn[S any, T interface {
 // kinds are those that affect machine configs.
 var kinds = map[schema.GroupVersionKind]kind{
 	clusterv1.GroupVersion.WithKind("Cluster"):                         kindIn(false, func(s *Set) *[]*clusterv1.Cluster { return &s.Clusters }),
+	clusterv1.GroupVersion.WithKind("ClusterClass"):                    kindIn(false, func(s *Set) *[]*clusterv1.ClusterClass { return &s.ClusterClasses }),
 	clusterv1.GroupVersion.WithKind("Machine"):                         kindIn(false, func(s *Set) *[]*clusterv1.Machine { return &s.Machines }),
 	clusterv1.GroupVersion.WithKind("MachinePool"):                     kindIn(false, func(s *Set) *[]*clusterv1.MachinePool { return &s.MachinePools }),
 	clusterv1.GroupVersion.WithKind("MachineSet"):                      kindIn(false, func(s *Set) *[]*clusterv1.MachineSet { return &s.MachineSets }),
@@ -246,7 +263,8 @@ var kinds = map[schema.GroupVersionKind]kind{
 
 // decode converts the object to its Go type. It keeps the decoder's message only if that cannot contain a secret.
 func (s *Set) decode(object *Object, strict bool) {
-	into := kinds[object.GVK].empty()
+	k, _ := kindOf(object.GVK)
+	into := k.empty()
 
 	data, err := json.Marshal(object.content)
 	if err != nil {
@@ -255,7 +273,7 @@ func (s *Set) decode(object *Object, strict bool) {
 		return
 	}
 
-	unknown, err := kjson.UnmarshalStrict(data, into)
+	unknown, err := k.decode(data, into)
 	if err != nil {
 		switch advice := yamlsyntax.Leftovers(data); {
 		case object.Kind == "Secret":
@@ -287,7 +305,7 @@ func (s *Set) decode(object *Object, strict bool) {
 		MergeStringData(secret)
 	}
 
-	kinds[object.GVK].keep(s, into)
+	k.keep(s, into)
 }
 
 // MergeStringData does what the API server does when it stores a Secret.
@@ -313,7 +331,7 @@ func (s *Set) addUnknownKind(object *Object, rules *admission.Rules) {
 		s.problem(object, "kind", "%s has no kind %s in %s; the kinds are %s of %s",
 			object.GVK.Group, object.Kind, object.GVK.Version, strings.Join(names, ", "), version)
 	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && known:
-		s.problem(object, "apiVersion", "is %s, but only %s is supported: convert the object", object.GVK.GroupVersion(), clusterv1.GroupVersion)
+		s.problem(object, "apiVersion", "is %s, which Cluster API does not serve: use %s or %s", object.GVK.GroupVersion(), clusterv1.GroupVersion, v1beta1)
 	case isOtherProvider(object.GVK):
 		s.warning(object, "apiVersion", "is %s, which belongs to another provider: Ichor's kinds are in %s and %s",
 			object.GVK.GroupVersion(), bootstrapv1.GroupVersion, controlplanev1.GroupVersion)

@@ -50,8 +50,10 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 	}
 
 	set, subject := found.Set(), subjects[0]
+	renderer := inventory.NewRenderer(set)
+	renderer.Samples = true
 
-	rendered, err := inventory.NewRenderer(set).Render(subject, true)
+	rendered, err := renderer.Render(subject, true)
 	if err != nil {
 		found.AddRender(subject, err)
 
@@ -59,6 +61,7 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 	}
 
 	o.noteThrowawayBundle(subject, rendered)
+	found.AddSamples(rendered)
 
 	result := ExplainResult{Machine: analysis.NewMachineRef(subject, rendered), Values: []analysis.ExplainedValue{}}
 
@@ -72,7 +75,7 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 		return console.Finding(fmt.Errorf("the config of %s has nothing at %s; %s", subject.Machine.Name, o.Path, where.suggestAlternatives(rendered.Provenance.Leaves)))
 	}
 
-	return o.Output.Write(o.Out, result, result.text())
+	return cmp.Or(o.Output.Write(o.Out, result, result.text()), o.PrintFindings(found))
 }
 
 // suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list of

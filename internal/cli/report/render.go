@@ -35,7 +35,7 @@ type RenderedMachine struct {
 	// SecretsMasked is true if the secrets in Config are masked, so that it differs from what the node receives.
 	SecretsMasked bool `json:"secretsMasked,omitempty"`
 
-	// Hash is the SHA-256 of the config that the node gets, secrets included. Absent with a throwaway bundle.
+	// Hash is the SHA-256 of the config that the node gets, secrets included. Absent with a throwaway bundle or a sample.
 	Hash string `json:"hash,omitempty"`
 
 	// Inputs lists the contributing objects in application order.
@@ -76,6 +76,7 @@ func (o *RenderOptions) Run(ctx context.Context) error {
 
 	result := RenderResult{Machines: []RenderedMachine{}}
 	renderer := inventory.NewRenderer(found.Set())
+	renderer.Samples = true
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
@@ -94,6 +95,7 @@ func (o *RenderOptions) Run(ctx context.Context) error {
 
 		result.Machines = append(result.Machines, machine)
 		found.AddWarnings(subject, rendered)
+		found.AddSamples(rendered)
 	}
 
 	if len(result.Machines) > 0 {
@@ -113,7 +115,7 @@ func (o *RenderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 		Warnings:        rendered.Warnings,
 	}
 
-	if !rendered.ThrowawayBundle {
+	if !rendered.ThrowawayBundle && len(rendered.Samples) == 0 {
 		machine.Hash = rendered.Hash
 	}
 

@@ -57,6 +57,7 @@ func (s *server) explain(r *request, m machine) explanation {
 	found := analysis.NewFindings(set)
 	found.AddRender(m.subject, err)
 	found.AddWarnings(m.subject, rendered)
+	found.AddSamples(rendered)
 
 	for _, missing := range rendered.Missing {
 		found.Add(analysis.Finding{Severity: analysis.SeverityWarning, Object: &missing.Ref, Path: missing.Field, Message: missing.Message}, "")

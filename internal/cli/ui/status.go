@@ -102,7 +102,7 @@ var effectMeanings = map[string]string{
 
 var effectTones = map[string]tone{
 	analysis.EffectUnchanged: toneOK, analysis.EffectUnknown: toneUnknown,
-	analysis.EffectImpossible: toneBad, analysis.EffectReset: toneBad, analysis.EffectDeleted: toneBad,
+	analysis.EffectImpossible: toneBad, analysis.EffectReset: toneBad, analysis.EffectDeleted: toneBad, analysis.EffectReplaced: toneBad,
 	configchange.Reboot.String(): toneWarn, configchange.Reinstall.String(): toneWarn,
 }
 
