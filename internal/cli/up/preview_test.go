@@ -146,6 +146,13 @@ func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T)
 	}
 }
 
+// withControlPlane adds the manifests of the TalosControlPlane cp to stored.
+func withControlPlane(manifests string) string {
+	const ref = "controlPlaneRef: {apiGroup: controlplane.ichor.maesh.dev, kind: TalosControlPlane, name: cp}"
+
+	return strings.Replace(stored, "controlPlaneEndpoint", ref+", controlPlaneEndpoint", 1) + manifests
+}
+
 func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 	const withSpare = `---
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, metadata: {name: cp, namespace: ns},
@@ -159,8 +166,7 @@ func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 `
 
 	g := NewWithT(t)
-	cluster := strings.Replace(stored, "{controlPlaneEndpoint", "{controlPlaneRef: {apiGroup: controlplane.ichor.maesh.dev, kind: TalosControlPlane, name: cp}, controlPlaneEndpoint", 1)
-	c := &changes{stored: objectsOf(g, cluster+withSpare), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
+	c := &changes{stored: objectsOf(g, withControlPlane(withSpare)), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
 
 	p, err := newPreview(c, true, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -172,6 +178,8 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
  metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
 `
+
+	manifests := withControlPlane(controlPlane)
 
 	for name, test := range map[string]struct {
 		edits            []string
@@ -185,7 +193,7 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
 	} {
 		g := NewWithT(t)
-		c := &changes{stored: objectsOf(g, stored+controlPlane), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(stored+controlPlane))}
+		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(manifests))}
 
 		for ref := range c.accepted {
 			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
