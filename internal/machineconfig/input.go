@@ -95,6 +95,9 @@ type Input struct {
 
 	// Machines are the cluster's machines, for finding a hostname that two of them share. They do not affect the rendered bytes either.
 	Machines []Peer
+
+	// anyVersion is set by Unvalidated.
+	anyVersion bool
 }
 
 // Machine holds the render inputs from a Cluster API Machine or MachinePool.

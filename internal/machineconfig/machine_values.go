@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 )
 
@@ -202,6 +203,8 @@ func namesOf(fields []values.Field) []string {
 
 // findPlaceholders records the strings of a document that take values. Without spec.values they are ordinary text.
 func (p *Patch) findPlaceholders(i int) []error {
+	p.warnOfNearMiss(i)
+
 	fields := values.Fields(&p.object.Spec.Documents[i])
 	if len(fields) == 0 {
 		return nil
@@ -225,6 +228,17 @@ func (p *Patch) findPlaceholders(i int) []error {
 	p.fields[i] = fields
 
 	return errs
+}
+
+// warnOfNearMiss does not replace the text, because that would change the configs of nodes that run it.
+func (p *Patch) warnOfNearMiss(i int) {
+	if !p.takesValues() {
+		return
+	}
+
+	if err := values.NearMiss(&p.object.Spec.Documents[i]); err != nil {
+		p.record(p.source(documentPath(i)), []rules.Finding{{Rule: rules.UnfilledVariable, Err: err}})
+	}
 }
 
 func (p *Patch) takesValues() bool { return p.object.Spec.Values == bootstrapv1.Enabled }

@@ -93,6 +93,7 @@ func renderConfig(in *Input) (Config, error) {
 	}
 
 	r.warnOfDeletedSettings()
+	r.warnOfMissingInstaller(merged)
 	merged.Reuse(in.Previous.merged)
 
 	warnings, err := r.check(merged)
@@ -122,6 +123,24 @@ func renderConfig(in *Input) (Config, error) {
 		Provenance: provenance,
 		merged:     merged,
 	}, nil
+}
+
+// Unvalidated returns the documents that Render would validate, even for versions that Ichor does not support. Use it only to compare
+// configs. The result holds secrets.
+func Unvalidated(in Input) ([]byte, error) {
+	in.anyVersion = true
+
+	r, err := prepare(&in)
+	if err != nil {
+		return nil, in.References.hide(err, in.Patches)
+	}
+
+	merged, _, err := r.mergeForDiscovery()
+	if err != nil {
+		return nil, in.References.hide(err, in.Patches)
+	}
+
+	return merged.Encode()
 }
 
 // Masked returns the config with every secret masked, for display.
@@ -170,7 +189,7 @@ func prepare(in *Input) (*render, error) {
 
 	r := &render{in: in, settings: settings}
 
-	if err = r.checkVersions(); err != nil {
+	if err = r.checkVersions(); err != nil && !in.anyVersion {
 		return nil, err
 	}
 

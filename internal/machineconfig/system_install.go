@@ -18,6 +18,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/expression"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -114,6 +115,33 @@ func (r *render) settleInstall(merged *merge.Config) error {
 	}
 
 	return merged.Apply(patch, nil)
+}
+
+var errNoInstaller = errors.New("a patch sets the install disk, but the config has no installer image, so Talos installs its default image " +
+	"without the schematic and the installer of spec.talos: set the disk in spec.install of the TalosConfig or its template")
+
+// warnOfMissingInstaller does not add the image, because that would change the configs of running nodes.
+func (r *render) warnOfMissingInstaller(merged *merge.Config) {
+	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
+	if !hasOwnInstaller || r.in.Machine.AwaitsHost || r.platform() == bootstrapv1.PlatformContainer {
+		return
+	}
+
+	found := rules.Finding{Rule: rules.IneffectiveValue, Err: errNoInstaller}
+	machine, _ := merge.Legacy(merged.Documents())
+	section := ptr.Deref(machine.MachineInstall, v1alpha1.InstallConfig{})
+	document, hasDocument := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
+
+	switch hasDisk := section.InstallDisk != "" || section.InstallDiskSelector != nil; {
+	case hasDocument && document.Installer.Image == "":
+		found.Document = merge.IDOf(document)
+	case hasDisk && section.InstallImage == "":
+		found.Document, found.Field = merge.ID{Kind: merge.LegacyKind}, "/machine/install"
+	default:
+		return
+	}
+
+	r.warn(r.setters()[address{found.Document, found.Field}], found)
 }
 
 // hasOnlyImage reports whether the image is all that the layers have set in the legacy install section.

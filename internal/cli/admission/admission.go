@@ -177,7 +177,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 
 	for _, err := range errs {
 		if !followsFromType(err, errs) {
-			findings = append(findings, Finding{fieldOf(err), withFieldDescription(v.structural, err, describe(err))})
+			findings = append(findings, Finding{fieldOf(err), withFieldDescription(v.structural, err, describe(err, u.Object))})
 		}
 	}
 

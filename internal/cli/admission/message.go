@@ -8,13 +8,16 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // fieldOf returns an error's field, or "" for an error about the whole object.
@@ -49,7 +52,7 @@ var document = regexp.MustCompile(`^spec\.documents\[\d+\]$`)
 
 // describe formats an error without its value, which may be a misplaced password. Enum errors are the exception, because the
 // value is helpful there and unlikely to be secret.
-func describe(err *field.Error) string {
+func describe(err *field.Error, object map[string]any) string {
 	detail := strings.TrimPrefix(err.Detail, err.Field+" in body ")
 
 	switch err.Type { //nolint:exhaustive // the others have a detail that says all
@@ -63,7 +66,7 @@ func describe(err *field.Error) string {
 				"upload the schematic to the Image Factory and set schematicID instead"
 		}
 
-		return typeMessage(detail)
+		return typeMessage(detail, stringAt(object, err.Field))
 	case field.ErrorTypeForbidden:
 		return detail
 	case field.ErrorTypeTooMany:
@@ -77,8 +80,37 @@ func describe(err *field.Error) string {
 	return cmp.Or(detail, "is not valid")
 }
 
-// typeMessage explains a type error, with hints for YAML's implicit typing.
-func typeMessage(detail string) string {
+// stringAt returns the string in a field, or "".
+func stringAt(value any, path string) string {
+	for _, token := range yamlsyntax.PathTokens(path) {
+		fields, _ := value.(map[string]any)
+		items, _ := value.([]any)
+		value = fields[token]
+
+		if i, err := strconv.Atoi(token); err == nil && i >= 0 && i < len(items) {
+			value = items[i]
+		}
+	}
+
+	text, _ := value.(string)
+
+	return text
+}
+
+// stringRemedy returns the remedy for a string in place of a number or a boolean.
+func stringRemedy(text string) string {
+	switch {
+	case len(values.In(text)) > 0:
+		return values.ErrNotString.Error()
+	case strings.Contains(text, "${"):
+		return "substitute the variable first"
+	default:
+		return "remove any quotes"
+	}
+}
+
+// typeMessage explains a type error, with hints for YAML's implicit typing. The text is the field's value, if that is a string.
+func typeMessage(detail, text string) string {
 	if before, ok := strings.CutSuffix(detail, `: "null"`); ok {
 		_, want, _ := strings.Cut(before, "must be of type ")
 
@@ -107,7 +139,7 @@ func typeMessage(detail string) string {
 	case want == "array" && got != "object":
 		return message + ": wrap it in [...], even for a single item"
 	case got == "string" && (want == "integer" || want == "number" || want == "boolean"):
-		return message + ": remove any quotes"
+		return message + ": " + stringRemedy(text)
 	default:
 		return message
 	}

@@ -127,6 +127,7 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(ConflictingForms, manifestsInBothForms(documents), inTwoForms(documents)),
 		tag(NetworkLink, badHardwareAddresses(documents), badLinks(documents), bondChecks(documents)),
+		tag(IneffectiveValue, misspelledMACs(documents)),
 		tag(UnusableVolume, missingVolumes(documents)),
 		tag(StaticPod, badResources(documents), conflictingPods(documents)),
 		tag(PortConflict, m.portConflicts(documents)),

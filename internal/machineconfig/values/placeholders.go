@@ -4,8 +4,10 @@ package values
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
@@ -19,6 +21,9 @@ import (
 var (
 	// placeholder also matches misspelled names, so that they are reported. It does not match a shell's $(hostname).
 	placeholder = regexp.MustCompile(`\$\(((?:machine|host|ipam)\.[^()\s]*)\)`)
+
+	// nearMiss matches the name of a value in the syntax of another tool, or with spaces or capitals.
+	nearMiss = regexp.MustCompile(`(?i)(?:\$[({]?|\{\{) *\.?(?:(?:machine|host)\.(?:name|address|values\.\w+)|ipam\.\w+\.\w+)\b(?: *[)}]+)?`)
 
 	knownName = regexp.MustCompile(
 		`^(machine\.name|host\.(name|address)|(machine|host)\.values\.[a-zA-Z][a-zA-Z0-9]*|ipam\.[a-z][a-z0-9]*\.(address|prefix|gateway))$`)
@@ -42,9 +47,9 @@ type Field struct {
 	Text  string
 	Names []string
 
-	// sample replaces the whole string in a check without a machine, if its type has a form.
-	sample string
-	isKey  bool
+	// form is zero if the string's type has none.
+	form  form
+	isKey bool
 }
 
 // Lookup returns the value with a name, and whether there is one.
@@ -89,7 +94,34 @@ func (f Field) Check() error {
 		}
 	}
 
-	return nil
+	return f.checkForm()
+}
+
+// checkForm rejects a field that no address of either family makes valid.
+func (f Field) checkForm() error {
+	isFreeText := func(name string) bool { return ClaimOf(name) == "" && name != HostAddress }
+	if f.form.accepts == nil || slices.ContainsFunc(f.Names, isFreeText) {
+		return nil
+	}
+
+	if f.form.accepts(f.withAddress(sampleAddress)) || f.form.accepts(f.withAddress("2001:db8::1")) {
+		return nil
+	}
+
+	return fmt.Errorf("would be a value like %s, but must be %s", f.withAddress(sampleAddress), f.form.description)
+}
+
+// NearMiss returns an error for the first text of a document that resembles a placeholder and is not replaced, or nil.
+func NearMiss(document *machineconfigv1alpha1.Document) error {
+	encoded, _ := json.Marshal(document) // API types always encode.
+
+	match := nearMiss.Find(placeholder.ReplaceAll(encoded, nil))
+	if match == nil {
+		return nil
+	}
+
+	return fmt.Errorf("%s is not a placeholder, so every machine gets it as it is written: use the form $(machine.name), "+
+		"with parentheses, in lowercase and without spaces", match)
 }
 
 // Accepts returns why the field cannot take a value, or nil. The error begins with a verb.
@@ -118,31 +150,63 @@ func (f Field) Expand(lookup Lookup) string {
 }
 
 // Sample returns a string that can stand for the field in a check without a machine.
-func (f Field) Sample() string {
-	return cmp.Or(f.sample, f.Expand(func(name string) (string, bool) {
+func (f Field) Sample() string { return cmp.Or(f.form.sample, f.withAddress(sampleAddress)) }
+
+func (f Field) withAddress(address string) string {
+	return f.Expand(func(name string) (string, bool) {
 		switch name[strings.LastIndex(name, ".")+1:] {
 		case "address", "gateway":
-			return sampleAddress, true
+			return address, true
 		case "prefix":
 			return "24", true
 		default:
 			return "sample", true
 		}
-	}))
+	})
 }
 
 const sampleAddress = "192.0.2.1"
 
-var samples = map[reflect.Type]string{
-	reflect.TypeFor[machineconfigv1alpha1.MetaAddr]():               sampleAddress,
-	reflect.TypeFor[machineconfigv1alpha1.NetipAddr]():              sampleAddress,
-	reflect.TypeFor[machineconfigv1alpha1.MetaAddrPort]():           sampleAddress + ":1",
-	reflect.TypeFor[machineconfigv1alpha1.NetipAddrPort]():          sampleAddress + ":1",
-	reflect.TypeFor[machineconfigv1alpha1.MetaPrefix]():             sampleAddress + "/24",
-	reflect.TypeFor[machineconfigv1alpha1.NetipPrefix]():            sampleAddress + "/24",
-	reflect.TypeFor[machineconfigv1alpha1.NethelpersHardwareAddr](): "02:00:00:00:00:01",
-	reflect.TypeFor[machineconfigv1alpha1.CELExpression]():          "true",
+// form is the syntax of a type of string.
+type form struct {
+	// sample replaces the whole string in a check without a machine.
+	sample string
+
+	// accepts and description are set for addresses.
+	accepts     func(string) bool
+	description string
 }
+
+func parsedBy[T any](parse func(string) (T, error)) func(string) bool {
+	return func(text string) bool {
+		_, err := parse(text)
+
+		return err == nil
+	}
+}
+
+var (
+	addressForm = form{sampleAddress, parsedBy(netip.ParseAddr), "an address without a prefix length or a port"}
+	portForm    = form{sampleAddress + ":1", parsedBy(netip.ParseAddrPort), "an address with a port, such as $(host.address):51820"}
+	prefixForm  = form{
+		sampleAddress + "/24", parsedBy(netip.ParsePrefix),
+		"an address with a prefix length, such as $(ipam.NAME.address)/$(ipam.NAME.prefix) or $(host.address)/24",
+	}
+)
+
+var forms = map[reflect.Type]form{
+	reflect.TypeFor[machineconfigv1alpha1.MetaAddr]():               addressForm,
+	reflect.TypeFor[machineconfigv1alpha1.NetipAddr]():              addressForm,
+	reflect.TypeFor[machineconfigv1alpha1.MetaAddrPort]():           portForm,
+	reflect.TypeFor[machineconfigv1alpha1.NetipAddrPort]():          portForm,
+	reflect.TypeFor[machineconfigv1alpha1.MetaPrefix]():             prefixForm,
+	reflect.TypeFor[machineconfigv1alpha1.NetipPrefix]():            prefixForm,
+	reflect.TypeFor[machineconfigv1alpha1.NethelpersHardwareAddr](): {sample: "02:00:00:00:00:01"},
+	reflect.TypeFor[machineconfigv1alpha1.CELExpression]():          {sample: "true"},
+}
+
+// ErrNotString describes a placeholder in a number or a boolean.
+var ErrNotString = errors.New("a placeholder works only in a string: write the value itself, in one patch for each group of machines that shares it")
 
 // Fill returns a copy of a document in which each string with placeholders is replaced. It sets Go strings and parses no text, so a
 // replacement cannot add a field, an item or a document.
@@ -159,7 +223,7 @@ func fill(v reflect.Value, pointer string, replace func(Field) string) {
 	switch v.Kind() {
 	case reflect.String:
 		if names := In(v.String()); len(names) > 0 {
-			v.SetString(replace(Field{Pointer: pointer, Text: v.String(), Names: names, sample: samples[v.Type()]}))
+			v.SetString(replace(Field{Pointer: pointer, Text: v.String(), Names: names, form: forms[v.Type()]}))
 		}
 	case reflect.Pointer:
 		fill(v.Elem(), pointer, replace)
