@@ -96,7 +96,7 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 
 			a := newAdoption(t, minor)
 			a.addCustomized(3, 5)
-			a.Expect(a.succeeds()).NotTo(ContainSubstring("INCOMPLETE"))
+			a.Expect(a.succeeds()).To(And(ContainSubstring("kubectl apply --server-side"), Not(ContainSubstring("INCOMPLETE"))))
 
 			cluster, worker := a.file("cluster.yaml"), a.file("host-lab-worker2.yaml")
 

@@ -91,7 +91,7 @@ func TestAdoptEncryptsTheSecretsFileAndCommandsReadIt(t *testing.T) {
 
 			a := newAdoption(t, 13)
 			a.addCustomized(1, 0)
-			a.Expect(a.succeeds("--sops")).To(ContainSubstring("sops decrypt " + a.secrets + " | kubectl apply"))
+			a.Expect(a.succeeds("--sops")).To(ContainSubstring("sops decrypt " + a.secrets + " | kubectl apply --server-side"))
 			a.Expect(textOf(t, a.secrets)).To(And(ContainSubstring("ENC["), Not(ContainSubstring(a.Bundle.Secrets.BootstrapToken))))
 			a.rendersItsConfigs()
 

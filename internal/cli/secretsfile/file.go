@@ -163,13 +163,14 @@ func (f *File) Advice() string {
 	return f.Name + " holds the cluster's secrets: keep it out of Git, or encrypt it with sops."
 }
 
-// KubectlApply returns the command that applies the file and a folder.
+// KubectlApply returns the command that applies the file and a folder. A client-side apply would copy each object into an annotation,
+// which holds at most 256 KiB.
 func (f *File) KubectlApply(directory string) string {
 	if f.Encrypt {
-		return fmt.Sprintf("sops decrypt %s | kubectl apply -f - -f %s", f.Name, directory)
+		return fmt.Sprintf("sops decrypt %s | kubectl apply --server-side -f - -f %s", f.Name, directory)
 	}
 
-	return fmt.Sprintf("kubectl apply -f %s -f %s", f.Name, directory)
+	return fmt.Sprintf("kubectl apply --server-side -f %s -f %s", f.Name, directory)
 }
 
 func inFolder(file, folder string) bool {
