@@ -155,6 +155,7 @@ linters:
           allow:
             - $gostd
             - github.com/blang/semver/v4
+            - github.com/evanphx/json-patch/v5
             - github.com/google/cel-go
             - github.com/google/go-containerregistry/pkg/name
             - github.com/maesh-dev/ichor/api
@@ -495,7 +496,7 @@ linters:
       - path: ^internal/codegen/tables/
         linters: [funlen]
       # Talos is gradually deprecating its legacy document, which older config contracts still use.
-      - path: ^internal/(codegen|machineconfig|storage|version)/
+      - path: ^internal/(cli/sidero|codegen|machineconfig|storage|version)/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/config/types/v1alpha1"
       # The simulator also serves the deprecated APIs of older Talos versions.

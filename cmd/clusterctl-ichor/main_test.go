@@ -162,7 +162,7 @@ var commands = map[string][]string{
 	"convert-no-name":         {"convert", "-f", "-"},
 	"convert-bad-name":        {"convert", "-f", convertFiles + "/volume.yaml", "--name", "My Patch"},
 	"convert-bad-layer":       {"convert", "-f", convertFiles + "/volume.yaml", "--layer", "Node"},
-	"convert-bad-contract":    {"convert", "-f", convertFiles + "/volume.yaml", "--contract", "v1.9"},
+	"convert-bad-contract":    {"convert", "-f", convertFiles + "/volume.yaml", "--contract", "v1.99"},
 	"convert-bad-type":        {"convert", "-f", convertFiles + "/volume.yaml", "--machine-type", "control-plane"},
 	"convert-role-no-type":    {"convert", "-f", convertFiles + "/volume.yaml", "--layer", "Role"},
 	"convert-secrets-to-tty":  {"convert", "-f", convertFiles + "/wireguard.yaml", "--secrets-file", "/dev/stdout"},

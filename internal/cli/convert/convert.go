@@ -72,7 +72,10 @@ type Options struct {
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
 	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.
+	// JSON patches apply to its base config, or to that of the newest contract.
 	Contract version.Contract
+	// Worker is set if JSON patches apply to the base config of a worker.
+	Worker bool
 	// Node selects a node in the output of talosctl get machineconfig.
 	Node string
 }
@@ -125,6 +128,8 @@ func Convert(documents []Document, options Options) (*Result, error) {
 
 	sources := c.dropRepetitions(c.parse(documents))
 
+	sources = c.translateJSONPatches(sources)
+
 	c.reduceWholeConfig(sources)
 
 	for _, s := range sources {
@@ -156,6 +161,9 @@ type converter struct {
 
 	// placeholders is set if the secrets of a complete config are placeholders.
 	placeholders bool
+
+	// exact is set if the patch keeps the installer image and the values that belong on the Cluster.
+	exact bool
 
 	// values counts the values read so far.
 	values int
@@ -205,7 +213,12 @@ func (c *converter) limitSize(s *source) *source {
 func (c *converter) add(s *source) {
 	c.sources = append(c.sources, s)
 
-	if !s.done {
+	// A node that runs the text of a placeholder must keep it.
+	if !s.done && !c.options.Running {
+		s.done = !s.findValues()
+	}
+
+	if !s.done && !c.exact {
 		c.extractClusterValues(s)
 		c.extractInstaller(s)
 	}
@@ -214,6 +227,11 @@ func (c *converter) add(s *source) {
 		c.convert(s)
 	}
 
+	c.collect(s)
+}
+
+// collect records the errors and warnings of a document.
+func (c *converter) collect(s *source) {
 	slices.SortStableFunc(s.faults, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
 
 	c.faults = append(c.faults, s.faults...)
@@ -259,6 +277,10 @@ func (c *converter) result() (*Result, error) {
 	}
 	result.Secret, result.ConfigMap = c.secret.object(), c.secret.configMap()
 
+	if slices.ContainsFunc(result.documents, func(s *source) bool { return s.takesValues }) {
+		result.Patch.Spec.Values = bootstrapv1.Enabled
+	}
+
 	if len(c.options.Allow) > 0 {
 		ids := xslices.Map(c.options.Allow, func(id rules.ID) string { return string(id) })
 		result.Patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Join(ids, ",")}
@@ -275,7 +297,7 @@ func (c *converter) result() (*Result, error) {
 		}
 	}
 
-	if result.Empty() && len(result.Notes) == 0 {
+	if result.Empty() && len(result.Notes) == 0 && !c.exact {
 		return nil, errorf(c.sources[0].place, "the documents set nothing and delete nothing")
 	}
 

@@ -3,7 +3,6 @@
 package convert
 
 import (
-	"cmp"
 	"path"
 	"reflect"
 	"slices"
@@ -26,6 +25,9 @@ type differ struct {
 	id       merge.ID
 	place    Place
 	removed  []removal
+
+	// extracted is set if the values that belong on the Cluster were removed from the source.
+	extracted bool
 }
 
 // add records the deletion of a value, at the line of a node.
@@ -44,8 +46,9 @@ func (d *differ) reduce(s *source) error {
 		return &Error{base.faults}
 	}
 
-	// These values were already removed from the source.
-	(&converter{out: &Result{}}).extractClusterValues(base)
+	if d.extracted {
+		(&converter{out: &Result{}}).extractClusterValues(base)
+	}
 
 	d.place = s.place
 	s.pruned, s.done = true, !d.fields(base.root, s.root, nil, identityKeys...)
@@ -137,10 +140,13 @@ func (d *differ) items(base, want *yaml.Node, tokens []string) {
 	kept := 0
 
 	for _, item := range base.Content {
-		if len(want.Content) > 0 && sameValue(item, want.Content[0]) {
+		switch {
+		case len(want.Content) > 0 && sameValue(item, want.Content[0]):
 			want.Content, kept = want.Content[1:], kept+1
-		} else {
-			d.add(want, below(tokens, cmp.Or(item.Value, strconv.Itoa(kept))))
+		case item.Value == "" || item.Value == sampleHost: // the real cluster has another host in its certSANs
+			d.add(want, below(tokens, strconv.Itoa(kept)))
+		default:
+			d.add(want, below(tokens, item.Value))
 		}
 	}
 }

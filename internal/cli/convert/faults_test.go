@@ -18,8 +18,7 @@ var faulty = map[string]string{
 	"without a file for secrets":     head("WireguardConfig", "name: wg0\nprivateKey: hunter2\npeers: [{presharedKey: hunter3}]\n"),
 	"many mistakes in one document":  "machine:\n  kubelt: {}\n  install: {disk: [a], wipe: maybe}\n  network:\n    interfaces: [{interface: eth0, mtu: big}, {iface: eth1}]\n  token: hunter2\n",
 
-	"a JSON patch":                       "- op: replace\n  path: /machine/network/hostname\n  value: hunter2\n",
-	"a JSON patch that removes":          `[{"op": "remove", "path": "/cluster/apiServer/admissionControl/0"}]`,
+	"a JSON patch that removes nothing":  `[{"op": "remove", "path": "/cluster/apiServer/admissionControl/7"}]`,
 	"a list":                             "- machine: {}\n",
 	"a single operation of a JSON patch": "op: add\npath: /machine/sysctls/a.b\nvalue: hunter2\n",
 	"a JSON patch without a path":        "- op: add\n  value: hunter2\n",
@@ -36,7 +35,6 @@ var faulty = map[string]string{
 	"a Kubernetes manifest":              "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a}\n",
 	"a Secret":                           "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: {a: hunter2}\n",
 	"a TalosConfigPatch":                 "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: a}\n",
-	"an object of another provider":      "apiVersion: bootstrap.cluster.x-k8s.io/v1alpha3\nkind: TalosConfigTemplate\nmetadata: {name: a}\n",
 	"a kubeconfig":                       "apiVersion: v1\nkind: Config\nusers: [{user: {token: hunter2}}]\n",
 	"a talosconfig":                      "context: a\ncontexts: {a: {key: hunter2}}\n",
 	"a secrets bundle":                   "cluster: {id: a, secret: hunter2}\nsecrets: {bootstraptoken: hunter2}\ncerts: {os: {key: hunter2}}\n",

@@ -100,25 +100,40 @@ func (f fields) has(name string) bool {
 
 // documentFields returns the fields of the struct at a path in a document of the kind. It is empty if there is no such struct.
 func documentFields(kind string, tokens ...string) fields {
-	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(kind)
-	if !ok {
-		return fields{}
+	return fieldsAt(documentType(kind), tokens)
+}
+
+// unknownType stands for a kind or a field that does not exist.
+var unknownType = reflect.TypeFor[any]()
+
+func documentType(kind string) reflect.Type {
+	if member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(kind); ok {
+		return member.Type
 	}
 
-	return fieldsAt(member.Type, tokens)
+	return unknownType
 }
 
 // fieldsAt returns the fields of the struct at a path below a type. It is empty if there is no such struct.
 func fieldsAt(t reflect.Type, tokens []string) fields {
-	switch t = dereference(t); {
-	case t.Kind() == reflect.Struct && len(tokens) == 0:
+	if t = typeAt(t, tokens); t.Kind() == reflect.Struct {
 		return fieldsOf(t)
+	}
+
+	return fields{}
+}
+
+// typeAt returns the type at a path below a type.
+func typeAt(t reflect.Type, tokens []string) reflect.Type {
+	switch t = dereference(t); {
+	case len(tokens) == 0:
+		return t
 	case t.Kind() == reflect.Struct && fieldsOf(t).has(tokens[0]):
-		return fieldsAt(fieldsOf(t).byName[tokens[0]].Type, tokens[1:])
-	case (t.Kind() == reflect.Map || t.Kind() == reflect.Slice) && len(tokens) > 0:
-		return fieldsAt(t.Elem(), tokens[1:])
+		return typeAt(fieldsOf(t).byName[tokens[0]].Type, tokens[1:])
+	case t.Kind() == reflect.Map || t.Kind() == reflect.Slice:
+		return typeAt(t.Elem(), tokens[1:])
 	default:
-		return fields{}
+		return unknownType
 	}
 }
 

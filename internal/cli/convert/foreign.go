@@ -63,9 +63,6 @@ func describeForeignObject(root *yaml.Node, kind, apiVersion string) string {
 	switch {
 	case grouped && group == bootstrapv1.GroupVersion.Group && kind == "TalosConfigPatch":
 		return "is already a TalosConfigPatch: apply it as it is, and check it with validate"
-	case grouped && strings.HasSuffix(group, "cluster.x-k8s.io") && strings.HasPrefix(kind, "Talos"):
-		return fmt.Sprintf("is a %s of another provider (%s): convert accepts the Talos documents that are in its patches: put each entry of its strategicPatches "+
-			"into a file as a separate document", kind, group)
 	case apiVersion == "" && slices.Contains([]string{"Cluster", "ControlPlane", "Workers", "Machine"}, kind):
 		return "is part of an Omni cluster template: convert the Talos documents under patches (each inline block or file) instead"
 	case apiVersion == "v1" && kind == "Config":
@@ -104,7 +101,7 @@ func describeForeignFile(root *yaml.Node) string {
 	case resourceType(root) != "":
 		return fmt.Sprintf("is a Talos resource of type %s without a machine config: run talosctl get machineconfig -o yaml, and convert its output", resourceType(root))
 	case has(root, "op", "path"):
-		return describeJSONPatch(root)
+		return "is one operation of a JSON patch (RFC 6902): put a dash before it, because a patch is a list"
 	default:
 		return describeWrapper(root)
 	}
@@ -130,11 +127,9 @@ func describeWrapper(root *yaml.Node) string {
 
 // describeForeignList describes a top-level list, which is never a valid patch.
 func describeForeignList(root *yaml.Node) string {
-	operation := slices.IndexFunc(root.Content, func(item *yaml.Node) bool { return scalarField(item, "op") != "" })
-
 	switch {
-	case operation >= 0:
-		return describeJSONPatch(root.Content[operation])
+	case IsJSONPatch(root):
+		return "is a JSON patch (RFC 6902): convert it by itself, or together with other patches"
 	case wrapsDocuments(root):
 		return fmt.Sprintf("is a list of %d patches: write each as a separate document, without the dash before it, and a line with \"---\" between two", len(root.Content))
 	case len(root.Content) > 0 && root.Content[0].Kind == yaml.ScalarNode:
@@ -142,18 +137,6 @@ func describeForeignList(root *yaml.Node) string {
 	default:
 		return "is a list: want a Talos document, which is a map"
 	}
-}
-
-func describeJSONPatch(operation *yaml.Node) string {
-	reason := "is a JSON patch (RFC 6902), which Talos also rejects for multi-document configs: write the fields that it sets as a Talos document, " +
-		`and what it removes with "$patch: delete"`
-
-	at := scalarField(operation, "path")
-	if !strings.HasPrefix(at, "/") {
-		return reason
-	}
-
-	return fmt.Sprintf("%s; for example %s for the path %s", reason, exampleFor(at, scalarField(operation, "op")), at)
 }
 
 // describeEncrypted returns a message if the file has SOPS metadata, or "".
@@ -164,28 +147,6 @@ func describeEncrypted(root *yaml.Node) string {
 
 	return "is encrypted with SOPS: decrypt it first, and convert the output (sops --decrypt FILE | clusterctl ichor convert -f - ...); " +
 		"credentials in it then move to the Secret that --secrets-file writes"
-}
-
-// exampleFor returns an example document equivalent to a JSON Patch operation, without its value.
-func exampleFor(pointer, op string) string {
-	example, tokens := "...", merge.PointerTokens(pointer)
-
-	for i, token := range slices.Backward(tokens) {
-		inList := token == "-" || strings.Trim(token, "0123456789") == ""
-
-		switch {
-		case i == len(tokens)-1 && op == "remove" && inList:
-			example = "[{name: ..., $patch: delete}]"
-		case i == len(tokens)-1 && op == "remove":
-			example = "{" + token + ": {$patch: delete}}"
-		case inList:
-			example = "[" + example + "]"
-		default:
-			example = "{" + token + ": " + example + "}"
-		}
-	}
-
-	return strings.TrimSuffix(strings.TrimPrefix(example, "{"), "}")
 }
 
 // hint returns advice to append to a merge error about a misplaced field or a missing kind.

@@ -15,6 +15,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -199,6 +200,10 @@ func (w *walker) put(text string, line int, pointer string) (any, bool) {
 		w.s.addError(pointer, line, "must be stored in a Secret that the patch references: specify a file for its manifest with --secrets-file")
 
 		return nil, false
+	}
+
+	if names := values.In(text); w.s.takesValues && len(names) > 0 {
+		w.s.warnings = append(w.s.warnings, Fault{w.s.at(pointer), "moves to the Secret, in which $(" + names[0] + ") is not replaced: write the value itself"})
 	}
 
 	key := store(w.secret.values, w.s.id, pointer, text)

@@ -47,6 +47,10 @@ type source struct {
 	quoted bool
 	// done is set if the document failed, or has nothing left to convert.
 	done bool
+
+	// takesValues is set if the document has placeholders. samples replace some of them while it is decoded, by pointer.
+	takesValues bool
+	samples     map[string]string
 }
 
 func (s *source) addError(pointer string, line int, message string) {
@@ -196,9 +200,7 @@ func (s *source) decode() (*merge.Patch, error) {
 	}
 
 	// The encoder drops the tags of the nodes that it is given, which tell a null from a string.
-	tree, _ := clone(s.root)
-
-	data, err := yaml.Marshal(tree)
+	data, err := yaml.Marshal(s.withSamples())
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +233,7 @@ func (s *source) findEscapedPatch() (found bool) {
 // reportLoadErrors records a load error and any further ones. merge.Load stops at the first error, so reportLoadErrors removes the invalid
 // field and retries. It returns the remaining patch, or nil if that cannot be loaded.
 func (s *source) reportLoadErrors(err error) *merge.Patch {
-	tree, pointers := clone(s.root)
+	tree, pointers := clone(s.withSamples())
 
 	for {
 		detail, ok := errors.AsType[*merge.Error](err)

@@ -25,6 +25,8 @@ const (
 type expander struct {
 	nodes int
 	line  int // the line of the error, if any
+
+	keepComments bool
 }
 
 var (
@@ -46,7 +48,7 @@ func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 		return e.copy(node.Alias, depth+1)
 	}
 
-	out := &yaml.Node{Kind: node.Kind, Tag: node.Tag, Value: node.Value, Style: node.Style, Line: node.Line, Column: node.Column}
+	out := e.withoutContent(node)
 
 	if node.Kind == yaml.MappingNode {
 		return out, e.copyPairs(node, out, depth)
@@ -62,6 +64,34 @@ func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 	}
 
 	return out, nil
+}
+
+func (e *expander) withoutContent(node *yaml.Node) *yaml.Node {
+	out := &yaml.Node{Kind: node.Kind, Tag: node.Tag, Value: node.Value, Style: node.Style, Line: node.Line, Column: node.Column}
+	if e.keepComments {
+		out.HeadComment, out.LineComment, out.FootComment = node.HeadComment, node.LineComment, node.FootComment
+	}
+
+	return out
+}
+
+// Parse returns the non-empty document nodes of a YAML stream, with their comments and without aliases. An error never quotes a value.
+func Parse(data []byte) ([]*yaml.Node, error) {
+	s, e := &source{}, expander{keepComments: true}
+
+	documents, ok := s.readStream(data)
+	if !ok {
+		return nil, &Error{s.faults}
+	}
+
+	for i, document := range documents {
+		var err error
+		if documents[i], err = e.copy(document, 0); err != nil {
+			return nil, errorf(Place{Line: e.line}, "%v", err)
+		}
+	}
+
+	return documents, nil
 }
 
 // copyPairs copies a map's entries. Entries from merge keys come last and never override existing ones.
@@ -94,7 +124,7 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 			return err
 		}
 
-		out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: key.Tag, Value: key.Value, Style: key.Style, Line: key.Line}, copied)
+		out.Content = append(out.Content, e.withoutContent(key), copied)
 	}
 
 	for _, value := range merged {

@@ -20,6 +20,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -350,7 +351,9 @@ func freeForm(node *yaml.Node) any {
 func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 	const other = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 
-	data, err := talosJSON(converted, w.secret)
+	sampled := values.Fill(converted, func(field values.Field) string { return cmp.Or(w.s.samples[field.Pointer], field.Text) })
+
+	data, err := talosJSON(sampled, w.secret)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
 		for _, each := range unusable.Faults {
 			pointer := plainPointer(yamlsyntax.PathTokens(each.Reference.Path))

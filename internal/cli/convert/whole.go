@@ -176,17 +176,22 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 		return c.locate(err)
 	}
 
+	return c.subtract(base, provider, legacy, file, order)
+}
+
+// subtract removes from the documents of a config what the base config has, and records deletions for what only the base config has.
+func (c *converter) subtract(base, provider machineryconfig.Provider, legacy *source, file []*source, order int) error {
 	if c.options.Running {
 		normalizeRunning(file, provider, base)
 	}
 
 	for _, document := range base.Documents() {
-		d := differ{document: document, id: merge.IDOf(document), place: legacy.place}
+		d := differ{document: document, id: merge.IDOf(document), place: legacy.place, extracted: c.out.Whole != nil}
 
 		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
 		case c.options.Running && rules.Protected(d.id, "") != nil:
 		case i >= 0:
-			if err = d.reduce(file[i]); err != nil {
+			if err := d.reduce(file[i]); err != nil {
 				return err
 			}
 		case !c.placeholders || !rules.FromBundle(d.id, ""):

@@ -28,6 +28,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/sidero"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
@@ -344,7 +345,7 @@ func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 }
 
 func ownedByOldProvider(owner metav1.OwnerReference) bool {
-	return strings.HasPrefix(owner.APIVersion, oldControlPlaneGroup+"/") || strings.HasPrefix(owner.APIVersion, oldBootstrapGroup+"/")
+	return strings.HasPrefix(owner.APIVersion, sidero.ControlPlaneGroup+"/") || strings.HasPrefix(owner.APIVersion, sidero.BootstrapGroup+"/")
 }
 
 // reparent keeps a Secret that would lose its only owner with the old objects.

@@ -21,6 +21,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/sidero"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -146,9 +147,7 @@ func (s *source) bundle() (*secrets.Bundle, error) {
 func (s *source) hostnameSource(machine string) bootstrapv1.HostnameSource {
 	source, _, _ := unstructured.NestedString(s.configs[machine].Object, "spec", "hostname", "source")
 
-	return map[string]bootstrapv1.HostnameSource{
-		"MachineName": bootstrapv1.HostnameSourceMachineName, "InfrastructureName": bootstrapv1.HostnameSourceInfrastructureMachineName,
-	}[source]
+	return sidero.HostnameSource(source)
 }
 
 // checkNamesAreFree makes sure that a rollback deletes only what the migration has created.

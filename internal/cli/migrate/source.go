@@ -19,21 +19,12 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/cli/sidero"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// The API groups of the old providers. Their kinds have the same names as Ichor's.
-const (
-	oldBootstrapGroup    = "bootstrap.cluster.x-k8s.io"
-	oldControlPlaneGroup = "controlplane.cluster.x-k8s.io"
-)
-
-const (
-	sideroMetalCluster = "MetalCluster"
-
-	// onDelete is the rollout strategy with which outdated Machines stay.
-	onDelete = "OnDelete"
-)
+// onDelete is the rollout strategy with which outdated Machines stay.
+const onDelete = "OnDelete"
 
 // source is a Cluster of the old providers.
 type source struct {
@@ -53,7 +44,7 @@ type source struct {
 }
 
 func isOld(ref clusterv1.ContractVersionedObjectReference) bool {
-	return ref.APIGroup == oldBootstrapGroup && strings.HasPrefix(ref.Kind, "TalosConfig")
+	return ref.APIGroup == sidero.BootstrapGroup && strings.HasPrefix(ref.Kind, "TalosConfig")
 }
 
 func readSource(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) (*source, error) {
@@ -134,11 +125,11 @@ func checkCluster(cluster *clusterv1.Cluster) error {
 	case cluster.Spec.Topology.IsDefined():
 		return unfit("Cluster %s uses a ClusterClass, and Cluster API lets it neither change its control-plane provider nor leave the class: "+
 			"create a new cluster", cluster.Name)
-	case ref.APIGroup != oldControlPlaneGroup || ref.Kind != "TalosControlPlane":
-		return unfit("the control plane of Cluster %s is not a TalosControlPlane of %s, so there is nothing to migrate", cluster.Name, oldControlPlaneGroup)
-	case cluster.Spec.InfrastructureRef.Kind == sideroMetalCluster:
+	case ref.APIGroup != sidero.ControlPlaneGroup || ref.Kind != "TalosControlPlane":
+		return unfit("the control plane of Cluster %s is not a TalosControlPlane of %s, so there is nothing to migrate", cluster.Name, sidero.ControlPlaneGroup)
+	case cluster.Spec.InfrastructureRef.Kind == sidero.MetalCluster:
 		return unfit("Cluster %s has a %s of Sidero Metal, which adds SideroLink documents to each config and needs them, but Ichor does not keep them: "+
-			"leave the Cluster with the old providers, and do not remove those documents", cluster.Name, sideroMetalCluster)
+			"leave the Cluster with the old providers, and do not remove those documents", cluster.Name, sidero.MetalCluster)
 	case ptr.Deref(cluster.Spec.Paused, false) || !cluster.DeletionTimestamp.IsZero():
 		return unfit("Cluster %s is paused or being deleted: migrate it while it runs", cluster.Name)
 	default:
@@ -250,17 +241,10 @@ func (s *source) controlPlaneMachines() []clusterv1.Machine {
 	return slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) })
 }
 
-// infrastructureTemplate reads the reference from any version of the old API.
 func (s *source) infrastructureTemplate() clusterv1.ContractVersionedObjectReference {
-	for _, path := range []string{"machineTemplate.spec.infrastructureRef", "machineTemplate.infrastructureRef", "infrastructureTemplate"} {
-		if ref, _, _ := unstructured.NestedStringMap(s.controlPlane.Object, strings.Split("spec."+path, ".")...); ref["name"] != "" {
-			group, _, _ := strings.Cut(ref["apiGroup"]+ref["apiVersion"], "/")
+	spec, _ := s.controlPlane.Object["spec"].(map[string]any)
 
-			return clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: ref["kind"], Name: ref["name"]}
-		}
-	}
-
-	return clusterv1.ContractVersionedObjectReference{}
+	return sidero.InfrastructureTemplate(spec)
 }
 
 // bundleSecret is nil for generateType none.

@@ -9,13 +9,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/cli/sidero"
 )
 
 func TestSideroMetalClustersAreRejectedByName(t *testing.T) {
 	t.Parallel()
 
 	g, cluster := NewWithT(t), &clusterv1.Cluster{}
-	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: oldControlPlaneGroup, Kind: "TalosControlPlane"}
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: sidero.ControlPlaneGroup, Kind: "TalosControlPlane"}
 
 	cluster.Spec.InfrastructureRef.Kind = "Metal3Cluster"
 	g.Expect(checkCluster(cluster)).To(Succeed())

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -23,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
+	"github.com/maesh-dev/ichor/internal/cli/sidero"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -41,14 +43,14 @@ var (
 	}
 )
 
-// ConvertOptions configure the convert command. The files hold Talos documents.
+// ConvertOptions configure the convert command. The files hold Talos documents, or manifests for Sidero's providers.
 type ConvertOptions struct {
 	input.Options
 
 	Name, Layer, MachineType, Node string
 	SecretsFile                    string
 	Allow                          []string
-	NoRender                       bool
+	NoRender, Write                bool
 	Output                         console.Format
 
 	// ContractSet is true if the user specified the Contract.
@@ -62,8 +64,6 @@ type ConvertOptions struct {
 
 // complete applies defaults.
 func (o *ConvertOptions) complete() {
-	trimFilePrefixes(o.Files)
-
 	o.layerSet = o.Layer != ""
 
 	if o.Layer == "" {
@@ -95,10 +95,6 @@ func objectNameOf(file string) string {
 var notInName = regexp.MustCompile(`[^a-z0-9]`)
 
 func (o *ConvertOptions) validate() error {
-	if slices.ContainsFunc(o.Files, isInlinePatch) {
-		return errors.New("-f takes the name of a file: write the patch to a file, or pass it on standard input with -f -")
-	}
-
 	if o.Name == "" {
 		return errors.New("--name is required: specify the TalosConfigPatch")
 	}
@@ -132,10 +128,6 @@ func (o *ConvertOptions) validateChoices() error {
 		return fmt.Errorf("--contract: %w", err)
 	}
 
-	if !slices.ContainsFunc(version.Supported(), func(known version.Contract) bool { return known.String() == contract.String() }) {
-		return fmt.Errorf("--contract is %s: must be one of %s", contract, strings.Trim(fmt.Sprint(version.Supported()), "[]"))
-	}
-
 	o.contract = contract
 
 	return secretsfile.Check(o.SecretsFile)
@@ -149,20 +141,52 @@ func (o *ConvertOptions) role() bootstrapv1.MachineRole {
 	return bootstrapv1.MachineRoleWorker
 }
 
-// Run converts the files, of which there must be one or more, and prints the validated patch.
+// Run converts the files, of which there must be one or more. It prints the validated patch, or the manifests for Ichor if they have
+// objects of Sidero's providers.
 func (o *ConvertOptions) Run() error {
+	trimFilePrefixes(o.Files)
+
+	if slices.ContainsFunc(o.Files, isInlinePatch) {
+		return errors.New("-f takes the name of a file: write the patch to a file, or pass it on standard input with -f -")
+	}
+
+	var notes []string
+
+	read, err := manifest.Files{
+		Names: o.Files, Stdin: o.In, Recursive: o.Recursive, RecursiveFlag: "-R", Note: func(note string) { notes = append(notes, note) },
+	}.Read()
+
+	isRepository := slices.ContainsFunc(read, func(document manifest.Document) bool { return sidero.Mentioned(document.Data) })
+
+	// A whole repository has many kustomizations, and its conversion reads them itself.
+	if !isRepository || !o.Recursive {
+		console.PrintMessages(o.ErrOut, "note", notes...)
+	}
+
+	switch {
+	case err == nil && isRepository:
+		return o.convertRepository(read)
+	case err == nil && o.Write:
+		return errors.New("--write replaces the objects of Sidero's Talos providers, and the input has none")
+	}
+
 	o.complete()
 
-	if err := o.validate(); err != nil {
+	if err = cmp.Or(o.validate(), errors.Join(err, errors.Join(xslices.Map(read, manifest.Document.Syntax)...))); err != nil {
 		return err
 	}
 
-	documents, err := o.read()
-	if err != nil {
-		return err
-	}
+	return o.convertPatches(xslices.Map(read, documentOf))
+}
 
+func documentOf(read manifest.Document) convert.Document {
+	return convert.Document{File: read.File, Index: read.Document, Data: read.Data, Commented: read.Commented}
+}
+
+func (o *ConvertOptions) convertPatches(documents []convert.Document) (err error) {
 	options := convert.Options{Name: o.Name, Namespace: o.Namespace, Layer: bootstrapv1.PatchLayer(o.Layer), Secrets: o.SecretsFile != "", Node: o.Node}
+	options.Worker = o.MachineType == machineTypeWorker
+
 	if options.Layer == bootstrapv1.PatchLayerRole {
 		options.Role = o.role()
 	}
@@ -215,26 +239,6 @@ func (o *ConvertOptions) applyDetectedRole(result *convert.Result) error {
 	return nil
 }
 
-// read reads the files and checks their YAML or JSON syntax.
-func (o *ConvertOptions) read() ([]convert.Document, error) {
-	read, err := manifest.Files{Names: o.Files, Stdin: o.In, Note: o.PrintNote}.Read()
-
-	errs := []error{err}
-	documents := make([]convert.Document, 0, len(read))
-
-	for _, each := range read {
-		if err := each.Syntax(); err != nil {
-			errs = append(errs, err)
-
-			continue
-		}
-
-		documents = append(documents, convert.Document{File: each.File, Index: each.Document, Data: each.Data, Commented: each.Commented})
-	}
-
-	return documents, errors.Join(errs...)
-}
-
 // printConversionErrors prints each distinct error, and returns console.ErrFindings.
 func (o *ConvertOptions) printConversionErrors(errs []convert.Fault) error {
 	found := analysis.NewFindings(&manifest.Set{})
@@ -278,6 +282,10 @@ func (o *ConvertOptions) check(result *convert.Result) error {
 
 	switch {
 	case found.Count(analysis.SeverityError) > 0:
+	case result.Patch.Spec.Values == bootstrapv1.Enabled:
+		checkWithoutRendering(result, found)
+
+		defer o.PrintNote("the patch takes values from its machines, so it is not rendered: check it with validate, together with its cluster")
 	case o.NoRender:
 		checkWithoutRendering(result, found)
 	default:

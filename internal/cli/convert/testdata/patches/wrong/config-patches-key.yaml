@@ -3,7 +3,6 @@
 # machine-type: worker
 # want: has the wrapper configPatches:
 # want: JSON patch (RFC 6902)
-# want: machine: {install: {disk: ...}}
 configPatches:
   - op: replace
     path: /machine/install/disk

@@ -1,5 +1,4 @@
 # JSON patch that removes the exclusion label.
 # contract: v1.13
 # machine-type: controlplane
-# want: $patch: delete
 [{"op": "remove", "path": "/machine/nodeLabels/node.kubernetes.io~1exclude-from-external-load-balancers"}]

@@ -1,7 +1,6 @@
 # JSON patch of a tutorial from before multi-document configs.
-# contract: v1.14
+# contract: v1.11
 # machine-type: controlplane
-# want: JSON patch (RFC 6902)
 - op: replace
   path: /cluster/proxy/disabled
   value: true

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sidero
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
+	"go.yaml.in/yaml/v4"
+	sigsyaml "sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// translation is the conversion of one old TalosConfig spec for one contract.
+type translation struct {
+	surroundings
+
+	input machineconfig.Input
+	allow []rules.ID
+
+	// base is the generated config, and patched is the result of the old patches.
+	base, patched machineryconfig.Provider
+	samples       []sample
+
+	// variableEndpoint is the control-plane endpoint of the old patches, if that has a variable.
+	variableEndpoint string
+
+	spec   bootstrapv1.TalosConfigSpec
+	result *convert.Result
+
+	// warnings describe differences from the old config, and rejections are the errors of Ichor's validation.
+	warnings, rejections []string
+}
+
+// rejected begins the warning about a result that is equivalent but invalid.
+const rejected = "is converted, but Ichor rejects it until you correct this"
+
+// translate converts the config of an object with the contract that suits it best.
+func (c *conversion) translate(o *object) (*translation, error) {
+	if err := checkConfig(o.config()); err != nil {
+		return nil, err
+	}
+
+	contracts, certain, err := c.contractsFor(o)
+	if err != nil {
+		return nil, err
+	}
+
+	var best *translation
+
+	for _, contract := range contracts {
+		t, failed := c.translateFor(o, contract)
+		err = cmp.Or(err, failed)
+
+		if failed == nil && (best == nil || len(t.rejections) < len(best.rejections)) {
+			best = t
+		}
+	}
+
+	if best == nil {
+		return nil, err
+	}
+
+	if !certain {
+		c.warn(o, "talosVersion names no fixed version of Talos 1, so configContract is %s, which newer releases read too: pass --contract to choose another",
+			best.spec.ConfigContract)
+	}
+
+	for _, warning := range best.warnings {
+		c.warn(o, "%s", warning)
+	}
+
+	for _, rejection := range best.rejections {
+		c.warn(o, "%s: %s", rejected, rejection)
+	}
+
+	c.note("comments within the old patches are not kept")
+	c.note("to have Ichor upgrade Talos, add a TalosClusterConfig with spec.talos, and replace any installer image in the patches with spec.install")
+
+	return best, nil
+}
+
+var configFields = map[string]yaml.Kind{
+	"generateType": yaml.ScalarNode, "talosVersion": yaml.ScalarNode, "data": yaml.ScalarNode, "hostname": yaml.MappingNode,
+	"configPatches": yaml.SequenceNode, "strategicPatches": yaml.SequenceNode,
+}
+
+// isControlPlaneType has each generateType with which the old provider generates a config.
+var isControlPlaneType = map[string]bool{"init": true, "controlplane": true, "join": false, "worker": false}
+
+func checkConfig(config *yaml.Node) error {
+	generateType := modern.Text(config, "/generateType")
+
+	if generateType == "none" {
+		return errors.New("generateType none has a complete config with the cluster's secrets: convert its data as a file of its own, or use migrate")
+	}
+
+	if _, known := isControlPlaneType[generateType]; !known {
+		return errors.New("generateType must be controlplane or worker; if this is a kustomize patch, convert the output of kubectl kustomize instead")
+	}
+
+	if config.Decode(new(any)) != nil {
+		return errors.New("a key is repeated in the config: remove one of them")
+	}
+
+	var errs []error
+
+	for pair := range slices.Chunk(config.Content, 2) {
+		switch kind, known := configFields[pair[0].Value]; {
+		case !known:
+			errs = append(errs, fmt.Errorf("%s (line %d): Ichor has no such field: remove it", pair[0].Value, pair[0].Line))
+		case pair[1].Kind != kind && pair[1].ShortTag() != "!!null":
+			errs = append(errs, fmt.Errorf("%s (line %d): has the wrong type: correct it, or substitute its variable", pair[0].Value, pair[0].Line))
+		}
+	}
+
+	if source := modern.Text(config, "/hostname/source"); source != "" && HostnameSource(source) == "" {
+		errs = append(errs, errors.New("hostname.source: must be MachineName or InfrastructureName"))
+	}
+
+	return errors.Join(errs...)
+}
+
+var minorVersion = regexp.MustCompile(`^v?(1\.\d+)`)
+
+// contractsFor returns the contracts that an object may have been written for, the most likely first. Without a talosVersion, the old
+// provider used that of its own release.
+func (c *conversion) contractsFor(o *object) (contracts []version.Contract, certain bool, err error) {
+	given := modern.Text(o.config(), "/talosVersion")
+	fixed := minorVersion.MatchString(given)
+
+	if !fixed && !c.Contract.IsZero() {
+		return []version.Contract{c.Contract}, true, nil
+	}
+
+	if match := minorVersion.FindStringSubmatch(c.variables.withDefaults(given)); match != nil {
+		contract, err := version.ParseContract("v" + match[1])
+
+		return []version.Contract{contract}, fixed, err
+	}
+
+	patches, err := patchesOf(o.config())
+
+	// Talos applies JSON patches only to a config with one document, and this is the last contract that generates one.
+	singleDocument, _ := version.ParseContract("v1.11")
+	if slices.ContainsFunc(patches, func(p patch) bool { return convert.IsJSONPatch(p.root) }) {
+		return []version.Contract{singleDocument}, false, err
+	}
+
+	return slices.Insert(version.Supported(), 1, singleDocument), false, err
+}
+
+// patch is a JSON patch or one document of a strategic patch.
+type patch struct {
+	field string
+	root  *yaml.Node
+}
+
+// patchesOf returns new trees of the patches, in the order in which the old provider applies them.
+func patchesOf(config *yaml.Node) ([]patch, error) {
+	var (
+		patches []patch
+		errs    []error
+	)
+
+	add := func(field string, at *yaml.Node, text string) {
+		field = fmt.Sprintf("%s (line %d)", field, at.Line)
+
+		documents, err := convert.Parse([]byte(text))
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", field, err))
+		}
+
+		for _, document := range documents {
+			patches = append(patches, patch{field, document.Content[0]})
+		}
+	}
+
+	if operations := modern.Get(config, "/configPatches"); operations != nil && len(operations.Content) > 0 {
+		text, err := asKubernetesReadsIt(operations)
+		errs = append(errs, err)
+
+		add("configPatches", operations, text)
+	}
+
+	for i, item := range itemsAt(config, "/strategicPatches") {
+		if item.Kind != yaml.ScalarNode {
+			errs = append(errs, fmt.Errorf("strategicPatches[%d] (line %d): must be a string: put a | before it", i, item.Line))
+		}
+
+		// The second $ protects the first from substitution.
+		add(fmt.Sprintf("strategicPatches[%d]", i), item, strings.ReplaceAll(item.Value, "$$patch:", "$patch:"))
+	}
+
+	return patches, errors.Join(errs...)
+}
+
+// asKubernetesReadsIt resolves the scalars of YAML 1.1, such as yes and off.
+func asKubernetesReadsIt(node *yaml.Node) (string, error) {
+	text, err := dump(node)
+	if err != nil {
+		return "", err
+	}
+
+	data, err := sigsyaml.YAMLToJSON([]byte(text))
+	if err != nil {
+		return "", errors.New("configPatches: cannot be converted to JSON")
+	}
+
+	return string(data), nil
+}
+
+func (c *conversion) translateFor(o *object, contract version.Contract) (_ *translation, err error) {
+	t := &translation{surroundings: c.surroundingsOf(o), allow: slices.Clone(c.Allow)}
+	t.spec.ConfigContract = contract.String()
+	t.input = machineconfig.Input{Cluster: convert.SampleCluster(), Machine: t.machine(o), Bundle: c.bundle, PlaceholderBundle: true, Contract: contract}
+	t.input.Cluster.Namespace = o.namespace()
+
+	if t.base, err = machineconfig.Base(&t.input); err != nil {
+		return nil, err
+	}
+
+	if err = t.applyPatches(o.config()); err != nil {
+		return nil, err
+	}
+
+	if err = t.settleClusterValues(); err != nil {
+		return nil, err
+	}
+
+	name := patchName(o.name(), t.input.Machine.ControlPlane)
+
+	t.result, err = convert.Difference(t.base, t.patched, convert.Options{
+		Name: name + "-values", Namespace: o.namespace(), Layer: bootstrapv1.PatchLayerPool, Secrets: c.Options.Secrets, Allow: t.allow,
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	if t.result.Patch.Name = name; !t.result.Empty() {
+		t.spec.PatchRefs = []bootstrapv1.PatchReference{{Name: name}}
+	}
+
+	return t, t.verify(o)
+}
+
+func (s surroundings) machine(o *object) machineconfig.Machine {
+	kubernetes := cmp.Or(o.field("/spec/version"), s.owner.field("/spec/template/spec/version"), s.owner.field("/spec/version"))
+	kubernetes = "v" + strings.TrimPrefix(kubernetes, "v")
+
+	if _, err := version.ParseKubernetes(kubernetes); err != nil {
+		kubernetes = convert.SampleKubernetes
+	}
+
+	return machineconfig.Machine{
+		Name: o.name(), Kind: machineconfig.KindMachine, KubernetesVersion: kubernetes,
+		ControlPlane: isControlPlaneType[modern.Text(o.config(), "/generateType")],
+	}
+}
+
+// patchName includes the role, because a control plane and a template may have the same name.
+func patchName(owner string, controlPlane bool) string {
+	switch {
+	case controlPlane && !strings.Contains(owner, "control"):
+		return owner + "-control-plane"
+	case !controlPlane && !strings.Contains(owner, "worker"):
+		return owner + "-workers"
+	default:
+		return owner
+	}
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sidero
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+	"k8s.io/utils/clock"
+
+	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Options are the choices of the user.
+type Options struct {
+	// Contract is for the objects whose talosVersion is missing or a variable. If it is zero, one is chosen that fits their patches.
+	Contract version.Contract
+
+	// Secrets allows moving credentials to Secrets. Otherwise, they are errors.
+	Secrets bool
+
+	Allow []rules.ID
+}
+
+// Result holds the manifests for Ichor.
+type Result struct {
+	// Documents has the text that replaces each input document, without its leading newlines. It may have several documents.
+	Documents [][]byte
+
+	// Secrets is a YAML stream with the credentials, or empty.
+	Secrets []byte
+
+	Warnings, Notes []convert.Fault
+}
+
+// conversion is one run of Convert.
+type conversion struct {
+	Options
+	Result
+
+	variables variables
+	objects   []*object
+	faults    []convert.Fault
+
+	// bundle is a throwaway secrets bundle for both the old and the new configs.
+	bundle *secrets.Bundle
+
+	// credentials holds the manifest of each Secret, by namespace and name.
+	credentials map[string]string
+}
+
+// object is a document of the input that may concern the conversion. Tokens stand for its variables.
+type object struct {
+	convert.Document
+
+	// position is the index among all documents.
+	position int
+
+	text string
+	root *yaml.Node
+}
+
+func (o *object) field(pointer string) string { return modern.Text(o.root, pointer) }
+func (o *object) kind() string                { return o.field("/kind") }
+func (o *object) name() string                { return o.field("/metadata/name") }
+func (o *object) namespace() string           { return o.field("/metadata/namespace") }
+
+// Convert replaces the objects of the old providers with Ichor's, and switches the references to them. If any object cannot be
+// converted, it returns a *convert.Error with every problem. What Ichor's validation finds in an equivalent result is a warning.
+func Convert(documents []convert.Document, options Options) (*Result, error) {
+	bundle, err := secrets.New(clock.RealClock{}, version.Newest(), secrets.WithECDSAServiceAccountKey())
+	if err != nil {
+		return nil, err
+	}
+
+	c := &conversion{Options: options, bundle: bundle, credentials: map[string]string{}}
+
+	for i, document := range documents {
+		c.Documents = append(c.Documents, bytes.TrimLeft(document.Data, "\n"))
+		c.read(i, document)
+	}
+
+	for _, o := range c.objects {
+		c.rewrite(o)
+	}
+
+	if len(c.faults) > 0 {
+		return nil, &convert.Error{Faults: c.faults}
+	}
+
+	c.Result.Secrets = []byte(strings.Join(slices.Sorted(maps.Values(c.credentials)), "---\n"))
+
+	return &c.Result, nil
+}
+
+// read ignores the syntax errors of unrelated documents, such as the templates of a Helm chart.
+func (c *conversion) read(position int, document convert.Document) {
+	if !bytes.Contains(document.Data, []byte("cluster.x-k8s.io")) && !bytes.Contains(document.Data, []byte("TalosCon")) {
+		return
+	}
+
+	o := &object{Document: document, position: position, root: modern.Mapping()}
+
+	// The parser loses comments at Windows line ends.
+	o.text = c.variables.hide(strings.ReplaceAll(string(document.Data), "\r\n", "\n"))
+
+	parsed, err := convert.Parse([]byte(o.text))
+	if invalid, ok := errors.AsType[*convert.Error](err); ok && Mentioned(document.Data) {
+		c.faults = append(c.faults, c.fault(o, invalid.Faults[0].Line, "%v", err))
+	}
+
+	if len(parsed) != 1 {
+		return
+	}
+
+	if o.root = parsed[0].Content[0]; o.kind() != "CustomResourceDefinition" {
+		c.objects = append(c.objects, o)
+	}
+}
+
+func (c *conversion) rewrite(o *object) {
+	var text string
+
+	if _, old := successor(o.field("/apiVersion"), o.kind()); old {
+		var err error
+		if text, err = c.convertObject(o); err != nil {
+			c.fail(o, err)
+		}
+	} else {
+		text = c.switchReferences(o)
+		c.warnOfLeftovers(o, text)
+	}
+
+	if text == o.text {
+		return
+	}
+
+	if modern.Get(o.root, "/sops") != nil {
+		c.fail(o, errors.New("is encrypted with SOPS, which rejects an edited file: decrypt it first, and encrypt the result"))
+	}
+
+	if bytes.Contains(o.Data, []byte("\r\n")) {
+		text = strings.ReplaceAll(strings.TrimLeft(text, "\n"), "\n", "\r\n")
+	}
+
+	c.Documents[o.position] = []byte(c.variables.restore(strings.TrimLeft(text, "\n")))
+}
+
+func (c *conversion) fault(o *object, line int, format string, args ...any) convert.Fault {
+	place := convert.Place{File: o.File, Index: o.Index, Line: line, Document: c.variables.restore(prose.JoinNonEmpty(" ", o.kind(), o.name()))}
+
+	return convert.Fault{Place: place, Message: c.variables.restore(fmt.Sprintf(format, args...))}
+}
+
+// fail records each line of an error.
+func (c *conversion) fail(o *object, err error) {
+	for message := range strings.SplitSeq(err.Error(), "\n") {
+		c.faults = append(c.faults, c.fault(o, o.root.Line, "%s", message))
+	}
+}
+
+func (c *conversion) warn(o *object, format string, args ...any) {
+	c.Warnings = append(c.Warnings, c.fault(o, o.root.Line, format, args...))
+}
+
+// note records advice that applies to the whole input, once.
+func (c *conversion) note(message string) {
+	if note := (convert.Fault{Message: message}); !slices.Contains(c.Notes, note) {
+		c.Notes = append(c.Notes, note)
+	}
+}
+
+// visit calls a function for a node and all values below it. The path has "-" for each list item.
+func visit(node *yaml.Node, path []string, each func(*yaml.Node, []string)) {
+	if node == nil {
+		return
+	}
+
+	content := node.Content
+	each(node, path)
+
+	for i, child := range content {
+		if node.Kind != yaml.MappingNode {
+			visit(child, append(slices.Clip(path), "-"), each)
+		} else if i%2 == 1 {
+			visit(child, append(slices.Clip(path), content[i-1].Value), each)
+		}
+	}
+}
+
+// itemsAt returns the items of a list, which may be missing.
+func itemsAt(node *yaml.Node, pointer string) []*yaml.Node {
+	if list := modern.Get(node, pointer); list != nil && list.Kind == yaml.SequenceNode {
+		return list.Content
+	}
+
+	return nil
+}

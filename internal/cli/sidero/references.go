@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sidero
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+)
+
+func groupOf(ref *yaml.Node) string {
+	return cmp.Or(modern.Text(ref, "/apiVersion"), modern.Text(ref, "/apiGroup"), modern.Text(ref, "/group"))
+}
+
+// switchReferences points references and selectors at Ichor's kinds. It edits the text, so that everything else keeps its bytes.
+func (c *conversion) switchReferences(o *object) string {
+	type edit struct {
+		at    *yaml.Node
+		value string
+	}
+
+	var edits []edit
+
+	visit(o.root, nil, func(node *yaml.Node, _ []string) {
+		api, old := successor(groupOf(node), modern.Text(node, "/kind"))
+		if !old {
+			return
+		}
+
+		if modern.Get(node, "/spec") != nil {
+			c.fail(o, errors.New("contains an object of the old providers: move that to a document of its own"))
+		}
+
+		for pointer, value := range map[string]string{"/apiVersion": api.String(), "/apiGroup": api.Group, "/group": api.Group, "/version": api.Version} {
+			if at := modern.Get(node, pointer); at != nil {
+				edits = append(edits, edit{at, value})
+			}
+		}
+	})
+
+	// An edit shifts the columns to its right.
+	slices.SortFunc(edits, func(a, b edit) int { return b.at.Column - a.at.Column })
+
+	lines := strings.Split(o.text, "\n")
+
+	for _, each := range edits {
+		line := []rune(lines[min(each.at.Line, len(lines))-1])
+		start := min(each.at.Column-1, len(line))
+		lines[min(each.at.Line, len(lines))-1] = string(line[:start]) + strings.Replace(string(line[start:]), each.at.Value, each.value, 1)
+	}
+
+	return strings.Join(lines, "\n")
+}
+
+// oldField matches a field that Ichor's kinds do not have, as a key or in a path.
+var oldField = regexp.MustCompile(`^[^#]*?(?:\b(controlPlaneConfig|configPatches|strategicPatches|generateType|infrastructureTemplate)|spec[./](talosVersion|rolloutStrategy))\b`)
+
+// warnOfLeftovers reports the patches of a ClusterClass or a kustomization, whose effect is known only after another tool has run.
+func (c *conversion) warnOfLeftovers(o *object, text string) {
+	if o.kind() == clusterv1.ClusterKind && o.field("/spec/infrastructureRef/kind") == MetalCluster {
+		c.warn(o, "Sidero Metal adds SideroLink documents to each config and needs them, but Ichor does not keep them: use another infrastructure provider; "+
+			"the patches of Servers and ServerClasses are not converted, so convert them as files of their own")
+	}
+
+	if !oldKindField.MatchString(text) {
+		return
+	}
+
+	for i, line := range strings.Split(text, "\n") {
+		if match := oldField.FindStringSubmatch(line); match != nil {
+			c.Warnings = append(c.Warnings, c.fault(o, i+1, "is not converted, because it edits %s of another object: rewrite it for Ichor's fields", match[1]+match[2]))
+		}
+	}
+}
+
+// nearest returns the matching object whose file is closest to that of another, because environments often repeat names. If there is
+// none, it returns an empty object.
+func (c *conversion) nearest(to *object, matches func(*object) bool) *object {
+	best, longest := &object{root: modern.Mapping()}, -1
+
+	for _, o := range c.objects {
+		otherNamespace := o.namespace() != "" && to.namespace() != "" && o.namespace() != to.namespace()
+		if otherNamespace || !matches(o) {
+			continue
+		}
+
+		shared := 0
+		for shared < min(len(o.File), len(to.File)) && o.File[shared] == to.File[shared] {
+			shared++
+		}
+
+		if shared > longest {
+			best, longest = o, shared
+		}
+	}
+
+	return best
+}
+
+func (o *object) refersTo(pointer string, other *object) bool {
+	return other.name() != "" && o.field(pointer+"/name") == other.name() && o.field(pointer+"/kind") == other.kind()
+}
+
+// surroundings are the objects that an old config is generated from. One that is not in the input is empty.
+type surroundings struct {
+	// owner is the Cluster of a control plane, or the MachineDeployment, MachinePool or Machine of a config.
+	owner, cluster, infrastructure *object
+}
+
+func (c *conversion) surroundingsOf(o *object) surroundings {
+	owner := c.nearest(o, func(other *object) bool {
+		return other.refersTo("/spec/controlPlaneRef", o) || other.refersTo("/spec/bootstrap/configRef", o) ||
+			other.refersTo("/spec/template/spec/bootstrap/configRef", o)
+	})
+
+	cluster := c.nearest(owner, func(other *object) bool {
+		return other.kind() == clusterv1.ClusterKind && other.name() == cmp.Or(owner.field("/spec/clusterName"), owner.name())
+	})
+
+	return surroundings{owner, cluster, c.nearest(cluster, func(other *object) bool { return cluster.refersTo("/spec/infrastructureRef", other) })}
+}

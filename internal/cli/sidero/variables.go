@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sidero
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+)
+
+var (
+	// variable matches what clusterctl, Flux and envsubst substitute, with any default value.
+	variable = regexp.MustCompile(`\$\{[A-Za-z_](?:[^{}\n\\]|\{[^{}\n]*\})*\}|\$[A-Z][A-Z0-9_]+\b`)
+
+	// token stands for a variable. It is valid in any YAML context, and in the name of an object.
+	token = regexp.MustCompile(`ichorvar(\d+)x`)
+
+	defaultValue = regexp.MustCompile(`\$\{\w+:?[-=]["']?([^}"']*)["']?\}`)
+)
+
+// variables holds the text of each variable by the number of its token.
+type variables []string
+
+func (v *variables) hide(text string) string {
+	return variable.ReplaceAllStringFunc(text, func(found string) string {
+		if !slices.Contains(*v, found) {
+			*v = append(*v, found)
+		}
+
+		return fmt.Sprintf("ichorvar%dx", slices.Index(*v, found))
+	})
+}
+
+func (v *variables) restore(text string) string {
+	return token.ReplaceAllStringFunc(text, func(found string) string {
+		if i, err := strconv.Atoi(token.FindStringSubmatch(found)[1]); err == nil && i < len(*v) {
+			return (*v)[i]
+		}
+
+		return found
+	})
+}
+
+// withDefaults restores the variables that have no default value, and substitutes the others.
+func (v *variables) withDefaults(text string) string {
+	return defaultValue.ReplaceAllString(v.restore(text), "$1")
+}
+
+// tree returns a generated object as a YAML tree in which variables are safe to substitute. A string stays a string even if its variable
+// becomes a number, which Talos' decoder did not require.
+func (v *variables) tree(generated any) (*yaml.Node, error) {
+	data, err := yamlsyntax.MarshalReadable(generated)
+	if err != nil {
+		return nil, err
+	}
+
+	parsed, err := convert.Parse(data)
+	if err != nil {
+		return nil, err
+	}
+
+	visit(parsed[0], nil, func(node *yaml.Node, _ []string) {
+		node.Style &^= yaml.FlowStyle
+		v.quote(node)
+	})
+
+	return parsed[0].Content[0], nil
+}
+
+// quote leaves a variable alone whose default value has quotes of its own.
+func (v *variables) quote(node *yaml.Node) {
+	hasQuotes := strings.ContainsAny(v.restore(strings.Join(token.FindAllString(node.Value, -1), "")), `"'`)
+
+	if node.Style == 0 && token.MatchString(node.Value) && !hasQuotes {
+		node.Style = yaml.SingleQuotedStyle
+	}
+}
+
+// sample stands for a variable in a field that Talos parses, such as a number or an address.
+type sample struct {
+	kind  string
+	path  []string
+	text  string
+	value any
+}
+
+var listIndex = regexp.MustCompile(`^\d+$`)
+
+// useSamples replaces the variables of an old patch that Talos could not decode.
+func (t *translation) useSamples(patch *yaml.Node) {
+	kind := cmp.Or(modern.Text(patch, "/kind"), merge.LegacyKind)
+
+	replace := func(node *yaml.Node, path []string) {
+		if !token.MatchString(node.Value) {
+			return
+		}
+
+		// Only the Cluster can specify the endpoint, and Talos would reject a variable as its port.
+		if merge.JoinPointer(path) == "/cluster/controlPlane/endpoint" {
+			t.variableEndpoint, node.Value = node.Value, "https://variable.invalid"
+
+			return
+		}
+
+		value := convert.Sample(kind, path, node.Value, len(t.samples))
+
+		// The patch keeps only what differs from the base config.
+		if preset, _ := merge.New(t.base).Value(merge.ID{Kind: kind}, merge.JoinPointer(path)); value == true && preset.Reveal() == "true" {
+			value = false
+		}
+
+		if value != nil {
+			t.samples = append(t.samples, sample{kind, path, node.Value, value})
+			_ = node.Encode(value) // Samples always encode.
+		}
+	}
+
+	if !convert.IsJSONPatch(patch) {
+		visit(patch, nil, replace)
+
+		return
+	}
+
+	for _, operation := range patch.Content {
+		path := merge.PointerTokens(modern.Text(operation, "/path"))
+		for i := range path {
+			path[i] = listIndex.ReplaceAllString(path[i], "-")
+		}
+
+		visit(modern.Get(operation, "/value"), path, replace)
+	}
+}
+
+// restoreSamples puts the variables back into a TalosConfigPatch.
+func (v *variables) restoreSamples(patch *yaml.Node, samples []sample) error {
+	var errs []error
+
+	for _, each := range samples {
+		found := each.find(patch)
+		if len(found) != 1 {
+			errs = append(errs, fmt.Errorf("%s: cannot keep the variable in this field: write its value, and restore the variable in the result",
+				merge.JoinPointer(each.path)))
+
+			continue
+		}
+
+		*found[0] = *modern.Scalar(each.text)
+
+		if _, isString := each.value.(string); isString {
+			v.quote(found[0])
+		}
+	}
+
+	return errors.Join(errs...)
+}
+
+func (s sample) find(patch *yaml.Node) []*yaml.Node {
+	var found []*yaml.Node
+
+	for _, document := range itemsAt(patch, "/spec/documents") {
+		if modern.Text(document, "/kind") != s.kind {
+			continue
+		}
+
+		// The body follows the kind.
+		visit(document.Content[len(document.Content)-1], nil, func(node *yaml.Node, path []string) {
+			var value any
+			if slices.Equal(path, s.path) && node.Decode(&value) == nil && reflect.DeepEqual(value, s.value) {
+				found = append(found, node)
+			}
+		})
+	}
+
+	return found
+}
