@@ -328,6 +328,10 @@ test-providers: test-tools ## Test with the real infrastructure PROVIDER whose f
 	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 60m -v -exec 'unshare --net --map-root-user' ./test/providers \
 		-provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(TESTFLAGS)
 
+.PHONY: test-ceph
+test-ceph: ## Test the Ceph check against a real Ceph; see test/README.md
+	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 30m -v -exec 'unshare --net --map-root-user' ./test/realceph $(TESTFLAGS)
+
 .PHONY: fuzz
 fuzz: ## Run each fuzz target for FUZZTIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -r dirname | sort -u | while read -r dir; do \

@@ -34,6 +34,24 @@ jobs:
       - uses: ./.github/actions/test-inputs
       - run: make test-race
 
+  ceph:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --privileged # for the test's network namespace
+    steps:
+      - run: |
+          apt-get update -qq
+          apt-get install -y -qq --no-install-recommends ca-certificates git make iproute2 ceph-mon ceph-mgr ceph-osd ceph-common
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make test-ceph
+
   long:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
