@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
@@ -56,6 +57,7 @@ func (c *conversion) convertObject(o *object) (string, error) {
 	api, _ := successor(o.field("/apiVersion"), o.kind())
 	modern.Get(root, "/apiVersion").Value = api.String()
 	modern.Remove(root, "/status")
+	removeLastApplied(root)
 
 	configPointer := o.specPointer()
 
@@ -93,6 +95,18 @@ func (c *conversion) convertObject(o *object) (string, error) {
 	}
 
 	return dump(append(parsed, added...)...)
+}
+
+// removeLastApplied drops kubectl's copy of the old object, which repeats the patches with their credentials.
+func removeLastApplied(root *yaml.Node) {
+	annotations := modern.Get(root, "/metadata/annotations")
+	if annotations == nil {
+		return
+	}
+
+	if key, value := yamlsyntax.Child(annotations, corev1.LastAppliedConfigAnnotation); value != nil {
+		annotations.Content = slices.DeleteFunc(annotations.Content, func(node *yaml.Node) bool { return node == key || node == value })
+	}
 }
 
 // movedFields are the fields of a control plane that have another place in Ichor's. All others keep theirs.

@@ -73,6 +73,8 @@ apiVersion: bootstrap.cluster.x-k8s.io/v1alpha3
 kind: TalosConfigTemplate
 metadata:
   name: ${NAME}
+  annotations:
+    kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"template":{"spec":{"strategicPatches":["password: hunter2"]}}}}'
 spec:
   template:
     spec:
