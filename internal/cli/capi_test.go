@@ -126,6 +126,14 @@ func TestDiffPredictsRollouts(t *testing.T) {
 		"new contract":       {after: pairs("boot-a", "boot-b", "spec: {}", "spec: {configContract: v1.13}"), want: "workers: Replaced.*KubeletConfig"},
 		"edited template":    {after: hostname[2:], exit: 1, want: "workers: Impossible.*boot-a is rejected: spec: templates are immutable"},
 		"edited TalosConfig": {extra: machine, after: pairs("v1.13", "v1.14"), exit: 1, want: "m: Impossible.*pinned to v1.13"},
+		"renamed infrastructure cluster": {
+			after: pairs("ProxmoxCluster, name: lab", "ProxmoxCluster, name: b", "ProxmoxCluster\nmetadata: {name: lab", "ProxmoxCluster\nmetadata: {name: b"),
+			want:  "cp: Unknown.*ProxmoxCluster lab is removed or renamed", not: "Unchanged",
+		},
+		"another provider before": {
+			before: pairs("controlplane.ichor.maesh.dev", "controlplane.cluster.x-k8s.io"),
+			after:  pairs("controlplane.cluster.x-k8s.io", "controlplane.ichor.maesh.dev"), want: "cp: Unknown.*deletes the control plane",
+		},
 		"edited unused template": {
 			extra: "{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigTemplate, metadata: {name: spare}, spec: {template: {spec: {platform: Cloud}}}}",
 			after: pairs("platform: Cloud", "configContract: v1.14"), exit: 1, want: "spare: Impossible",

@@ -237,6 +237,8 @@ func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
 		diff.Notes = []string{fmt.Sprintf("%s can claim the host once it is available; the install erases its system disk", subject.Owner())}
 	}
 
+	c.addProviderSwitch(&diff, subject)
+
 	if side, err := c.after.render(subject); err == nil {
 		diff.Notes = append(diff.Notes, installerConflicts(side.pinned, side.talos)...)
 	} else {

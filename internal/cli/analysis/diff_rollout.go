@@ -9,7 +9,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -96,6 +98,7 @@ func (c *fileComparison) addRollout(diff *MachineDiff, r groupRollout, old, subj
 
 	if !onHost(subject) {
 		c.addEditedInfrastructure(diff, old, subject)
+		c.addLostInfrastructure(diff, old)
 		diff.addScaling(old.Replicas, subject.Replicas)
 	}
 }
@@ -129,6 +132,32 @@ func (c *fileComparison) addEditedInfrastructure(diff *MachineDiff, old, subject
 	default:
 		diff.raise(EffectNewMachinesOnly, fmt.Sprintf("%s %s changes under its name, which replaces no Machine, and which its provider may reject: "+
 			"to roll the change out, give the template a new name", ref.Kind, ref.Name))
+	}
+}
+
+// addLostInfrastructure reports an infrastructure cluster that leaves the files. Deleting a TalosHostCluster affects no host.
+func (c *fileComparison) addLostInfrastructure(diff *MachineDiff, old *inventory.Subject) {
+	ref := old.Cluster.Spec.InfrastructureRef
+	isIn := func(side fileSide) bool {
+		return side.set.Referenced(ref.GroupKind(), old.Ref.Namespace, ref.Name) != nil
+	}
+
+	if ref.APIGroup != infrastructurev1.GroupVersion.Group && isIn(c.before) && !isIn(c.after) {
+		diff.raise(EffectUnknown, fmt.Sprintf("%s %s is removed or renamed, and deleting it can delete the cluster's network and load balancer: "+
+			"restore it", ref.Kind, ref.Name))
+	}
+}
+
+// addProviderSwitch reports a group that looks new only because another provider managed it in the earlier files.
+func (c *fileComparison) addProviderSwitch(diff *MachineDiff, subject *inventory.Subject) {
+	earlier := manifest.Find(c.before.set.Clusters, subject.Cluster.Namespace, subject.Cluster.Name)
+	if earlier == nil || subject.ControlPlane == nil {
+		return
+	}
+
+	if ref := earlier.Spec.ControlPlaneRef; ref.IsDefined() && ref.APIGroup != controlplanev1.GroupVersion.Group {
+		diff.raise(EffectUnknown, fmt.Sprintf("the Cluster switches from another provider, which replaces its Machines, and pruning the old %s "+
+			"deletes the control plane: if the cluster runs, finish 'clusterctl ichor migrate' first, and commit its export", ref.Kind))
 	}
 }
 
