@@ -231,6 +231,8 @@ func (f *follower) show(watchEnds time.Time) {
 		f.print(failure.name, failure.text())
 	}
 
+	f.printWarnings()
+
 	if !f.Live {
 		if !f.forever {
 			f.board.omitDetails(f.last.blockers())
@@ -248,6 +250,12 @@ func (f *follower) show(watchEnds time.Time) {
 	}
 
 	f.screen.draw(newFrame(f.board.rows, f.started, watchEnds, time.Now()))
+}
+
+func (f *follower) printWarnings() {
+	for _, warning := range f.newWarnings() {
+		f.print("Warning", f.forFolder(warning))
+	}
 }
 
 func (f *follower) closeScreen() {

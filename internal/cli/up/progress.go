@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -208,13 +209,24 @@ func claimStatus(m *clusterv1.Machine) line {
 }
 
 func deletionStatus(m *clusterv1.Machine) line {
-	if conditions.IsFalse(m, controlplanev1.MachineStorageEvacuatedCondition) {
-		detail := conditions.GetMessage(m, controlplanev1.MachineStorageEvacuatedCondition)
+	const evacuated = controlplanev1.MachineStorageEvacuatedCondition
 
-		return line{step: "Evacuating its volumes", detail: detail, factual: true, manual: true, activity: working}
+	// The condition keeps its last value once the hooks are removed by hand, or because the checks were turned off.
+	hasHook := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation)
+	if !hasHook || !conditions.Has(m, evacuated) || conditions.IsTrue(m, evacuated) {
+		return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
 	}
 
-	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
+	status := line{step: "Evacuating its volumes", detail: conditions.GetMessage(m, evacuated), factual: true, manual: true, activity: working}
+
+	switch conditions.GetReason(m, evacuated) {
+	case controlplanev1.StorageEvacuationBlockedReason:
+		status.step, status.activity = "Waiting to be removed", blocked
+	case controlplanev1.StorageUnknownReason:
+		status.step = "Checking its storage"
+	}
+
+	return status
 }
 
 // failureStatus separates the cause of a failure from the rest of the plan's message, which has the progress or the remedy.

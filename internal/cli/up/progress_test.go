@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -128,4 +130,40 @@ func TestNodeOperationsAreEnabledOnlyIfTheOfferIsAccepted(t *testing.T) {
 		w.must(errors.Join(w.api.Create(t.Context(), stored), r.finish(t.Context(), r.latest), w.api.Get(t.Context(), client.ObjectKeyFromObject(stored), stored)))
 		w.Expect(stored.NodeOperationsEnabled()).To(Equal(accepted))
 	}
+}
+
+func TestDeletionShowsWhyStorageHoldsIt(t *testing.T) {
+	for reason, test := range map[string]struct {
+		status   metav1.ConditionStatus
+		blockers int
+	}{
+		controlplanev1.StorageEvacuationBlockedReason: {metav1.ConditionFalse, 1},
+		controlplanev1.StorageEvacuatingReason:        {metav1.ConditionFalse, 0},
+		controlplanev1.StorageUnknownReason:           {metav1.ConditionUnknown, 0},
+	} {
+		g, s := NewWithT(t), healthy()
+		s.controlPlane.Status.Plan.Reason = controlplanev1.PlanMachineDeletingReason
+
+		m := &s.machines[cp]
+		m.DeletionTimestamp, m.Annotations = new(metav1.Now()), map[string]string{controlplanev1.StoragePreTerminateHookAnnotation: ""}
+		m.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition, Status: test.status, Reason: reason, Message: "the cause"}}
+
+		g.Expect(assessProgress(s).String()).To(ContainSubstring("the cause"), reason)
+		g.Expect(assessProgress(s).blockers()).To(HaveLen(test.blockers), reason)
+
+		m.Annotations = nil
+
+		g.Expect(assessProgress(s).blockers()).To(BeEmpty(), "%s without hooks", reason)
+	}
+}
+
+func TestEachWarningOfThePlanIsPrintedOnce(t *testing.T) {
+	out := &strings.Builder{}
+	f := &follower{run: &run{Options: Options{Folder: &Folder{}, Out: out}}, printed: map[string]string{}}
+	f.latest.plan.Warnings = []string{"local volumes", "Ceph"}
+
+	f.show(time.Time{})
+	f.show(time.Time{})
+
+	NewWithT(t).Expect(out.String()).To(MatchRegexp(`^.*Warning: local volumes\n.*Warning: Ceph\n$`))
 }

@@ -28,7 +28,7 @@ var waitingReasons = []string{
 	controlplanev1.OperationQueuedReason, controlplanev1.NodesUnavailableReason, controlplanev1.NodesUnknownReason,
 	controlplanev1.EndpointDownReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanMachineUnhealthyReason,
 	controlplanev1.PlanWaitingForMachineReason, controlplanev1.PlanEtcdUnknownReason, controlplanev1.CARotationInProgressReason,
-	infrastructurev1.UnreachableReason, infrastructurev1.WaitingForBootstrapDataReason,
+	controlplanev1.PlanMachineDeletingReason, infrastructurev1.UnreachableReason, infrastructurev1.WaitingForBootstrapDataReason,
 }
 
 // replaceableReasons are those whose messages may advise deleting a Machine.

@@ -68,8 +68,10 @@ func (r *run) finishIdle(ctx context.Context, c *changes, now snapshot) error {
 		return err
 	}
 
-	f.print(now.cluster.Name, "All nodes are up to date")
 	r.latest = now
+
+	f.printWarnings()
+	f.print(now.cluster.Name, "All nodes are up to date")
 
 	if !r.DryRun {
 		r.recordFolder(ctx, c)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -105,6 +106,9 @@ type run struct {
 	// unknown has, by host, the configs that nodes had from elsewhere when the run began. overwritten names those that need consent.
 	unknown     map[string]string
 	overwritten []string
+
+	// warned has the warnings of the plan that were printed.
+	warned []string
 
 	// latest is the last snapshot of the cluster.
 	latest snapshot
@@ -272,11 +276,25 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 	p.addInstalls(ctx, r.Inspect)
 	r.addVolumeDisks(ctx, p.disruptions, p.after)
 
+	if len(p.disruptions) > 0 {
+		for _, warning := range r.newWarnings() {
+			r.printf("Warning from the last run: %s\n", prose.Printable(warning))
+		}
+	}
+
 	if err := r.ask(ctx, "This run:", p.disruptions); err != nil {
 		return fmt.Errorf("nothing was applied: %w", err)
 	}
 
 	return nil
+}
+
+// newWarnings returns each warning of the latest plan once.
+func (r *run) newWarnings() []string {
+	fresh := slices.DeleteFunc(slices.Clone(r.latest.plan.Warnings), func(warning string) bool { return slices.Contains(r.warned, warning) })
+	r.warned = append(r.warned, fresh...)
+
+	return fresh
 }
 
 func (r *run) noteLeft(c *changes) {
