@@ -262,7 +262,7 @@ func (r *run) deletionWaits(name string, status metav1.ConditionStatus, words ..
 		err := r.Client.Get(r.Ctx, r.Key(name), current)
 
 		return current.Annotations, err
-	}).WithTimeout(r.observation).Should(HaveKey(controlplanev1.StoragePreDrainHookAnnotation))
+	}).WithTimeout(r.observation).Should(HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))
 }
 
 // hooksAreRemoved does not wait for the deletion, which lasts until the release of an unreachable host has timed out.

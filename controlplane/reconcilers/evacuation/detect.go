@@ -19,15 +19,16 @@ func detectsLonghorn(tcp *controlplanev1.TalosControlPlane) bool {
 	return tcp.NodeOperationsEnabled() && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
 }
 
-// hasData decides whether Machines without a TalosStorage need hooks. A cluster that never had data to protect gets none, so its deletions
-// do not depend on its API server. Existing hooks record that data was found, which keeps them in place during an outage.
-func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
-	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) }) {
-		return true
+// hasData decides whether Machines without a TalosStorage need both hooks. A cluster that never had data to protect gets at most standby
+// hooks, so its Machines stay replaceable without its API server. Other hooks record that data was found, which keeps them during an outage.
+func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) (bool, error) {
+	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) && !onStandby(&m) }) {
+		return true, nil
 	}
 
-	if r.Clock.Now().Before(seen.memo.nextProbe) && seen.memo.probed == tcp.Generation {
-		return false
+	deletionWaits := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return onStandby(&m) && !m.DeletionTimestamp.IsZero() })
+	if !deletionWaits && r.Clock.Now().Before(seen.memo.nextProbe) && seen.memo.probed == tcp.Generation {
+		return false, nil
 	}
 
 	c, err := r.ClusterCache.GetUncachedClient(ctx, seen.key)
@@ -39,7 +40,7 @@ func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *contro
 	}
 
 	if err != nil {
-		return false
+		return false, err
 	}
 
 	found, err := r.probe(ctx, seen, tcp, c)
@@ -51,7 +52,7 @@ func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *contro
 		seen.memo.nextProbe, seen.memo.probed = r.Clock.Now().Add(r.HealthInterval), tcp.Generation
 	}
 
-	return found
+	return found, err
 }
 
 func (r *Reconciler) probe(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, remote client.Reader) (bool, error) {

@@ -37,6 +37,12 @@ type observation struct {
 	// protected Machines must have the hooks and unprotected ones must not. deleted ones wait at a hook, oldest deletion first.
 	protected, unprotected, deleted []*clusterv1.Machine
 
+	// standby Machines must have the standby hook. Data can appear right before a deletion, or while no manager runs.
+	standby []*clusterv1.Machine
+
+	// searchFailed is true if it is unknown whether the cluster has data.
+	searchFailed bool
+
 	// awaitsData is true if the cluster becomes protected once it has data.
 	awaitsData bool
 
@@ -67,8 +73,8 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	protectAll := false
 
 	if cluster.DeletionTimestamp.IsZero() && (detectsLonghorn(tcp) || len(seen.enforced) > 0) {
-		protectAll = r.hasData(ctx, seen, tcp, machines.Items)
-		seen.awaitsData = !protectAll
+		protectAll, err = r.hasData(ctx, seen, tcp, machines.Items)
+		seen.awaitsData, seen.searchFailed = !protectAll, err != nil
 	}
 
 	for i := range machines.Items {
@@ -147,13 +153,22 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 
 	switch {
 	case annotations.HasPaused(machine):
+	case !tearingDown && !needsHooks && o.needsStandby(machine):
+		o.standby = append(o.standby, machine)
 	case tearingDown, !needsHooks:
 		o.unprotected = append(o.unprotected, machine)
-	case machine.DeletionTimestamp.IsZero():
+	case machine.DeletionTimestamp.IsZero(), onStandby(machine):
 		o.protected = append(o.protected, machine)
 	case hasAnyHook(machine):
 		o.deleted = append(o.deleted, machine)
 	}
+}
+
+// needsStandby holds a deleted Machine after a failed search only while its Node counts as ready, which ends in a lasting outage.
+func (o *observation) needsStandby(machine *clusterv1.Machine) bool {
+	searchesAgain := o.searchFailed && onStandby(machine) && conditions.IsTrue(machine, clusterv1.MachineNodeReadyCondition)
+
+	return len(o.enforced) > 0 && (machine.DeletionTimestamp.IsZero() || searchesAgain)
 }
 
 func listStorages(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]bootstrapv1.TalosStorage, error) {

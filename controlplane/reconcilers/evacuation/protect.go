@@ -25,6 +25,9 @@ const (
 	preDrainHook     = controlplanev1.StoragePreDrainHookAnnotation
 	preTerminateHook = controlplanev1.StoragePreTerminateHookAnnotation
 
+	// standbyValue marks the pre-drain hook of a cluster in which no data was found yet. Such a hook holds a deletion for one more search.
+	standbyValue = "standby"
+
 	// drainOrder places Longhorn's pods after all others, whose default order is 0.
 	drainOrder int32 = 10000
 )
@@ -33,11 +36,21 @@ func hasAnyHook(machine *clusterv1.Machine) bool {
 	return metav1.HasAnnotation(machine.ObjectMeta, preDrainHook) || metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
 }
 
+func onStandby(machine *clusterv1.Machine) bool {
+	return machine.Annotations[preDrainHook] == standbyValue && !metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
+}
+
 func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	var errs []error
 
 	for _, machine := range seen.protected {
 		errs = append(errs, r.setHooks(ctx, machine, true, preDrainHook, preTerminateHook))
+	}
+
+	for _, machine := range seen.standby {
+		if !hasAnyHook(machine) {
+			errs = append(errs, r.patchHooks(ctx, machine, map[string]*string{preDrainHook: new(standbyValue)}))
+		}
 	}
 
 	for _, machine := range seen.unprotected {
@@ -62,6 +75,10 @@ func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, p
 		}
 	}
 
+	return r.patchHooks(ctx, machine, values)
+}
+
+func (r *Reconciler) patchHooks(ctx context.Context, machine *clusterv1.Machine, values map[string]*string) error {
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": machine.UID, "annotations": values}})
 	if err != nil {
 		return err
