@@ -71,15 +71,15 @@ func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
 		return nil, err
 	}
 
-	if len(set.TalosControlPlanes) != 1 || len(set.TalosHosts) == 0 {
+	if cluster.Spec.Topology.IsDefined() || len(set.TalosControlPlanes) != 1 || len(set.TalosHosts) == 0 {
 		return nil, fmt.Errorf("folder %s needs one TalosControlPlane and its TalosHosts: for other infrastructure, install Ichor with clusterctl", path)
 	}
 
 	f := &Folder{Path: path, Set: set, Cluster: cluster, controlPlane: set.TalosControlPlanes[0]}
 
 	for _, each := range set.All() {
-		if each.Encrypted() {
-			return nil, fmt.Errorf("%s is encrypted and cannot be applied, because %w", manifest.DisplayName(each.File), each.DecryptError)
+		if err := checkApplicable(each); err != nil {
+			return nil, err
 		}
 
 		content := each.Unstructured()
@@ -95,6 +95,17 @@ func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
 	f.StateKey, err = StateKeyIn(set, cluster)
 
 	return f, err
+}
+
+func checkApplicable(object *manifest.Object) error {
+	switch file := manifest.DisplayName(object.File); {
+	case object.Encrypted():
+		return fmt.Errorf("%s is encrypted and cannot be applied, because %w", file, object.DecryptError)
+	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version:
+		return fmt.Errorf("%s: %s: apiVersion: a local management cluster serves only %s: write the object in that version", file, object.Ref, clusterv1.GroupVersion)
+	default:
+		return nil
+	}
 }
 
 // StateKeyIn returns nil if the manifests have no readable key for the Cluster.

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+)
+
+// The offline commands read such an object.
+func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
+	g, c := NewWithT(t), firstCommit()
+
+	manifests := "---" + fmt.Sprintf(clusterManifests, c.talos, c.rotation, c.controlPlanes, c.kubernetes, c.mode) +
+		fmt.Sprintf(hostManifests, "host", "cp", "192.0.2.1", "/dev/sda") +
+		"---\n{apiVersion: cluster.x-k8s.io/v1beta1, kind: MachineHealthCheck, metadata: {name: old}, spec: {clusterName: lab}}"
+
+	set, err := manifest.Load(manifest.Files{Names: []string{"-"}, Stdin: strings.NewReader(manifests)}, "ns", admission.Embedded())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(NewFolder("lab", "", set)).Error().To(MatchError(MatchRegexp(`MachineHealthCheck ns/old: apiVersion: .* only cluster.x-k8s.io/v1beta2`)))
+}
