@@ -112,8 +112,10 @@ func generateRepository(t *testing.T, s *scenario.Scenario, random *rand.Rand, w
 
 	if withClass {
 		r.set(r.last("SimClusterTemplate"), "/spec/template/spec/fidelity", "Full")
+		r.set(r.last("TalosControlPlaneTemplate"), "/spec/template/spec/nodeOperations/allowDowntime", "true")
 	} else {
 		r.set(r.last("SimCluster"), "/spec/fidelity", "Full")
+		r.set(r.last(controlPlaneGroup), "/spec/nodeOperations/allowDowntime", "true")
 	}
 
 	return r
