@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/utils/ptr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
@@ -35,7 +34,7 @@ func ChangeOfRenderedConfig(was, is bootstrapv1.TalosConfigSpec, pinned string) 
 
 	refuse(install.Child("disk"), was.Install.Disk == is.Install.Disk, installed)
 	refuse(install.Child("diskSelector"), was.Install.DiskSelector == is.Install.DiskSelector, installed)
-	refuse(install.Child("wipe"), ptr.Deref(was.Install.Wipe, false) == ptr.Deref(is.Install.Wipe, false), installed)
+	refuse(install.Child("wipe"), isTrue(was.Install.Wipe) == isTrue(is.Install.Wipe), installed)
 	refuse(path.Child("hostname", "source"), hostnameSource(was) == hostnameSource(is),
 		"the machine's Node cannot be renamed: replace the machine")
 
@@ -52,3 +51,5 @@ func ChangeOfRenderedConfig(was, is bootstrapv1.TalosConfigSpec, pinned string) 
 func hostnameSource(spec bootstrapv1.TalosConfigSpec) bootstrapv1.HostnameSource {
 	return cmp.Or(spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic)
 }
+
+func isTrue(value *bool) bool { return value != nil && *value }

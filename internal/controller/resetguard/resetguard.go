@@ -123,6 +123,7 @@ func (r *reset) waived() bool {
 
 	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(&r.controlPlane)) == 0
 }
+
 func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	policy := storage.PolicyOf(r.governing)
 	if policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {
