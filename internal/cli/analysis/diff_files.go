@@ -120,9 +120,12 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, comple
 	}
 
 	for _, old := range remaining {
+		// A pool is a subject itself only until it selects a host.
+		gotHosts := slices.ContainsFunc(subjects, func(subject *inventory.Subject) bool { return onHost(subject) && subject.Owner() == old.Ref })
+
 		if onHost(old) {
 			diffs = append(diffs, c.leftPool(old))
-		} else {
+		} else if !gotHosts || old.Replicas != 0 {
 			diffs = append(diffs, c.deleted(old))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
@@ -24,4 +25,18 @@ func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
 	set, err := manifest.Load(manifest.Files{Names: []string{"-"}, Stdin: strings.NewReader(manifests)}, "ns", admission.Embedded())
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(NewFolder("lab", "", set)).Error().To(MatchError(MatchRegexp(`MachineHealthCheck ns/old: apiVersion: .* only cluster.x-k8s.io/v1beta2`)))
+}
+
+func TestEmptyPoolThatGetsItsFirstHostsIsNotPreviewedAsDeleted(t *testing.T) {
+	g, empty := NewWithT(t), firstCommit()
+	empty.hosts, empty.workers = empty.hosts[:3], 0
+
+	side := func(c commit) analysis.Side {
+		found := analysis.NewFindings(c.folder(g).Set)
+
+		return analysis.Side{Findings: found, Subjects: found.Subjects(func(string) {})}
+	}
+
+	g.Expect(analysis.CompareFiles(side(empty), side(firstCommit()), true)).
+		To(HaveEach(HaveField("Effect", BeElementOf(analysis.EffectUnchanged, analysis.EffectCreated))))
 }
