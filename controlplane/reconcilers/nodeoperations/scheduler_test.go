@@ -247,7 +247,7 @@ func TestPlanNamesWhatIsNotActivatedOrNotCovered(t *testing.T) {
 		"already stated": {all(notActivated, func(o *operation) { o.result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), ""},
 		"other Machine":  {uncovered, ". Node operations do not cover Machine w1"},
 		"pool Machine":   {all(uncovered, func(o *operation) { o.machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), ""},
-	}.check(t, nil, func(o *operation) string {
+	}.check(t, disconnected, func(o *operation) string {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: o.result.Problem.Reason}}
 		must(o.report(t.Context(), &clusterView{all: []clusterv1.Machine{*o.machine}}, plan))
 

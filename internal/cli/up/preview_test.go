@@ -46,6 +46,11 @@ const stored = `
  spec: {layer: Cluster, clusterName: lab, documents: [{kind: Config, config: {machine: {sysctls: {vm.swappiness: "7"}}}}]}}
 `
 
+const activeControlPlane = `---
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
+ metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
+`
+
 func objectsOf(g Gomega, manifests string) map[manifest.Ref]*unstructured.Unstructured {
 	decoded, err := management.DecodeYAML([]byte("---" + manifests))
 	g.Expect(err).NotTo(HaveOccurred())
@@ -95,8 +100,8 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true}}, want: []consent.Kind{consent.Reboots}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := NewWithT(t)
-			c := &changes{stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, test.old, test.replacement, 1))}
+			g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+			c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.Replace(manifests, test.old, test.replacement, 1))}
 
 			for ref := range c.accepted {
 				c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
@@ -174,12 +179,7 @@ func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 }
 
 func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
-	const controlPlane = `---
-{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
- metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
-`
-
-	manifests := withControlPlane(controlPlane)
+	manifests := withControlPlane(activeControlPlane)
 
 	for name, test := range map[string]struct {
 		edits            []string
