@@ -13,6 +13,9 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	runtimecatalog "sigs.k8s.io/cluster-api/api/runtime/catalog"
@@ -22,16 +25,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// extensions calls runtime extensions, because Cluster API does not export its own client. It ignores namespace selectors, settings and
+// extensions calls runtime extensions, because Cluster API does not export its own client. It ignores settings and
 // failure policies. Source: Cluster API, internal/runtime/client.
 type extensions struct {
+	reader client.Reader
+
 	mu      sync.Mutex
 	ready   bool
 	configs map[string]*runtimev1.ExtensionConfig
 }
 
-func newExtensions() *extensions {
-	return &extensions{configs: map[string]*runtimev1.ExtensionConfig{}}
+func newExtensions(reader client.Reader) *extensions {
+	return &extensions{reader: reader, configs: map[string]*runtimev1.ExtensionConfig{}}
 }
 
 func (e *extensions) WarmUp(list *runtimev1.ExtensionConfigList) error {
@@ -103,8 +108,27 @@ func (e *extensions) handlers(hook runtimecatalog.Hook) map[string]*runtimev1.Ex
 	return found
 }
 
-func (e *extensions) GetAllExtensions(_ context.Context, hook runtimecatalog.Hook, _ client.Object) ([]string, error) {
-	return slices.Sorted(maps.Keys(e.handlers(hook))), nil
+// GetAllExtensions returns the handlers whose ExtensionConfig selects the namespace of an object.
+func (e *extensions) GetAllExtensions(ctx context.Context, hook runtimecatalog.Hook, object client.Object) ([]string, error) {
+	handlers := e.handlers(hook)
+
+	for name, config := range handlers {
+		namespace := &corev1.Namespace{}
+		if err := e.reader.Get(ctx, client.ObjectKey{Name: object.GetNamespace()}, namespace); err != nil {
+			return nil, err
+		}
+
+		selector, err := metav1.LabelSelectorAsSelector(config.Spec.NamespaceSelector)
+		if err != nil {
+			return nil, err
+		}
+
+		if !selector.Matches(labels.Set(namespace.Labels)) {
+			delete(handlers, name)
+		}
+	}
+
+	return slices.Sorted(maps.Keys(handlers)), nil
 }
 
 // CallAllExtensions returns the last handler's response, which is enough while Ichor is the only extension.
@@ -113,7 +137,12 @@ func (e *extensions) CallAllExtensions(
 ) error {
 	response.SetStatus(runtimehooksv1.ResponseStatusSuccess)
 
-	for name := range e.handlers(hook) {
+	names, err := e.GetAllExtensions(ctx, hook, object)
+	if err != nil {
+		return err
+	}
+
+	for _, name := range names {
 		if err := e.CallExtension(ctx, hook, object, name, request, response); err != nil {
 			return err
 		}

@@ -111,7 +111,7 @@ type reconciler interface {
 }
 
 func addReconcilers(ctx context.Context, mgr ctrl.Manager, clusters clustercache.ClusterCache) error {
-	c, live, hooks := mgr.GetClient(), mgr.GetAPIReader(), newExtensions()
+	c, live, hooks := mgr.GetClient(), mgr.GetAPIReader(), newExtensions(mgr.GetAPIReader())
 	reconcilers := []reconciler{
 		&cluster.Reconciler{Client: c, APIReader: live, ClusterCache: clusters, RemoteConnectionGracePeriod: connectionGracePeriod},
 		&machine.Reconciler{Client: c, APIReader: live, ClusterCache: clusters, RuntimeClient: hooks, RemoteConditionsGracePeriod: conditionsGracePeriod},
