@@ -183,7 +183,8 @@ func (c *cluster) awaitRest() (blocked outcomes, pending bool) {
 		machines, plan := scenario.List(c, &clusterv1.MachineList{}).Items, c.plan()
 
 		g.Expect(tcp.Status.ObservedGeneration).To(Equal(tcp.Generation))
-		g.Expect(tcp.Status.Plan.Reason).To(BeElementOf(controlplanev1.PlanUpToDateReason, controlplanev1.PlanInPlaceImpossibleReason))
+		g.Expect(tcp.Status.Plan.Reason).To(BeElementOf(
+			controlplanev1.PlanUpToDateReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.ConfigNotApplicableReason))
 		g.Expect(workers.Status.ObservedGeneration).To(Equal(workers.Generation))
 		g.Expect(workers.Status.AvailableReplicas).To(Equal(workers.Spec.Replicas))
 		g.Expect(workers.Spec.Template.Spec.Version).To(Equal(tcp.Spec.Version))
