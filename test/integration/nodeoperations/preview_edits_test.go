@@ -228,7 +228,7 @@ func (r *repository) rotateInfrastructure() *unstructured.Unstructured {
 	case r.hasClass() && r.onWorkers:
 		return r.rotate(kind, "ClusterClass", classWorkers+"/infrastructure/templateRef")
 	case r.hasClass():
-		// Cluster API would name the template anew on a revert, so the Machine would stay outdated.
+		// Cluster API would give the template a new name on a revert, so the Machine would stay outdated.
 		r.setStrategies("RollingUpdate", r.workerStrategy)
 
 		return r.rotate(kind, "ClusterClass", "/spec/controlPlane/machineInfrastructure/templateRef")
