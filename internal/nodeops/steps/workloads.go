@@ -52,15 +52,6 @@ func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload)
 	return s
 }
 
-// withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
-func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
-	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
-		s.Record.Workloads = slices.Concat(s.Record.Workloads, o.Workloads)
-	}
-
-	return s
-}
-
 func namesOf(outages nodeops.Outages) string {
 	names := make([]string, len(outages))
 	for i, outage := range outages {
