@@ -134,7 +134,7 @@ type ManifestChange struct {
 }
 
 // ChangedManifests returns the inline and extra manifests that differ between two configs. A manifest that only moves to its own document,
-// or only gets other headers, does not.
+// or only gets another name or other headers, does not.
 func ChangedManifests(running, desired Config, talos version.Talos) []ManifestChange {
 	var changes []ManifestChange
 
@@ -142,12 +142,19 @@ func ChangedManifests(running, desired Config, talos version.Talos) []ManifestCh
 
 	for _, manifest := range slices.Concat(after, before) {
 		change := ManifestChange{ID: manifest.ID, Before: withID(before, manifest.ID), After: withID(after, manifest.ID)}
-		if change.Before != change.After && !slices.Contains(changes, change) {
+		unchanged := change.Before.isAmong(after) && change.After.isAmong(before)
+
+		if !unchanged && !slices.Contains(changes, change) {
 			changes = append(changes, change)
 		}
 	}
 
 	return changes
+}
+
+// isAmong reports whether one of the manifests has the same URL or content. That holds for the zero value too.
+func (m Manifest) isAmong(manifests []Manifest) bool {
+	return m.ID == "" || slices.ContainsFunc(manifests, func(other Manifest) bool { return other.URL == m.URL && other.content == m.content })
 }
 
 func withID(manifests []Manifest, id string) Manifest {

@@ -68,6 +68,9 @@ type Record struct {
 	Canary    CanaryRecord `json:"canary,omitzero"`
 	Workloads []Workload   `json:"workloads,omitempty"`
 
+	// Manifests is set only if the work changes manifests.
+	Manifests ManifestProgress `json:"manifests,omitzero"`
+
 	// Storage is the state to which Longhorn must heal.
 	Storage *longhorn.Baseline `json:"storage,omitempty"`
 
@@ -175,23 +178,6 @@ type Before struct {
 	Manifests ManifestState `json:"manifests,omitzero"`
 }
 
-// ManifestState describes some inline and extra manifests of a node, without their content.
-type ManifestState struct {
-	// Objects are listed only if they may be pruned.
-	Objects []ObjectRef `json:"objects,omitempty"`
-
-	// Downloads holds a digest of what Talos has downloaded for each manifest that has a URL, by name.
-	Downloads map[string]string `json:"downloads,omitempty"`
-}
-
-// ObjectRef identifies an object of the workload cluster.
-type ObjectRef struct {
-	APIVersion string `json:"apiVersion"`
-	Kind       string `json:"kind"`
-	Namespace  string `json:"namespace,omitempty"`
-	Name       string `json:"name"`
-}
-
 // History is what later operations need to know about earlier ones.
 type History struct {
 	// Last is the ID of the last operation that ended. Its lease entry can be released, and never starts another operation.
@@ -214,6 +200,9 @@ type History struct {
 
 	// Booted is the key of the last config work that rebooted the node.
 	Booted string `json:"booted,omitempty"`
+
+	// Sync is pending until the cluster has the manifests of the node's config.
+	Sync ManifestSync `json:"sync,omitzero"`
 
 	// Armed is the upgrade that the next boot starts. A second install before that would delete the rollback image.
 	Armed *Armed `json:"armed,omitempty"`

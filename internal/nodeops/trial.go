@@ -32,6 +32,9 @@ type Trial struct {
 	// Failing names the symptoms that the cluster had before the change.
 	Failing []string `json:"failing,omitempty"`
 
+	// Manifests is the zero value unless the change concerns manifests.
+	Manifests ManifestTrial `json:"manifests,omitzero"`
+
 	// Reverts is true if the change puts back values of a kept config. Repaired is true if that made an unhealthy node healthy.
 	Reverts  bool `json:"returns,omitempty"`
 	Repaired bool `json:"repaired,omitempty"`

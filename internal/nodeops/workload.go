@@ -34,6 +34,9 @@ type Workload struct {
 
 	// InManifests is true if the operation updates the workload from Talos' manifests, and so replaces its pods on all nodes.
 	InManifests bool `json:"inManifests,omitempty"`
+
+	// Unavailable counts the replicas that such a workload lacked before its update.
+	Unavailable int32 `json:"unavailable,omitempty"`
 }
 
 func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }

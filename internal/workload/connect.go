@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -29,6 +30,23 @@ func connectDirectly(ctx context.Context, management client.Reader, cluster clie
 		return nil, err
 	}
 
+	return clientFor(config, cluster)
+}
+
+// ConnectToNode returns an uncached client for the API server at a node's own address.
+func ConnectToNode(ctx context.Context, management client.Reader, cluster client.ObjectKey, hostPort string) (client.Client, error) {
+	config, err := restConfig(ctx, management, cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	config.Host, config.ServerName = "https://"+hostPort, apiServerName
+	config.Proxy = http.ProxyURL(nil)
+
+	return clientFor(config, cluster)
+}
+
+func clientFor(config *rest.Config, cluster client.ObjectKey) (client.Client, error) {
 	config.QPS = -1 // Requests are sequential, and the default limit would slow down paged lists.
 
 	c, err := client.New(config, client.Options{})

@@ -74,6 +74,8 @@ func operatedPods(ctx context.Context, c kubernetes.Interface, w nodeops.Workloa
 
 // controller is the state of a Deployment, StatefulSet, ReplicaSet or DaemonSet.
 type controller struct {
+	object metav1.Object
+
 	generation, observedGeneration       int64
 	desired, created, updated, available int32
 
@@ -104,11 +106,13 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 		var d *appsv1.Deployment
 		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = deploymentController(d)
+			found.object = d
 		}
 	case nodeops.KindDaemonSet:
 		var d *appsv1.DaemonSet
 		if d, err = apps.DaemonSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = daemonSetController(d)
+			found.object = d
 		}
 	case nodeops.KindStatefulSet:
 		var s *appsv1.StatefulSet
@@ -116,6 +120,7 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 			found = controller{
 				generation: s.Generation, selector: s.Spec.Selector, desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, available: s.Status.AvailableReplicas,
 			}
+			found.object, found.observedGeneration, found.updated = s, s.Status.ObservedGeneration, s.Status.UpdatedReplicas
 		}
 	case nodeops.KindReplicaSet:
 		var r *appsv1.ReplicaSet
@@ -123,6 +128,7 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 			found = controller{
 				generation: r.Generation, selector: r.Spec.Selector, desired: ptr.Deref(r.Spec.Replicas, 1), created: r.Status.Replicas, available: r.Status.AvailableReplicas,
 			}
+			found.object, found.observedGeneration, found.updated = r, r.Status.ObservedGeneration, r.Status.Replicas
 		}
 	}
 
@@ -131,11 +137,6 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 	}
 
 	return found, nil
-}
-
-// complete reports whether all pods are available with the current spec.
-func (c controller) complete() bool {
-	return c.observedGeneration >= c.generation && c.updated >= c.desired && c.available >= c.desired
 }
 
 // pods lists the controller's Pods that match a field selector.

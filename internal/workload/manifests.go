@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -194,10 +195,10 @@ func SameObject(a, b nodeops.ObjectRef) bool {
 }
 
 // PruneManifests deletes the former objects of manifests that are not among the current ones, and names them. It deletes only what Talos'
-// field manager has written, and no other tool has taken over.
-func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
+// field manager has written, and no other tool has taken over. createdSince may be zero.
+func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef, createdSince time.Time) (deleted []string, _ error) {
 	for _, ref := range slices.Backward(former) {
-		gone, err := prune(ctx, c, ref, current)
+		gone, err := prune(ctx, c, ref, current, createdSince)
 		if client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
 			return deleted, fmt.Errorf("failed to delete %s %s, which has left its manifest: %w", ref.Kind, ref.Name, withoutContent(err))
 		}
@@ -210,7 +211,7 @@ func PruneManifests(ctx context.Context, c client.Client, former, current []node
 	return deleted, nil
 }
 
-func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current []nodeops.ObjectRef) (bool, error) {
+func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current []nodeops.ObjectRef, createdSince time.Time) (bool, error) {
 	object := objectOf(ref)
 	if err := settleNamespace(c, object); err != nil || slices.Contains(keptKinds, ref.Kind) {
 		return false, err
@@ -230,8 +231,9 @@ func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current 
 
 	existing, err := readExisting(ctx, c, object)
 	writtenByTalos := hasManager(existing, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == talosManager })
+	older := existing.GetCreationTimestamp().Time.Before(createdSince)
 
-	if err != nil || !writtenByTalos || takenOverBy(existing, object) != "" {
+	if err != nil || !writtenByTalos || older || takenOverBy(existing, object) != "" {
 		return false, err
 	}
 

@@ -155,7 +155,7 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 	case steps.Drain:
 		return o.inWorkload(ctx, o.evictPods)
 	case steps.SyncManifests:
-		return o.inWorkload(ctx, o.syncManifests)
+		return o.syncManifests(ctx, &next.History.Sync)
 	case steps.Restore:
 		return o.inWorkload(ctx, o.restore)
 	case steps.StartHook, steps.StopHook:

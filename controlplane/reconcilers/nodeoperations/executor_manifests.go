@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
@@ -55,9 +56,6 @@ func (m manifestContent) incomplete(selects func(configchange.Manifest) bool) er
 // its resources only after all downloads.
 func (o *operation) readManifests(ctx context.Context, selects func(configchange.Manifest) bool) (manifestContent, error) {
 	content := manifestContent{downloads: map[string]string{}}
-	if len(o.State.Record.Work.ExtraManifests) == 0 {
-		return content, nil
-	}
 
 	talos, versionErr := version.ParseTalos(o.Node.Version)
 	active, configErr := configchange.Parse(o.Node.Active)
@@ -100,16 +98,23 @@ func (o *operation) objectsOf(ctx context.Context, manifest configchange.Manifes
 	return o.nodes.Manifests(ctx, o.machine.Name, []string{manifest.ID})
 }
 
+func (o *operation) changedManifests() []string {
+	return slices.Concat(o.State.Record.Work.ExtraManifests, o.State.History.Sync.ExtraManifests)
+}
+
 func (o *operation) changedManifest(manifest configchange.Manifest) bool {
-	return slices.Contains(o.State.Record.Work.ExtraManifests, manifest.ID)
+	return slices.Contains(o.changedManifests(), manifest.ID)
 }
 
 func (o *operation) prunes() bool { return ptr.Deref(o.tcp.Spec.NodeOperations.PruneManifests, false) }
 
-// observeManifests reads the work's manifests just before the config changes, and again before they are applied.
+// observeManifests reads the changed manifests just before the config changes, while it is tried, and before they are applied.
 func (o *operation) observeManifests(ctx context.Context) {
-	needed := []nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepSync}
-	if record := &o.State.Record; len(record.Work.ExtraManifests) == 0 || !slices.Contains(needed, record.Step) {
+	record := &o.State.Record
+	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, record.Step)
+	needed := changing || o.PendingSync().Pending()
+
+	if !needed || len(o.changedManifests()) == 0 {
 		return
 	}
 
@@ -121,58 +126,79 @@ func (o *operation) observeManifests(ctx context.Context) {
 	}
 
 	o.Manifests = nodeops.ManifestState{Downloads: content.downloads}
-	if o.prunes() {
+	if o.prunes() || record.Work.TakesBack() || record.Step == nodeops.StepTry {
 		o.Manifests.Objects = workload.ObjectRefs(content.objects)
 	}
 }
 
-// syncManifests prunes last, so that a replacement exists before what it replaces is deleted.
-func (o *operation) syncManifests(ctx context.Context, live client.Client) error {
-	own, err := o.nodes.Manifests(ctx, o.machine.Name, o.State.Record.Work.Manifests)
-	if err != nil {
-		return err
+// manifestClient falls back to the node's own API server, because a manifest may be what provides the control-plane endpoint.
+func (o *operation) manifestClient(ctx context.Context) (client.Client, error) {
+	if live, err := o.ClusterCache.GetUncachedClient(ctx, o.key); err == nil && !o.Verdict.EndpointFails {
+		return live, nil
 	}
 
-	if err = workload.ApplyManifests(ctx, live, own); err != nil {
-		return err
+	node := o.nodes.Observe(ctx)[o.machine.Name]
+	if node.Err != nil {
+		return nil, node.Err
 	}
 
-	if len(o.State.Record.Work.ExtraManifests) == 0 {
+	return workload.ConnectToNode(ctx, o.Client, o.key, apiAddress(node))
+}
+
+// syncManifests first deletes what an undone change has created, which may reject other writes. It prunes last, so that a replacement
+// exists before what it replaces is deleted.
+func (o *operation) syncManifests(ctx context.Context, sync *nodeops.ManifestSync) error {
+	if o.Disruption.Unused {
 		return nil
+	}
+
+	live, clientErr := o.manifestClient(ctx)
+	own, err := o.nodes.Manifests(ctx, o.machine.Name, sync.Manifests)
+
+	if err = cmp.Or(clientErr, err); err != nil {
+		return err
+	}
+
+	if len(sync.ExtraManifests) == 0 && len(sync.Withdrawn) == 0 {
+		return workload.ApplyManifests(ctx, live, own)
 	}
 
 	allOwn, ownErr := o.nodes.Manifests(ctx, o.machine.Name, configchange.OwnManifests())
 	extra, extraErr := o.readManifests(ctx, anyManifest)
 
-	if err := cmp.Or(ownErr, extraErr); err != nil {
+	if err = cmp.Or(ownErr, extraErr); err != nil {
 		return err
 	}
 
-	changed, shadowed := o.changedObjects(allOwn, extra)
+	// An object may have moved to any manifest.
+	current := workload.ObjectRefs(slices.Concat(allOwn, extra.objects))
 
-	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
-	if err = cmp.Or(err, extra.incomplete(o.changedManifest)); err != nil {
+	err = cmp.Or(o.withdrawObjects(ctx, live, sync, current), workload.ApplyManifests(ctx, live, own), o.applyExtraManifests(ctx, live, sync, allOwn, extra))
+	if err != nil {
 		return err
 	}
 
-	o.reportObjects(eventObjectsSkipped, "Left alone, because another tool has taken them over", skipped)
-	o.reportObjects(eventObjectsSkipped, "Left alone, because an earlier manifest has them too", shadowed)
-
-	return o.pruneManifests(ctx, live, allOwn, extra)
+	return o.pruneObjects(ctx, live, sync, current, extra)
 }
 
-// changedObjects returns the objects to apply. As in Talos, an object belongs to the first manifest that has it. shadowed names the others.
-func (o *operation) changedObjects(own []map[string]any, extra manifestContent) (changed []map[string]any, shadowed []string) {
+// mayBeStale reports whether a manifest has a new URL but its old content, as it does after a failed download.
+func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeops.ManifestSync) bool {
+	return manifest.URL != "" && m.downloads[manifest.Name] == sync.Before.Downloads[manifest.Name]
+}
+
+// applyExtraManifests follows Talos in that an object belongs to the first manifest that has it.
+func (o *operation) applyExtraManifests(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, own []map[string]any, extra manifestContent) error {
+	var (
+		changed  []map[string]any
+		shadowed []string
+	)
+
+	due := func(manifest configchange.Manifest) bool { return slices.Contains(sync.ExtraManifests, manifest.ID) }
 	earlier := workload.ObjectRefs(own)
 
 	for i, ref := range workload.ObjectRefs(extra.objects) {
-		source := extra.sources[i]
-
-		// If the download has failed, that content is older than what another node has applied.
-		sameDownload := source.URL != "" && extra.downloads[source.Name] == o.State.Record.Before.Manifests.Downloads[source.Name]
-
-		switch {
-		case !o.changedManifest(source) || sameDownload:
+		switch source := extra.sources[i]; {
+		case !due(source), extra.mayBeStale(source, sync):
 		case slices.ContainsFunc(earlier, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
 			shadowed = append(shadowed, ref.Kind+" "+ref.Name)
 		default:
@@ -182,14 +208,36 @@ func (o *operation) changedObjects(own []map[string]any, extra manifestContent) 
 		earlier = append(earlier, ref)
 	}
 
-	return changed, shadowed
+	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
+	if err = cmp.Or(err, extra.incomplete(due)); err != nil {
+		return err
+	}
+
+	o.reportObjects(eventObjectsSkipped, "Left alone, because another tool has taken them over", skipped)
+	o.reportObjects(eventObjectsSkipped, "Left alone, because an earlier manifest has them too", shadowed)
+
+	return nil
 }
 
-// pruneManifests needs all manifests of the node, because an object may have moved to any of them. A take-back deletes nothing, because
-// the objects of the failed change may have existed before it.
-func (o *operation) pruneManifests(ctx context.Context, live client.Client, own []map[string]any, extra manifestContent) error {
-	former := o.State.Record.Before.Manifests.Objects
-	if !o.prunes() || len(former) == 0 || o.State.Record.Work.TakesBack() {
+// clockSkew is how far an API server's clock may be behind the manager's.
+const clockSkew = time.Minute
+
+// withdrawObjects deletes what an undone change has created. Earlier releases did not record when a change began.
+func (o *operation) withdrawObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) error {
+	if sync.Introduced.IsZero() {
+		return nil
+	}
+
+	deleted, err := workload.PruneManifests(ctx, live, sync.Withdrawn, current, sync.Introduced.Add(-clockSkew))
+	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was undone", deleted)
+
+	return err
+}
+
+// pruneObjects deletes nothing unless the content of every manifest is known.
+func (o *operation) pruneObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef, extra manifestContent) error {
+	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, sync) })
+	if !o.prunes() || len(sync.Before.Objects) == 0 || stale {
 		return nil
 	}
 
@@ -197,7 +245,7 @@ func (o *operation) pruneManifests(ctx context.Context, live client.Client, own 
 		return err
 	}
 
-	deleted, err := workload.PruneManifests(ctx, live, former, workload.ObjectRefs(append(own, extra.objects...)))
+	deleted, err := workload.PruneManifests(ctx, live, sync.Before.Objects, current, time.Time{})
 	o.reportObjects(eventObjectsPruned, "Deleted, because they have left their manifest", deleted)
 
 	return err

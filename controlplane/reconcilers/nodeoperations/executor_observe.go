@@ -45,6 +45,8 @@ func (o *operation) observe(ctx context.Context) error {
 	o.Proven = o.verified[signature]
 	o.ProvenInPool = o.proofs[nodeops.ProofOf(o.Disruption.ControlPlane, &o.Settings, signature)]
 
+	o.observeManifests(ctx)
+
 	if !o.State.Running() {
 		return nil
 	}
@@ -55,9 +57,8 @@ func (o *operation) observe(ctx context.Context) error {
 		o.observeHooks(ctx)
 	}
 
-	// These can take long, and the readings of etcd and Longhorn must be recent.
+	// This can take long, and the readings of etcd and Longhorn must be recent.
 	o.observeWorkloads(ctx, reads)
-	o.observeManifests(ctx)
 
 	if o.NeedsOnlyPoll(o.State.Record.Work) {
 		reads &= steps.ReadsHealth | steps.ReadsCanary

@@ -43,6 +43,11 @@ func (k SymptomKey) concernsCluster(m *nodeops.Machine) bool {
 	return k.Machine == "" && (k.Name == symptomEndpoint || m.ControlPlane)
 }
 
+// relatesTo reports whether a Machine's last change can have caused the symptom. Only through manifests can it harm another node.
+func (k SymptomKey) relatesTo(m *nodeops.Machine) bool {
+	return k.Machine == m.Name || k.concernsCluster(m) || m.State.History.Trial.Manifests.Explains(k.Machine)
+}
+
 func etcdSymptom(machine string) SymptomKey { return SymptomKey{Name: "etcd member of " + machine} }
 
 // Symptom is a failure that no running operation explains.
@@ -171,9 +176,7 @@ func SymptomsOf(machine string) []string {
 // Aftermath returns a symptom that a Machine's last config change can have caused, or "".
 func (v Verdict) Aftermath(m *nodeops.Machine) string {
 	for _, key := range v.Symptoms.oldestFirst() {
-		related := key.Machine == m.Name || key.concernsCluster(m)
-
-		if related && !slices.Contains(m.State.History.Trial.Failing, key.Name) {
+		if key.relatesTo(m) && !slices.Contains(m.State.History.Trial.Failing, key.Name) {
 			return v.Symptoms[key].Problem
 		}
 	}

@@ -257,12 +257,12 @@ func (w *watcher) evaluate() {
 	}
 }
 
-// machineToBlame returns the Machine whose change may have caused a symptom, or nil. A node's symptom counts only against its own change.
+// machineToBlame returns the Machine whose change may have caused a symptom, or nil.
 func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
 	var blamed *nodeops.Machine
 
 	for _, m := range members {
-		related := key.Machine == m.Name || key.concernsCluster(m)
+		related := key.relatesTo(m)
 
 		if related && (blamed == nil || m.State.History.Trial.Time.After(blamed.State.History.Trial.Time)) {
 			blamed = m

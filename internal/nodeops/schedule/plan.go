@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -42,6 +43,12 @@ type Summary struct {
 	// TakingBack is true while a failed change is still to be taken back on a node.
 	TakingBack bool `json:"takingBack,omitempty"`
 
+	// Aftermath is the part of the Message that reports how far a failed change is undone.
+	Aftermath string `json:"aftermath,omitempty"`
+
+	// InsistID is the argument of the insist command, if a change is taken back.
+	InsistID string `json:"insistID,omitempty"`
+
 	// EndpointDown is why the control-plane endpoint does not serve.
 	EndpointDown string `json:"endpointDown,omitempty"`
 
@@ -67,6 +74,10 @@ type Row struct {
 	Step        nodeops.Step `json:"step,omitempty"`
 
 	nodeops.Blocker
+
+	// Failure and Recovery are the parts of a failed operation's Message: the cause, and what Ichor is doing about it, if anything.
+	Failure  string `json:"failure,omitempty"`
+	Recovery string `json:"recovery,omitempty"`
 }
 
 // NewPlan reports the admissions of a cluster.
@@ -167,22 +178,39 @@ func rowOf(admission Admission) Row {
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
 	case m.State.Failed() && record.Step == nodeops.StepRetest:
-		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", m.State.Failure.Message,
-			prose.WithCause("Repeating the check with the previous config", record.Message))
+		row.fail(m, prose.WithCause("Repeating the check with the previous config", record.Message))
 	case m.Leased && m.State.Failed() && recovering:
-		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Waiting for the node to recover", m.State.Failure.Message)
+		row.fail(m, prose.WithCause("Waiting for the node to recover", m.State.History.Sync.Problem))
 	case m.Leased || admission.Granted:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
 	case m.State.Failed() && m.Work().TakesBack():
-		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Waiting to take it back: %s", m.State.Failure.Message, admission.Blocker.Message)
+		row.fail(m, "Waiting to take it back: "+admission.Blocker.Message)
 	case m.State.Failed():
-		row.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason,
-			"%s. The rollout is stopped: change the target, or run %s", m.State.Failure.Message, prose.Command("retry", m.Name))
+		row.fail(m, "")
 	default:
-		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
+		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
 	}
 
 	return row
+}
+
+func (r *Row) fail(m *nodeops.Machine, recovery string) {
+	remedy := "The rollout is stopped: change the target, or run " + prose.Command("retry", m.Name)
+
+	r.Failure, r.Recovery = m.State.Failure.Message, recovery
+	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
+}
+
+// pendingSync keeps a node from counting as up to date while the cluster lacks its manifests.
+func pendingSync(m *nodeops.Machine) nodeops.Blocker {
+	sync := &m.State.History.Sync
+	if !sync.Pending() {
+		return nodeops.Blocker{}
+	}
+
+	message := prose.WithCause("its manifests are still to be applied", sync.Problem)
+
+	return cmp.Or(m.Settings.Hold, nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason, Message: message})
 }
 
 // Sentence describes the row for a condition or an event.
@@ -248,12 +276,21 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan 
 func (p Plan) WithHealth(c *Input) Plan {
 	p.TakingBack = slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 
-	if !p.TakingBack {
-		p.Message += undoResult(c)
+	var aftermath []string
+
+	if result := undoResult(c); result != "" && !p.TakingBack {
+		aftermath = append(aftermath, result)
+	}
+
+	aftermath = append(aftermath, takeBackProgress(c)...)
+	if len(aftermath) > 0 {
+		p.Aftermath = strings.Join(aftermath, ". ")
+		p.Message += ". " + p.Aftermath
 	}
 
 	if len(c.Verdict.FailedRollouts) > 0 {
-		p.Message += takeBackProgress(c)
+		p.InsistID = c.Revision
+		p.Message += ". To insist on the change, run " + prose.Command("insist", p.InsistID)
 	}
 
 	if p.Reason == controlplanev1.PlanUpToDateReason {
@@ -284,22 +321,21 @@ func undoResult(c *Input) string {
 	m := &c.Machines[i]
 
 	switch retest, symptom := m.State.Failure.Retest, c.Verdict.Aftermath(m); {
+	case m.State.History.Sync.Pending():
+		return prose.WithCause("The previous config is back, but its manifests are still to be applied", m.State.History.Sync.Problem)
 	case symptom != "":
-		return ". The previous config is back, but " + symptom
+		return "The previous config is back, but " + symptom
 	case !retest.Passed:
-		return ". The previous config is back, but at the last check " + retest.Problem
+		return "The previous config is back, but at the last check " + retest.Problem
 	case m.State.History.Trial.Stays != "":
-		return ". Ichor undid the change in part, and the node passes its checks again"
+		return "Ichor undid the change in part, and the node passes its checks again"
 	default:
-		return ". Ichor undid the change, and the node passes its checks again"
+		return "Ichor undid the change, and the node passes its checks again"
 	}
 }
 
-func takeBackProgress(c *Input) string {
-	var (
-		pending []string
-		stays   string
-	)
+func takeBackProgress(c *Input) []string {
+	var pending, sentences []string
 
 	for i := range c.Machines {
 		m := &c.Machines[i]
@@ -308,16 +344,16 @@ func takeBackProgress(c *Input) string {
 			pending = append(pending, m.Name)
 		}
 
-		if trial := &m.State.History.Trial; stays == "" && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
-			stays = fmt.Sprintf(". Machine %s cannot take back %s", m.Name, trial.Stays)
+		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
+			sentences = append(sentences, fmt.Sprintf("Machine %s cannot take back %s", m.Name, trial.Stays))
 		}
 	}
 
 	if len(pending) > 0 {
-		stays += ". The change is still to be taken back on " + prose.Names(pending)
+		sentences = append(sentences, "The change is still to be taken back on "+prose.Names(pending))
 	}
 
-	return fmt.Sprintf("%s. To insist on the change, run %s", stays, prose.Command("insist", c.Revision))
+	return sentences
 }
 
 func unhealthyNodes(c *Input) string {

@@ -37,7 +37,7 @@ type (
 	// Revert applies and persists the config of the work, without try mode.
 	Revert struct{}
 
-	// SyncManifests applies the manifests of the work.
+	// SyncManifests carries out the pending sync.
 	SyncManifests struct{}
 
 	// Restore undoes the changes to the Node and to Longhorn.

@@ -34,9 +34,11 @@ func (o *Operation) failed(d Decision, result Result) nodeops.State {
 		o.State.Record.Handovers = d.State.Record.Handovers
 	}
 
-	// An attempt that failed may have updated some workloads.
 	if is[SyncManifests](d.Action) {
-		o.State.Record.Workloads = d.State.Record.Workloads
+		o.State = o.syncFailed(d.State, result.Error)
+		if o.State.Record.Step != nodeops.StepSync {
+			return o.State
+		}
 	}
 
 	if is[Pull](d.Action) {
@@ -76,7 +78,7 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 	case Install:
 		return o.installed(o.State, true)
 	case SyncManifests:
-		return o.returnToService(d.State)
+		return o.synced(d.State)
 	case Restore:
 		return o.restored()
 	case StartHook:

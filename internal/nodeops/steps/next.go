@@ -87,7 +87,7 @@ type Operation struct {
 	// WorkloadsUnknown is true if Workloads could not be read.
 	WorkloadsUnknown bool
 
-	// Manifests describes the work's ExtraManifests as the node has them now.
+	// Manifests describes the ExtraManifests of the work and of a pending sync, as the node has them now.
 	Manifests nodeops.ManifestState
 }
 
@@ -144,6 +144,11 @@ func (o *Operation) Interrupts(d Decision) bool {
 // Next decides the next step for one Machine.
 func Next(o Operation) Decision {
 	previous := o.State.Record
+
+	o.State = o.withPendingSync()
+	if o.syncDue() {
+		return o.attemptSync(o.State)
+	}
 
 	d := o.next()
 	d.State = o.ended(&previous, d.State)

@@ -122,7 +122,10 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		trial.Previous = last.Previous
 		trial.Inputs = last.Inputs
 		trial.Repaired = last.Repaired
+		trial.Manifests = last.Manifests
 	}
+
+	trial.Manifests = o.manifestTrial(work, trial.Manifests)
 
 	return &trial
 }

@@ -195,7 +195,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepRecover},
 }, {
 	Step: nodeops.StepRecover, run: (*Operation).recover,
-	Purpose:  "Wait until the node has stayed healthy with its previous config or image.",
+	Purpose:  "Restore the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: recovery, Overdue: notRecovered,
 	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepEnd},

@@ -111,8 +111,10 @@ func (o *Operation) passed(s nodeops.State) nodeops.State {
 		s.Record.Workloads = o.Outages.Workloads()
 	}
 
+	alreadySynced := s.Record.Manifests.Noted == s.Record.Work.Key && !s.History.Sync.Pending()
+
 	apiReachable := !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Severity == health.Unreadable })
-	if apiReachable && s.Record.Work.SyncsManifests() {
+	if apiReachable && s.Record.Work.SyncsManifests() && !alreadySynced {
 		return s.At(nodeops.StepSync, o.Now)
 	}
 

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"slices"
+	"time"
+)
+
+// ManifestState describes some inline and extra manifests of a node, without their content.
+type ManifestState struct {
+	// Objects are listed only if they may be deleted.
+	Objects []ObjectRef `json:"objects,omitempty"`
+
+	// Downloads holds a digest of what Talos has downloaded for each manifest that has a URL, by name.
+	Downloads map[string]string `json:"downloads,omitempty"`
+}
+
+// ObjectRef identifies an object of the workload cluster.
+type ObjectRef struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Namespace  string `json:"namespace,omitempty"`
+	Name       string `json:"name"`
+}
+
+// ManifestSync is what the cluster still needs to match the manifests of a node's config. It outlives the operation that changed the config,
+// because no later comparison of configs would find it.
+type ManifestSync struct {
+	// Since is when the config last changed.
+	Since time.Time `json:"since"`
+
+	// Manifests and ExtraManifests are the IDs of those to apply, as in Work.
+	Manifests      []string `json:"manifests,omitempty"`
+	ExtraManifests []string `json:"extraManifests,omitempty"`
+
+	// Before describes the ExtraManifests before the change. Its objects may be pruned.
+	Before ManifestState `json:"before,omitzero"`
+
+	// Withdrawn are the objects of an undone change that began at Introduced. Those that it has created are deleted.
+	Withdrawn  []ObjectRef `json:"withdrawn,omitempty"`
+	Introduced time.Time   `json:"introduced,omitzero"`
+
+	// Problem is why the last attempt outside StepSync failed, and Retry when the next is due.
+	Problem string    `json:"problem,omitempty"`
+	Retry   time.Time `json:"retry,omitzero"`
+}
+
+// Pending reports whether anything is left to do.
+func (m ManifestSync) Pending() bool { return !m.Since.IsZero() }
+
+// Including adds what an earlier sync has left undone.
+func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
+	m.Manifests = union(earlier.Manifests, m.Manifests)
+	m.ExtraManifests = union(earlier.ExtraManifests, m.ExtraManifests)
+	m.Before.Objects = union(earlier.Before.Objects, m.Before.Objects)
+	m.Withdrawn = union(earlier.Withdrawn, m.Withdrawn)
+
+	if len(earlier.Withdrawn) > 0 {
+		m.Introduced = earlier.Introduced
+	}
+
+	return m
+}
+
+func union[T comparable](first, second []T) []T {
+	added := slices.DeleteFunc(slices.Clone(second), func(each T) bool { return slices.Contains(first, each) })
+
+	return slices.Concat(first, added)
+}
+
+// ManifestProgress is what a running operation remembers about its work's manifests.
+type ManifestProgress struct {
+	// Tried are their objects while the config is in try mode, in which Talos already creates the missing ones.
+	Tried []ObjectRef `json:"tried,omitempty"`
+
+	// Noted is the key of the work, once the node's ManifestSync includes it.
+	Noted string `json:"noted,omitempty"`
+}
+
+// ManifestTrial is the part of a Trial that changes manifests, and so can harm every node.
+type ManifestTrial struct {
+	Since time.Time `json:"since"`
+
+	// Unhealthy names the Machines that had a symptom before.
+	Unhealthy []string `json:"unhealthy,omitempty"`
+}
+
+// Explains reports whether the manifests may be why a Machine has a symptom.
+func (t ManifestTrial) Explains(machine string) bool {
+	return !t.Since.IsZero() && !slices.Contains(t.Unhealthy, machine)
+}
