@@ -106,10 +106,8 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 
 	// Cluster API drains a Machine only while another one is not deleted, so all are deleted before any is released.
 	for i := range machines {
-		if m := &machines[i]; m.DeletionTimestamp.IsZero() {
-			if err := r.Client.Delete(ctx, m, client.Preconditions{UID: &m.UID}); client.IgnoreNotFound(err) != nil {
-				return false, fmt.Errorf("delete Machine %s: %w", m.Name, err)
-			}
+		if err := r.deleteWithoutDrain(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
+			return false, fmt.Errorf("delete Machine %s: %w", machines[i].Name, err)
 		}
 	}
 
@@ -124,6 +122,20 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 	return false, nil
 }
 
+// deleteWithoutDrain annotates the Machine first, because Cluster API starts to evict pods as soon as it is deleted.
+func (r *restoration) deleteWithoutDrain(ctx context.Context, machine *clusterv1.Machine) error {
+	before := machine.DeepCopy()
+
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeNodeDrainingAnnotation, "")
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
+
+	if err := r.saveAnnotations(ctx, before, machine); err != nil || !machine.DeletionTimestamp.IsZero() {
+		return err
+	}
+
+	return r.Client.Delete(ctx, machine, client.Preconditions{UID: &machine.UID})
+}
+
 // release removes Ichor's hooks, which would wait for etcd and Longhorn. The hooks of other controllers stay.
 func (r *restoration) release(ctx context.Context, machine *clusterv1.Machine) error {
 	before := machine.DeepCopy()
@@ -132,9 +144,10 @@ func (r *restoration) release(ctx context.Context, machine *clusterv1.Machine) e
 		delete(machine.Annotations, hook)
 	}
 
-	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeNodeDrainingAnnotation, "")
-	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
+	return r.saveAnnotations(ctx, before, machine)
+}
 
+func (r *restoration) saveAnnotations(ctx context.Context, before, machine *clusterv1.Machine) error {
 	if maps.Equal(before.Annotations, machine.Annotations) {
 		return nil
 	}

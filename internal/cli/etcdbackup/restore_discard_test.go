@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/rollout"
+)
+
+func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
+	g, scheme := NewWithT(t), runtime.NewScheme()
+	g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
+	g.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
+
+	meta := metav1.ObjectMeta{Namespace: "ns", Name: "lab"}
+	machine, tcp := &clusterv1.Machine{ObjectMeta: meta}, &controlplanev1.TalosControlPlane{ObjectMeta: meta}
+	machine.Labels = map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""}
+	tcp.Annotations = map[string]string{controlplanev1.EtcdRestoreAnnotation: rollout.RestoreHold("sum")}
+
+	deleted := &clusterv1.Machine{}
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(machine, tcp).WithInterceptorFuncs(interceptor.Funcs{
+		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, _ ...client.DeleteOption) error {
+			return c.Get(ctx, client.ObjectKeyFromObject(object), deleted)
+		},
+	}).Build()
+
+	r := &restoration{Etcd: &Etcd{Client: c, Cluster: &clusterv1.Cluster{ObjectMeta: meta}, ControlPlane: tcp, Out: io.Discard}, checksum: "sum"}
+	g.Expect(r.deleteMachines(t.Context())).To(BeFalse())
+	g.Expect(deleted.Annotations).To(And(HaveKey(clusterv1.ExcludeNodeDrainingAnnotation), HaveKey(clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation)))
+}
