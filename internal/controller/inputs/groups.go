@@ -18,6 +18,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Group is a set of machines, such as those of a MachineSet, whose configs differ at most in a hostname that no patch
@@ -176,19 +177,13 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	}
 
 	// A Machine without a version, such as an adopted worker, follows its control plane.
-	controlPlaneVersions := map[string]string{}
-
-	for i := range machines.Items {
-		if machine := &machines.Items[i]; metav1.HasLabel(machine.ObjectMeta, clusterv1.MachineControlPlaneLabel) {
-			controlPlaneVersions[machine.Spec.ClusterName] = max(controlPlaneVersions[machine.Spec.ClusterName], machine.Spec.Version)
-		}
-	}
+	controlPlaneVersions := newestControlPlaneVersions(machines.Items)
 
 	for i := range machines.Items {
 		machine := &machines.Items[i]
 
 		rendered := machineconfig.NewMachine(machine)
-		rendered.KubernetesVersion = cmp.Or(rendered.KubernetesVersion, controlPlaneVersions[machine.Spec.ClusterName])
+		rendered.KubernetesVersion = cmp.Or(rendered.KubernetesVersion, controlPlaneVersions[machine.Spec.ClusterName].String())
 		add(machine, rendered, machine.Spec.ClusterName, machine.Spec.Bootstrap)
 	}
 
@@ -198,6 +193,24 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	}
 
 	return subjects, nil
+}
+
+// newestControlPlaneVersions returns a version for each Cluster, by name. It skips an invalid one, which its Machine's render reports.
+func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version.Kubernetes {
+	newest := map[string]version.Kubernetes{}
+
+	for i := range machines {
+		machine := &machines[i]
+		if !metav1.HasLabel(machine.ObjectMeta, clusterv1.MachineControlPlaneLabel) {
+			continue
+		}
+
+		if own, err := version.ParseKubernetes(machine.Spec.Version); err == nil && own.Compare(newest[machine.Spec.ClusterName]) > 0 {
+			newest[machine.Spec.ClusterName] = own
+		}
+	}
+
+	return newest
 }
 
 // Applied returns the patches that apply to the machine, in order, and any selection error.

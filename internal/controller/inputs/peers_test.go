@@ -31,3 +31,17 @@ func TestAJoinedMachineWithoutAVersionHasThatOfItsKubelet(t *testing.T) {
 	g.Expect(peersOf(members)).To(HaveExactElements(
 		HaveField("Machine.KubernetesVersion", "v1.34.3"), HaveField("Machine.KubernetesVersion", "v1.35.4")))
 }
+
+func TestControlPlaneVersionsAreComparedAsNumbers(t *testing.T) {
+	machines := make([]clusterv1.Machine, 4)
+	for i, version := range []string{"v1.36.0", "v1.35.9", "v1.35.10", "v1.35.8"} {
+		machines[i].Spec = clusterv1.MachineSpec{ClusterName: "c", Version: version}
+		machines[i].Labels = map[string]string{clusterv1.MachineControlPlaneLabel: ""}
+	}
+
+	machines[0].Labels = nil
+
+	g, newest := NewWithT(t), newestControlPlaneVersions(machines)
+	g.Expect(newest["c"].String()).To(Equal("v1.35.10"))
+	g.Expect(newest["other"].String()).To(BeEmpty())
+}
