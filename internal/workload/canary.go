@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/longhornapi"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing stops them.
@@ -203,7 +205,7 @@ func (r CanaryRun) Observe(ctx context.Context) (nodeops.Canary, error) {
 	if r.StorageClass != "" {
 		seen.Done = seen.Done && settled(pods[roleVolume])
 		seen.Checks = append(seen.Checks, checkOf(nodeops.CanaryVolume,
-			"a new pod cannot attach and write a volume of StorageClass "+r.StorageClass, r.failure(pods[roleVolume])))
+			"a new pod cannot attach and write a volume of StorageClass "+r.StorageClass, r.failure(ctx, pods[roleVolume])))
 	}
 
 	return seen, nil
@@ -239,7 +241,7 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 
 // mainChecks takes the results from the termination message, which arrives even if the log is unreadable.
 func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
-	placement, start := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}, checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(pod))
+	placement, start := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}, checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(ctx, pod))
 	if !placed(pod) {
 		placement.Problem = start.Problem
 	}
@@ -297,7 +299,7 @@ func placed(pod *corev1.Pod) bool {
 }
 
 // failure returns why a Pod, which may be nil, has not succeeded.
-func (r CanaryRun) failure(pod *corev1.Pod) string {
+func (r CanaryRun) failure(ctx context.Context, pod *corev1.Pod) string {
 	switch {
 	case pod == nil:
 		return "its Job has no Pod; check kube-controller-manager, and the events in namespace " + r.Namespace
@@ -309,9 +311,30 @@ func (r CanaryRun) failure(pod *corev1.Pod) string {
 		return "it " + podProblem(pod)
 	case lacksImage(pod):
 		return "it " + podProblem(pod) + "; mirror the image, or set spec.nodeOperations.canaryPod.image"
-	default:
-		return fmt.Sprintf("it %s; check the events of Pod %s/%s", podProblem(pod), pod.Namespace, pod.Name)
 	}
+
+	if warning := r.lastWarning(ctx, pod); warning != "" {
+		return "it " + podProblem(pod) + ": " + warning
+	}
+
+	return fmt.Sprintf("it %s; check the events of Pod %s/%s", podProblem(pod), pod.Namespace, pod.Name)
+}
+
+// eventNoise matches gRPC's prefix, the ID that differs for each attempt at a sandbox, and URLs, which may hold credentials.
+var eventNoise = regexp.MustCompile(`rpc error: code = \w+ desc = | "[0-9a-f]{64}"| "?https?://\S*[^\s:]`)
+
+// lastWarning returns the message of a Pod's latest warning event, or "". Only events report why a sandbox or a mount fails.
+func (r CanaryRun) lastWarning(ctx context.Context, pod *corev1.Pod) string {
+	const maxLength = 400
+
+	list, err := r.Client.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.name=" + pod.Name})
+	if err != nil || len(list.Items) == 0 {
+		return ""
+	}
+
+	last := slices.MaxFunc(list.Items, func(a, b corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) })
+
+	return prose.ShortenTo(eventNoise.ReplaceAllString(last.Message, ""), maxLength)
 }
 
 // LeaderHost returns the host name of the node on which a control-plane component leads, or "" if none does.

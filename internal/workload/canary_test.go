@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -167,4 +168,22 @@ func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
 		g.Expect(script.Run()).To(Succeed())
 		g.Expect(os.ReadFile(results)).To(BeEquivalentTo("service=ok\ndns=ok\nupstream=" + want + "\n"))
 	}
+}
+
+func TestCanaryReportsWhyItsSandboxFails(t *testing.T) {
+	g, run := NewWithT(t), newCanaryRun()
+	g.Expect(run.Start(t.Context(), "")).To(Succeed())
+	run.addPod(t, roleMain, "w1", corev1.PodStatus{})
+
+	for i, message := range []string{
+		"an earlier problem",
+		`Failed to create pod sandbox: rpc error: code = Unknown desc = failed to setup network for sandbox "` + strings.Repeat("a1", 32) +
+			`": Get "https://cni.example.com/?token=secret": no route to host`,
+	} {
+		event := &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: message[:1]}, Message: message, LastTimestamp: metav1.Unix(int64(i), 0)}
+		g.Expect(run.Client.CoreV1().Events(run.Namespace).Create(t.Context(), event, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
+	}
+
+	g.Expect(run.Observe(t.Context())).To(HaveField("Checks", ContainElement(HaveField("Problem",
+		HaveSuffix("it is Pending: Failed to create pod sandbox: failed to setup network for sandbox: Get: no route to host")))))
 }
