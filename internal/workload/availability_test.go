@@ -241,40 +241,6 @@ func TestWorkloadFromAnEarlierReleaseIsStillAwaited(t *testing.T) {
 	NewWithT(t).Expect(w.availability().Outages(t.Context(), []nodeops.Workload{stored})).To(ConsistOf(HaveField("Workload", stored)))
 }
 
-func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
-	object := func(kind, name string) map[string]any {
-		return map[string]any{"kind": kind, "metadata": map[string]any{"namespace": "kube-system", "name": name}}
-	}
-	update := func(w *workloads, updated int32) {
-		w.proxy.Generation, w.proxy.Status.ObservedGeneration = 2, 2
-		w.proxy.Status.UpdatedNumberScheduled, w.proxy.Status.NumberAvailable = updated, 8
-	}
-
-	before, err := newWorkloads().availability().InManifests(ctx, []map[string]any{object("DaemonSet", "proxy"), object("DaemonSet", "new"), object("Service", "web")})
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(before).To(ConsistOf(HaveField("Name", "proxy")))
-
-	for name, test := range map[string]outageCase{
-		"no update":             {func(w *workloads) { w.crash("proxy", "w2") }, ""},
-		"not observed yet":      {func(w *workloads) { w.proxy.Generation++ }, "proxy: its update has not finished"},
-		"the first pod starts":  {func(w *workloads) { update(w, 1) }, "proxy: its update has not finished"},
-		"the first pod crashes": {func(w *workloads) { update(w, 1); w.crash("proxy", "w2") }, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
-		"a long rollout":        {func(w *workloads) { update(w, provenPods) }, ""},
-		"the first pod does not fit": {
-			func(w *workloads) { update(w, 1); w.unschedulable("proxy") }, "proxy: Pod proxy is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed",
-		},
-		"its pods are ready between two crashes": {
-			func(w *workloads) { update(w, provenPods); w.restart("proxy", "Error", 0) }, "proxy: Pod proxy has just restarted after a crash, blamed",
-		},
-	} {
-		w := newWorkloads()
-		test.change(w)
-
-		g.Expect(w.availability().Outages(ctx, before)).To(WithTransform(describeOutages, Equal(test.want)), name)
-	}
-}
-
 func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 	for name, test := range map[string]outageCase{
 		"all run":                      {func(*workloads) {}, ""},

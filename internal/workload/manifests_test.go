@@ -5,6 +5,7 @@ package workload_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -92,7 +93,7 @@ func (m manifestCluster) respectsOtherTools() {
 
 		m.Expect(workload.ApplyExtraManifests(m.t.Context(), m.client, ours)).To(ConsistOf(fmt.Sprintf("ConfigMap %s (%s)", name, tc.tool)))
 		m.Expect(workload.ApplyManifests(m.t.Context(), m.client, ours)).To(Succeed())
-		m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(ours), nil)).To(BeEmpty())
+		m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(ours), nil, time.Time{})).To(BeEmpty())
 		m.Expect(m.data(name)).To(HaveKeyWithValue("value", "theirs"))
 	}
 
@@ -126,7 +127,8 @@ func (m manifestCluster) prunes() {
 	former = append(former, m.objects(configMap("foreign", "", ""), configMap("absent", "", ""), "{apiVersion: example.com/v1, kind: Unknown, metadata: {name: a}}")...)
 	current := m.objects(configMap("remains", "", ""), "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: remains}}")
 
-	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), workload.ObjectRefs(current))).To(ConsistOf("ConfigMap remains"))
+	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), nil, time.Now().Add(time.Hour))).To(BeEmpty())
+	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), workload.ObjectRefs(current), time.Time{})).To(ConsistOf("ConfigMap remains"))
 	m.Expect(m.data("remains")).To(BeEmpty())
 	m.Expect(m.data("foreign")).NotTo(BeEmpty())
 }

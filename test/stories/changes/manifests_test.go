@@ -4,8 +4,10 @@ package changes_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // configMaps returns a manifest with a ConfigMap for each NAME=VALUE.
@@ -47,7 +50,10 @@ func editManifests(c *bubble.Cluster, documents ...string) {
 func convergesTo(c *bubble.Cluster, settings ...string) {
 	c.T.Helper()
 	c.Converge()
+	c.Expect(settingsOf(c)).To(ConsistOf(settings))
+}
 
+func settingsOf(c *bubble.Cluster) []string {
 	list := &corev1.ConfigMapList{}
 	bubble.Must(c.Kubernetes.List(c.Ctx, list, client.InNamespace(metav1.NamespaceDefault)))
 
@@ -59,7 +65,7 @@ func convergesTo(c *bubble.Cluster, settings ...string) {
 		}
 	}
 
-	c.Expect(found).To(ConsistOf(settings))
+	return found
 }
 
 func prune(spec *controlplanev1.NodeOperationsSpec) { spec.PruneManifests = new(true) }
@@ -118,3 +124,40 @@ var manifestStories = map[string]bubble.Story{
 }
 
 func TestManifestsStayCurrent(t *testing.T) { bubble.Tell(t, manifestStories) }
+
+func TestHarmfulManifestIsRestored(t *testing.T) {
+	for name, harm := range map[string]func(*bubble.Cluster, bool){
+		"it breaks the endpoint":  func(c *bubble.Cluster, on bool) { c.Network.EndpointDown.Store(on) },
+		"it breaks only a worker": func(c *bubble.Cluster, on bool) { c.Node("w1").SetFaults(talossim.Faults{NodeNotReady: on}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+				c.Patch("manifests", "cp", inlineManifest("app", "a=good", "left=1"))
+				c.Converge()
+				editManifests(c, inlineManifest("app", "a=good"))
+				convergesTo(c, "a=good", "left=1")
+				c.RunFor(2 * time.Minute)
+
+				c.EachTick(func() { harm(c, slices.Contains(settingsOf(c), "a=bad")) })
+				editManifests(c, inlineManifest("app", "a=bad", "left=1", "new=1"))
+				c.Reports(controlplanev1.OperationFailedReason, "Ichor undid the change")
+				c.Expect(settingsOf(c)).To(ConsistOf("a=good", "left=1"))
+			})
+		})
+	}
+}
+
+func TestNothingIsPrunedWhileADownloadMayHaveFailed(t *testing.T) {
+	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
+		// After a failed download, Talos keeps the old content.
+		c.World.Publish("https://example.com/v1", configMaps("a=1"))
+		c.World.Publish("https://example.com/v2", configMaps("a=1"))
+		c.Configure(prune)
+
+		c.Patch("manifests", "cp", externalManifest("app", "https://example.com/v1"), inlineManifest("extra", "moves=1"))
+		convergesTo(c, "a=1", "moves=1")
+
+		editManifests(c, externalManifest("app", "https://example.com/v2"))
+		convergesTo(c, "a=1", "moves=1")
+	})
+}
