@@ -50,8 +50,10 @@ func TestChangedManifestsAndTheirNotes(t *testing.T) {
 		"moved to a document": {
 			talos: "v1.14.1", from: legacy(fmt.Sprintf("inlineManifests: [{name: m, contents: %q}]", "# none\n---\n"+a)), to: inline("m", a),
 		},
-		"other headers": {talos: "v1.14.1", from: legacy("extraManifests: [u]"), to: legacy("extraManifests: [u], extraManifestHeaders: {a: b}")},
-		"worker":        {talos: "v1.14.1", from: "machine: {type: worker}", to: "machine: {type: worker}" + inline("m", a)},
+		"URL moved to a document": {talos: "v1.14.1", from: legacy("extraManifests: [u]"), to: "{kind: KubeExternalManifestConfig, name: a, url: u}"},
+		"renamed":                 {talos: "v1.14.1", from: inline("m", a), to: inline("other", a)},
+		"other headers":           {talos: "v1.14.1", from: legacy("extraManifests: [u]"), to: legacy("extraManifests: [u], extraManifestHeaders: {a: b}")},
+		"worker":                  {talos: "v1.14.1", from: "machine: {type: worker}", to: "machine: {type: worker}" + inline("m", a)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			talos, err := version.ParseTalos(tc.talos)

@@ -43,6 +43,9 @@ type MachineDiff struct {
 	Changes []FieldDiff `json:"changes,omitempty"`
 	Notes   []string    `json:"notes,omitempty"`
 
+	// Objects are those of the inline manifests that change.
+	Objects []configchange.ObjectChange `json:"objects,omitempty"`
+
 	// running has the node's value for each changed path, if the diff is from CompareWithNodes. It may hold secrets.
 	running map[string]any
 }
@@ -56,6 +59,11 @@ type FieldDiff struct {
 	// From and To have their secrets masked.
 	From any `json:"from,omitempty"`
 	To   any `json:"to,omitempty"`
+
+	// desired is To without masks.
+	desired any
+
+	holdsManifests bool
 }
 
 // Effects in addition to those of package configchange.
@@ -102,12 +110,12 @@ func (m MachineDiff) ChangeLines() []string {
 	for _, change := range m.Changes {
 		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
 
-		for _, line := range change.valueLines() {
-			lines = append(lines, "  "+line)
+		if shownAsObjects := change.holdsManifests && len(m.Objects) > 0; !shownAsObjects {
+			lines = append(lines, indented(change.valueLines())...)
 		}
 	}
 
-	return lines
+	return append(lines, m.objectLines()...)
 }
 
 // Lines describes the machine's effect, changes and notes.
@@ -115,7 +123,7 @@ func (m MachineDiff) Lines() []string { return m.LinesFor(m.Object.String()) }
 
 // LinesFor is like Lines, under the names of the machines that share the diff.
 func (m MachineDiff) LinesFor(names string) []string {
-	changes := xslices.Map(m.ChangeLines(), func(line string) string { return "  " + line })
+	changes := indented(m.ChangeLines())
 	notes := xslices.Map(m.Notes, func(note string) string { return "  Note: " + note })
 
 	return slices.Concat([]string{fmt.Sprintf("%s: %s", names, m.Effect)}, changes, notes)

@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // diffSide is the desired state of a machine in one set of manifests.
@@ -29,9 +28,9 @@ type diffSide struct {
 	// renderErr is set if the config does not render. input then has only what determines the target version.
 	renderErr error
 
-	// config holds secrets, and masked does not.
-	config []byte
-	masked configchange.Config
+	// config and parsed hold secrets, and masked does not.
+	config         []byte
+	parsed, masked configchange.Config
 
 	// stops are the machine's versions after each hop of its upgrade path.
 	stops []upgradepath.Versions
@@ -61,6 +60,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 		side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
 	}
 
+	side.parsed, _ = configchange.Parse(side.config) // It parses if the masked one does.
 	side.masked, err = configchange.Parse(masked)
 	side.pinned = assess.PinnedInstallerOf(side.masked, settings)
 
@@ -101,7 +101,10 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	}
 
 	for _, change := range forecast.Changes {
-		field := FieldDiff{change.String(), change.Type, change.Effect.String(), previous.Value(change), s.masked.Value(change)}
+		field := FieldDiff{
+			Path: change.String(), Type: change.Type, Effect: change.Effect.String(), From: previous.Value(change), To: s.masked.Value(change),
+			desired: s.parsed.Value(change), holdsManifests: change.HoldsInlineManifests(),
+		}
 
 		if s.rolledOut != "" && len(forecast.Problems) == 0 {
 			field.Effect = s.rolledOut
@@ -118,19 +121,6 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	}
 
 	return diff
-}
-
-// manifestNotes names the objects that change with the inline and extra manifests.
-func (s diffSide) manifestNotes(node nodeops.Node) []string {
-	talos, versionErr := version.ParseTalos(node.Version)
-	running, runningErr := configchange.Parse(node.Active)
-	desired, desiredErr := configchange.Parse(s.config)
-
-	if errors.Join(s.renderErr, versionErr, runningErr, desiredErr) != nil {
-		return nil // The forecast reports these.
-	}
-
-	return configchange.ManifestNotes(running, desired, talos, s.prunes)
 }
 
 // neverInstalled reports whether the changes only set an installer image that no operation runs on the node.

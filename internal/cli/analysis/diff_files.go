@@ -289,6 +289,7 @@ func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDif
 	}
 
 	diff := s.diffFrom(object, assess.Subject{Node: node, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
+	diff.addObjects(s, node, before.input.References.SecretValues())
 
 	// The output reports what the files specify, not what was assumed.
 	if diff.Target == diff.Current {

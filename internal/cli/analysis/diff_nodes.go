@@ -83,6 +83,14 @@ func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) Mach
 		return diff
 	}
 
+	diff.addObjects(s, running.Node, nil)
+
+	for _, changed := range diff.Objects {
+		for i := range changed.Fields {
+			changed.Fields[i].From = nil
+		}
+	}
+
 	active, _ := configchange.Parse(running.Node.Active) // It has changes, so it is readable.
 	diff.running = map[string]any{}
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -54,6 +55,14 @@ func (f FieldDiff) valueLines() []string {
 		}
 	}
 
+	return limited(lines)
+}
+
+func indented(lines []string) []string {
+	return xslices.Map(lines, func(line string) string { return "  " + line })
+}
+
+func limited(lines []string) []string {
 	if len(lines) > maxValueLines {
 		return append(lines[:maxValueLines], "  ... and "+prose.Plural(len(lines)-maxValueLines, "more line"))
 	}
@@ -75,7 +84,7 @@ func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
 		value, differs := node.running[change.Path]
 
-		return differs && reflect.DeepEqual(value, change.To)
+		return differs && reflect.DeepEqual(value, change.desired)
 	})
 
 	onlyConfig := m.Current == m.Target && !m.NewTemplate
@@ -83,7 +92,24 @@ func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 		return MachineDiff{Object: m.Object, Effect: EffectUnchanged, Notes: []string{"the edit restores the config that is already running"}}
 	}
 
+	if onlyConfig && hasEffect(m.Changes, m.Effect) {
+		strongest := slices.IndexFunc(EffectOrder, func(effect string) bool { return hasEffect(remaining, effect) })
+
+		m.Effect = EffectUnchanged
+		if strongest >= 0 {
+			m.Effect = EffectOrder[strongest]
+		}
+	}
+
+	if !changesManifests(remaining) {
+		m.Objects = nil
+	}
+
 	m.Changes = remaining
 
 	return m
+}
+
+func hasEffect(changes []FieldDiff, effect string) bool {
+	return slices.ContainsFunc(changes, func(change FieldDiff) bool { return change.Effect == effect })
 }

@@ -27,11 +27,17 @@ func TestValuesAreComparedAsYAMLLines(t *testing.T) {
 
 func TestChangesThatANodeAlreadyRunsAreDropped(t *testing.T) {
 	g := NewWithT(t)
-	removed, modified := FieldDiff{Path: "a", From: "bad"}, FieldDiff{Path: "b", From: "bad", To: "good"}
+	removed, modified := FieldDiff{Path: "a", From: "bad"}, FieldDiff{Path: "b", From: "bad", To: "masked", desired: "good"}
 	edit := MachineDiff{Effect: "Try", Changes: []FieldDiff{removed, modified}}
 
 	g.Expect(edit.WithoutApplied(MachineDiff{})).To(Equal(edit))
 	g.Expect(edit.WithoutApplied(MachineDiff{running: map[string]any{"a": nil, "b": "other"}}).Changes).To(ConsistOf(modified))
 	g.Expect(edit.WithoutApplied(MachineDiff{running: map[string]any{"a": nil, "b": "good"}})).
 		To(And(HaveField("Effect", EffectUnchanged), HaveField("Changes", BeEmpty())))
+}
+
+func TestEffectIsThatOfTheChangesThatRemain(t *testing.T) {
+	edit := MachineDiff{Effect: "Restart", Changes: []FieldDiff{{Path: "kubelet", Effect: "Restart"}, {Path: "label", Effect: "Immediate"}}}
+
+	NewWithT(t).Expect(edit.WithoutApplied(MachineDiff{running: map[string]any{"kubelet": nil}}).Effect).To(Equal("Immediate"))
 }

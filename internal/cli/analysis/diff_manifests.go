@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// parseNode returns false if the node cannot be compared with this state, which the forecast reports.
+func (s diffSide) parseNode(node nodeops.Node) (configchange.Config, version.Talos, bool) {
+	talos, versionErr := version.ParseTalos(node.Version)
+	running, configErr := configchange.Parse(node.Active)
+
+	return running, talos, s.renderErr == nil && versionErr == nil && configErr == nil
+}
+
+// manifestNotes describes what happens to the objects of the inline and extra manifests.
+func (s diffSide) manifestNotes(node nodeops.Node) []string {
+	running, talos, ok := s.parseNode(node)
+	if !ok {
+		return nil
+	}
+
+	return configchange.ManifestNotes(running, s.parsed, talos, s.prunes)
+}
+
+// addObjects adds the changed objects of inline manifests. oldSecrets are the values that the node's config has from Secrets.
+func (m *MachineDiff) addObjects(s diffSide, node nodeops.Node, oldSecrets []string) {
+	if !changesManifests(m.Changes) {
+		return
+	}
+
+	if running, talos, ok := s.parseNode(node); ok {
+		m.Objects = configchange.ChangedObjects(running, s.parsed, talos, slices.Concat(oldSecrets, s.input.References.SecretValues()))
+	}
+}
+
+func changesManifests(changes []FieldDiff) bool {
+	return slices.ContainsFunc(changes, func(change FieldDiff) bool { return change.holdsManifests })
+}
+
+func (m MachineDiff) objectLines() []string {
+	var lines []string
+
+	for _, object := range m.Objects {
+		var fields []string
+
+		for _, field := range object.Fields {
+			values := FieldDiff{From: field.From, To: field.To}.valueLines()
+			fields = append(append(fields, prose.InLine(field.Path)), indented(values)...)
+		}
+
+		lines = append(lines, fmt.Sprintf("%s %s in the manifests", object.Type, prose.InLine(object.Object)))
+		lines = append(lines, indented(limited(fields))...)
+	}
+
+	return lines
+}
