@@ -57,6 +57,8 @@ func (s Snapshot) releasing() Decision {
 	status := s.status(infrastructurev1.ReleasingReason, "is being reset to maintenance mode")
 	if s.Record.Problem != "" {
 		status = s.status(infrastructurev1.ReleasingReason, "cannot be reset: %s", s.Record.Problem)
+	} else if s.Node.Mode == Unreachable {
+		status.Message += fmt.Sprintf(", but does not respond; it is retained unless it returns within %s", s.Timing.ReleaseTimeout)
 	}
 
 	if s.Node.Mode != Member || s.Node.Busy || !s.settled() {

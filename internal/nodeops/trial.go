@@ -52,3 +52,6 @@ func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.Take
 
 // HarmFormat is the message of a Failure that a config change has caused. It takes the summary of the change and the cause.
 const HarmFormat = "failed to %s: %s"
+
+// KeptSecretName returns the name of the Secret with the configs that a Machine's node ran before its last changes.
+func KeptSecretName(machine string) string { return machine + "-last-good-config" }

@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 // keptKeys are the keys of a Machine's Secret of kept configs, from the last good config to the oldest.
@@ -24,7 +26,7 @@ const maxKeptBytes = 900 << 10
 // it, so it moves and is deleted with the Machine.
 func (o *operation) readKept(ctx context.Context) (*corev1.Secret, error) {
 	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{
-		Namespace: o.machine.Namespace, Name: o.machine.Name + "-last-good-config",
+		Namespace: o.machine.Namespace, Name: nodeops.KeptSecretName(o.machine.Name),
 		Labels: map[string]string{clusterv1.ClusterNameLabel: o.key.Name},
 	}}
 

@@ -70,8 +70,8 @@ func (b *board) update(current progress, now time.Time) {
 	}
 
 	for _, r := range b.rows {
-		if _, gone := previous[r.name]; gone && (r.step == "Removing" || r.step == "Removed") {
-			rows = append(rows, row{line: line{name: r.name, step: "Removed"}})
+		if _, gone := previous[r.name]; gone && r.removing {
+			rows = append(rows, row{line: line{name: r.name, step: "Removed", removing: true}})
 		}
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -124,7 +125,7 @@ func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
 	g.Expect(terminal.Close()).To(Succeed())
 }
 
-func TestAFailureIsPrintedOnceAndItsRemediesComeLast(t *testing.T) {
+func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 	g, s := NewWithT(t), healthy()
 
 	state := nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindConfig, Goal: "goal", Message: "Machine on-worker has DiskPressure"}}
@@ -132,11 +133,12 @@ func TestAFailureIsPrintedOnceAndItsRemediesComeLast(t *testing.T) {
 	g.Expect(state.Store(s.machines[worker].Annotations)).To(Succeed())
 
 	s.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Change the target", state.Failure.Message)
-	s.plan.Reason, s.plan.Message = controlplanev1.OperationFailedReason, s.plan.Nodes[worker].Sentence()+". Or insist"
+	s.plan.Nodes[worker].Failure = state.Failure.Message
+	s.plan.Reason, s.plan.Aftermath, s.plan.InsistID = controlplanev1.OperationFailedReason, "Ichor undid the change", "1f"
 
 	for _, live := range []bool{false, true} {
 		out, now := gbytes.NewBuffer(), time.Now()
-		f := &follower{run: &run{Options: Options{Folder: &Folder{Cluster: s.cluster}, Out: out, Live: live}}, printed: map[string]string{}}
+		f := &follower{run: &run{latest: s, Options: Options{Folder: &Folder{Path: "lab", Cluster: s.cluster}, Out: out, Live: live}}, printed: map[string]string{}}
 		f.last, f.board.logged = assessProgress(s), map[string]line{}
 
 		for _, age := range []time.Duration{time.Hour, time.Minute} {
@@ -144,14 +146,35 @@ func TestAFailureIsPrintedOnceAndItsRemediesComeLast(t *testing.T) {
 			f.show(now)
 		}
 
-		_, err := f.checkFinished(s)
+		_, err := f.checkFinished(t.Context(), s)
 		f.closeScreen()
 
-		g.Expect(err).To(MatchError("Cluster lab is blocked:\n  worker: Failed: Change the target\n  Rollout: Stopped: Or insist"))
+		g.Expect(err).To(MatchError(`Cluster lab is blocked:
+  worker: Failed: worker has DiskPressure
+  Rollout: Stopped: Ichor undid the change
+Do one of the following, and then run 'clusterctl-ichor up lab' again:
+  - Correct or undo the edit. If you delete an object, add --prune
+  - If you have fixed the cause elsewhere, run 'clusterctl-ichor retry worker --dir lab'
+  - As a last resort, to apply the change whatever it breaks, run 'clusterctl-ichor insist 1f --dir lab'`))
 		g.Expect(strings.Count(string(out.Contents()), "DiskPressure")).To(Equal(1))
 		g.Expect(string(out.Contents())).To(And(ContainSubstring("worker: Error: worker has DiskPressure\n"), Not(ContainSubstring("target"))))
 		g.Expect(newFrame(f.board.rows, now, now, now)).To(And(
 			WithTransform(func(f frame) string { return f.summary }, HavePrefix("1 of 2 nodes done")),
 			WithTransform(func(f frame) []string { return f.rows }, ContainElement(MatchRegexp(`^! worker .* Failed$`)))))
 	}
+}
+
+func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
+	g, s := NewWithT(t), healthy()
+	s.plan.Reason = controlplanev1.OperationFailedReason
+
+	f := &follower{run: &run{Options: Options{Folder: &Folder{Cluster: s.cluster}, Timeout: time.Hour}}, changed: time.Now(), last: assessProgress(s)}
+	f.board.update(f.last, time.Now().Add(-stepDelay))
+	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse(), "the failure may be from an earlier run")
+
+	s.lease["on-worker"] = disruption.Entry{}
+	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse())
+
+	clear(s.lease)
+	g.Expect(f.checkFinished(t.Context(), s)).Error().To(MatchError(ContainSubstring("is blocked")))
 }

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -50,6 +51,9 @@ type follower struct {
 	// last is the latest progress, which has been the same since changed.
 	last    progress
 	changed time.Time
+
+	// sawRecovery is true if the last operation ran during a failure, which is therefore no leftover of an earlier run.
+	sawRecovery bool
 
 	// podsAwaited is since when only the system pods have been missing.
 	podsAwaited time.Time
@@ -130,7 +134,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	if err != nil {
 		f.print(f.Folder.Cluster.Name, "Retrying: "+err.Error())
 
-		return false, f.checkStalled()
+		return false, f.checkStalled(ctx)
 	}
 
 	deleted := s.cluster == nil && f.latest.deleting() && !f.forever
@@ -143,7 +147,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		f.last, f.complete = nil, true
 		f.print(f.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
 
-		return false, f.checkStalled()
+		return false, f.checkStalled(ctx)
 	}
 
 	current, err := f.withSystemPods(reading, s, assessProgress(s))
@@ -172,15 +176,20 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return false, err
 	}
 
-	return f.checkFinished(s)
+	return f.checkFinished(reading, s)
 }
 
-func (f *follower) checkFinished(s snapshot) (finished bool, err error) {
+func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool, err error) {
 	watchEnds := s.lastConfigChange().Add(f.WatchPeriod)
 	blockers, period := f.last.blockers(), blockedPeriod
 
-	if len(s.lease) > 0 {
-		period = stuckPeriod
+	failed := s.plan.Reason == controlplanev1.OperationFailedReason
+
+	switch {
+	case len(s.lease) > 0:
+		period, f.sawRecovery = stuckPeriod, failed
+	case failed && f.sawRecovery:
+		period = stepDelay
 	}
 
 	isBlocked := f.board.blockedFor(period, time.Now())
@@ -195,34 +204,30 @@ func (f *follower) checkFinished(s snapshot) (finished bool, err error) {
 		f.print(f.Folder.Cluster.Name, "All nodes are up to date")
 
 		return true, nil
+	case isBlocked && f.forever:
+		if m, state := s.stoppedMachine(); m != nil && !state.Record.Stuck {
+			f.print(f.Folder.Cluster.Name, f.remedies(m, state))
+		}
+
+		return false, nil
 	case isBlocked:
-		if f.screen != nil && !f.forever {
+		if f.screen != nil {
 			f.board.omitDetails(blockers)
 			f.show(watchEnds)
 		}
 
-		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(blockers))
+		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(ctx, blockers))
 	default:
-		return false, f.checkStalled()
+		return false, f.checkStalled(ctx)
 	}
 }
 
-func (f *follower) checkStalled() error {
-	if time.Since(f.changed) < f.Timeout {
+func (f *follower) checkStalled(ctx context.Context) error {
+	if f.forever || time.Since(f.changed) < f.Timeout {
 		return nil
 	}
 
-	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(f.last.pending()))
-}
-
-// explain adds how to reach the management cluster, if a remedy has no command.
-func (f *follower) explain(lines progress) string {
-	if !slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
-		return lines.String()
-	}
-
-	return fmt.Sprintf("%s\nTo change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
-		"and use kubectl with the kubeconfig that it prints", lines, f.Folder.Path)
+	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(ctx, f.last.pending()))
 }
 
 // show draws the board on a terminal, and otherwise logs its changes.

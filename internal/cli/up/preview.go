@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -139,10 +140,52 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 		}
 	}
 
-	for _, group := range analysis.GroupDiffs(shown) {
+	p.lines = append(p.lines, groupedLines(shown)...)
+}
+
+func groupedLines(diffs []analysis.MachineDiff) []string {
+	var lines []string
+
+	for _, group := range analysis.GroupDiffs(diffs) {
 		names := strings.Join(xslices.Map(group, nameOf), ", ")
-		p.lines = append(append(p.lines, ""), group[0].LinesFor(names)...)
+		lines = append(append(lines, ""), group[0].LinesFor(names)...)
 	}
+
+	return lines
+}
+
+// unfinishedLines describes what a run has to do for a folder that is already applied, or returns nil.
+func unfinishedLines(folder string, now snapshot, pending []analysis.MachineDiff) []string {
+	var (
+		lines []string
+		diffs []analysis.MachineDiff
+	)
+
+	for i := range now.machines {
+		m := &now.machines[i]
+		host := consent.HostOf(m)
+		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+
+		switch diff, responded := nodeDiff(pending, m); {
+		case !m.DeletionTimestamp.IsZero():
+			lines = append(lines, "  "+host+": remove the node")
+		case responded && diff.Effect != analysis.EffectUnchanged:
+			diff.Object.Name = host
+			diffs = append(diffs, diff)
+		case state.Running():
+			lines = append(lines, "  "+host+": "+state.Record.Work.Summary)
+		case state.History.Sync.Pending():
+			lines = append(lines, "  "+host+": apply its manifests")
+		case !m.Status.NodeRef.IsDefined():
+			lines = append(lines, "  "+host+": join the cluster")
+		}
+	}
+
+	if len(lines)+len(diffs) == 0 {
+		return nil
+	}
+
+	return slices.Concat([]string{folder + " has no new edits, but this is still pending:"}, lines, groupedLines(diffs))
 }
 
 // nameOf adds the kind only to the name of a pool.

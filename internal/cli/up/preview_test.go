@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 // stored holds the manifests of a healthy cluster with two hosts, plus a spare host.
@@ -276,4 +277,15 @@ func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *test
 
 	now.hosts[worker].Status.Conditions = nil
 	g.Expect(newPreview(c, false, now, responded)).NotTo(BeNil(), "the edit corrects a stored swap")
+}
+
+func TestResumedRunShowsWhatIsPending(t *testing.T) {
+	g, s := NewWithT(t), healthy()
+	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: analysis.EffectUnchanged}}
+	g.Expect(unfinishedLines("lab", s, pending)).To(BeEmpty())
+
+	pending[0].Effect = "Restart"
+	s.machines[cp].Annotations = map[string]string{}
+	g.Expect(nodeops.State{Record: nodeops.Record{ID: "1", Work: nodeops.Work{Summary: "change it"}}}.Store(s.machines[cp].Annotations)).To(Succeed())
+	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -52,8 +51,11 @@ type line struct {
 	// detail comes from a controller. It may give advice that is wrong while the state can still pass by itself.
 	detail string
 
-	// cause is why the node's operation has failed. It is printed once, and is not part of the text.
+	// cause is why the node's operation has failed. It is printed when it appears and at the end, and is not part of the text.
 	cause string
+
+	// removing is true if the line disappears once its step is over.
+	removing bool
 
 	// pool is true unless the line is that of a node.
 	pool bool
@@ -124,7 +126,7 @@ func assessProgress(s snapshot) progress {
 		deleting, hasMachine := !host.DeletionTimestamp.IsZero(), s.machineOn(host.Name) != nil
 
 		if deleting && !hasMachine {
-			add(host.Name, line{step: "Removing", activity: working})
+			add(host.Name, releaseStatus(host))
 		}
 	}
 
@@ -177,14 +179,14 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 
 	switch {
 	case !m.DeletionTimestamp.IsZero():
-		return deletionStatus(m)
+		return s.deletionStatus(m, host)
 	case row.Reason == controlplanev1.OperationStuckReason:
 		stuck := lineFor("Stuck at step "+string(row.Step), row.Reason, row.Message+". To end the operation, run "+prose.Command("abort", m.Name), m)
 		stuck.factual = true
 
 		return stuck
 	case leased:
-		return operationStatus(m, row)
+		return operationStatus(row)
 	case host == nil:
 		return claimStatus(m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
@@ -208,45 +210,16 @@ func claimStatus(m *clusterv1.Machine) line {
 	return status
 }
 
-func deletionStatus(m *clusterv1.Machine) line {
-	const evacuated = controlplanev1.MachineStorageEvacuatedCondition
-
-	// The condition keeps its last value once the hooks are removed by hand, or because the checks were turned off.
-	hasHook := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation)
-	if !hasHook || !conditions.Has(m, evacuated) || conditions.IsTrue(m, evacuated) {
-		return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
-	}
-
-	status := line{step: "Evacuating its volumes", detail: conditions.GetMessage(m, evacuated), factual: true, manual: true, activity: working}
-
-	switch conditions.GetReason(m, evacuated) {
-	case controlplanev1.StorageEvacuationBlockedReason:
-		status.step, status.activity = "Waiting to be removed", blocked
-	case controlplanev1.StorageUnknownReason:
-		status.step = "Checking its storage"
-	}
-
-	return status
+func failureStatus(step string, activity activity, row schedule.Row) line {
+	return line{step: step, cause: row.Failure, detail: row.Recovery, factual: true, activity: activity}
 }
 
-// failureStatus separates the cause of a failure from the rest of the plan's message, which has the progress or the remedy.
-func failureStatus(step string, activity activity, m *clusterv1.Machine, row schedule.Row) line {
-	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
-	status := line{step: step, detail: row.Message, factual: true, activity: activity}
-
-	if rest, found := strings.CutPrefix(row.Message, state.Failure.Message+". "); found {
-		status.cause, status.detail = state.Failure.Message, rest
-	}
-
-	return status
-}
-
-func operationStatus(m *clusterv1.Machine, row schedule.Row) line {
+func operationStatus(row schedule.Row) line {
 	stepKnown := row.Step != "" && row.Description != ""
 
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
-		return failureStatus("Recovering", working, m, row)
+		return failureStatus("Recovering", working, row)
 	case !stepKnown:
 		return line{step: "Starting or finishing an operation", activity: working}
 	default:
@@ -300,9 +273,9 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 
 	switch {
 	case row.Reason == controlplanev1.OperationFailedReason:
-		return failureStatus("Failed", blocked, m, row)
+		return failureStatus("Failed", blocked, row)
 	case pending && (hasNode || needsUser):
-		return lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
+		return queuedStatus(m, row)
 	case isAdopting(host, m):
 		return line{step: "Adopting", activity: waiting}
 	case !hasNode:
@@ -318,6 +291,18 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 	default:
 		return line{step: "Up to date, with Talos " + row.Current.Version}
 	}
+}
+
+// queuedStatus names at once what pending work waits for, but holds back advice.
+func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
+	status := lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
+	status.factual = status.activity == working || row.Reason == controlplanev1.OperationQueuedReason
+
+	if row.Reason == controlplanev1.NodesUnavailableReason {
+		status.step += ", once the other nodes are available"
+	}
+
+	return status
 }
 
 // awaitsUpdate reports whether Cluster API is updating the Machine in place, or considers it outdated.
@@ -355,20 +340,10 @@ func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 // rolloutName names the line about a failed change, which concerns all pools. No object can have that name.
 const rolloutName = "Rollout"
 
-// planRemarks returns what the plan's message adds to the line of a node.
-func (s snapshot) planRemarks() string {
-	for _, row := range s.plan.Nodes {
-		if rest, found := strings.CutPrefix(s.plan.Message, row.Sentence()); found && row.Message != "" {
-			return strings.TrimPrefix(rest, ". ")
-		}
-	}
-
-	return s.plan.Message
-}
-
 func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
 	own := tcp.Status.Plan
+	aftermath := prose.JoinNonEmpty("; ", s.plan.Aftermath, s.plan.EndpointDown)
 
 	statusStale := tcp.Status.ObservedGeneration != tcp.Generation
 	upToDate := own.Reason == controlplanev1.PlanUpToDateReason
@@ -377,9 +352,9 @@ func (s snapshot) controlPlaneStatus() line {
 
 	switch {
 	case s.plan.TakingBack:
-		return line{name: rolloutName, step: "Taking a change back", detail: s.planRemarks(), factual: true, activity: working}
+		return line{name: rolloutName, step: "Taking a change back", detail: aftermath, factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:
-		return line{name: rolloutName, step: "Stopped", detail: s.planRemarks(), activity: blocked}
+		return line{name: rolloutName, step: "Stopped", detail: aftermath, activity: blocked}
 	case statusStale:
 		return line{activity: waiting}
 	case !upToDate && !repeatsNodes:

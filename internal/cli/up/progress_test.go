@@ -115,7 +115,7 @@ func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 		s, f := healthy(), &follower{run: &run{Options: Options{Folder: &Folder{Path: "lab"}}}}
 		s.plan.Nodes[worker].Reason, s.machines[worker].OwnerReferences = reason, []metav1.OwnerReference{{Controller: new(true)}}
 
-		NewWithT(t).Expect(f.forFolder(f.explain(assessProgress(s).blockers()))).To(ContainSubstring(want))
+		NewWithT(t).Expect(f.forFolder(f.explain(t.Context(), assessProgress(s).blockers()))).To(ContainSubstring(want))
 	}
 }
 
@@ -166,4 +166,37 @@ func TestEachWarningOfThePlanIsPrintedOnce(t *testing.T) {
 	f.show(time.Time{})
 
 	NewWithT(t).Expect(out.String()).To(MatchRegexp(`^.*Warning: local volumes\n.*Warning: Ceph\n$`))
+}
+
+func TestRemovalNamesWhatItWaitsFor(t *testing.T) {
+	for reason, want := range map[string]string{
+		clusterv1.MachineDeletingWaitingForPreDrainHookReason:           "its deletion hooks: of the Machine",
+		clusterv1.MachineDeletingDrainingNodeReason:                     "its Node to be drained: of the Machine",
+		clusterv1.MachineDeletingWaitingForVolumeDetachReason:           "its volumes to detach: of the Machine",
+		clusterv1.MachineDeletingWaitingForPreTerminateHookReason:       "its member to leave etcd: of the control plane",
+		clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason: "its host to be released: of the host",
+		clusterv1.MachineDeletingInternalErrorReason:                    "Cluster API",
+	} {
+		s, c := healthy(), newClock()
+		s.controlPlane.Status.Plan.Message, s.hosts[cp].Status.Conditions[0].Message = "of the control plane", "of the host"
+		s.machines[cp].DeletionTimestamp = new(metav1.Now())
+		s.machines[cp].Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineDeletingCondition, Reason: reason, Message: "of the Machine"}}
+		c.pass(s, 30*time.Second)
+
+		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("cp: Removing, waiting for " + want))
+	}
+}
+
+func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
+	for reason, want := range map[string]string{
+		controlplanev1.OperationQueuedReason:  ": the cause",
+		controlplanev1.StorageUnsafeReason:    ": the cause",
+		controlplanev1.NodesUnavailableReason: ", once the other nodes are available",
+	} {
+		s, c := healthy(), newClock()
+		s.plan.Nodes[worker].Blocker = nodeops.Blocked(reason, "the cause")
+		c.pass(s, 30*time.Second)
+
+		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting to be updated" + want))
+	}
 }

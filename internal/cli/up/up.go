@@ -259,9 +259,15 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 }
 
 func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []string) error {
-	p, err := newPreview(c, r.Prune, now, r.compareWithNodes(ctx, now))
+	pending := r.compareWithNodes(ctx, now)
+
+	p, err := newPreview(c, r.Prune, now, pending)
 	if err != nil {
 		return &RefusalError{err}
+	}
+
+	if len(p.lines) == 0 {
+		p.lines = unfinishedLines(r.Folder.Path, now, pending)
 	}
 
 	if len(p.lines) == 0 {

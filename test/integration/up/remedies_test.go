@@ -44,6 +44,7 @@ func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	l.write("eviction.yaml", evictionPatch)
 	failed := l.up(1)
 	l.Expect(string(worker.ActiveConfig())).NotTo(ContainSubstring("85%"))
+	l.Expect(failed).To(MatchRegexp(`is blocked:\n.*Failed: failed to .*\n.*\nThe change comes from TalosConfigPatch \S+ \(\S*eviction.yaml:\d+\)\n`))
 	l.follow(failed, "insist")
 
 	// The patch reaches the node again only because of that command.

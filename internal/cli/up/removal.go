@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// deletionStatus is the line of a deleted Machine. Its host may be nil.
+func (s snapshot) deletionStatus(m *clusterv1.Machine, host *infrastructurev1.TalosHost) line {
+	const evacuated = controlplanev1.MachineStorageEvacuatedCondition
+
+	// The condition keeps its last value once the hooks are removed by hand, or because the checks were turned off.
+	hasHook := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation)
+	if !hasHook || !conditions.Has(m, evacuated) || conditions.IsTrue(m, evacuated) {
+		return s.removalStatus(m, host)
+	}
+
+	status := line{step: "Evacuating its volumes", detail: conditions.GetMessage(m, evacuated), factual: true, manual: true, activity: working}
+
+	switch conditions.GetReason(m, evacuated) {
+	case controlplanev1.StorageEvacuationBlockedReason:
+		status.step, status.activity = "Waiting to be removed", blocked
+	case controlplanev1.StorageUnknownReason:
+		status.step = "Checking its storage"
+	}
+
+	return status
+}
+
+// removalStatus names the stage that Cluster API has reached.
+func (s snapshot) removalStatus(m *clusterv1.Machine, host *infrastructurev1.TalosHost) line {
+	message := conditions.GetMessage(m, clusterv1.MachineDeletingCondition)
+
+	switch reason := conditions.GetReason(m, clusterv1.MachineDeletingCondition); {
+	case reason == clusterv1.MachineDeletingDrainingNodeReason:
+		return removal("its Node to be drained", message)
+	case reason == clusterv1.MachineDeletingWaitingForVolumeDetachReason:
+		return removal("its volumes to detach", message)
+	case reason == clusterv1.MachineDeletingWaitingForPreTerminateHookReason && util.IsControlPlaneMachine(m):
+		return removal("its member to leave etcd", s.controlPlane.Status.Plan.Message)
+	case reason == clusterv1.MachineDeletingWaitingForPreTerminateHookReason, reason == clusterv1.MachineDeletingWaitingForPreDrainHookReason:
+		return removal("its deletion hooks", message)
+	case reason == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason && host != nil:
+		return releaseStatus(host)
+	default:
+		status := removal("Cluster API", message)
+		status.factual = false // Its errors usually pass by themselves.
+
+		return status
+	}
+}
+
+func releaseStatus(host *infrastructurev1.TalosHost) line {
+	return removal("its host to be released", conditions.GetMessage(host, infrastructurev1.ReadyCondition))
+}
+
+func removal(awaited, detail string) line {
+	return line{step: "Removing, waiting for " + awaited, detail: detail, removing: true, factual: true, manual: true, activity: working}
+}
