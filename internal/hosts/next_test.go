@@ -196,6 +196,7 @@ func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
 			"duplicate address":        given("Releasing DuplicateAddress", duplicate),
 			"policy changed":           given("Retained Retained", policy(infrastructurev1.ReleaseRetain)),
 			"never came back":          given("Retained Retained: within 5m0s (no route)", unreachable, timedOut),
+			"does not respond":         given("Releasing Releasing: retained unless it returns within 5m0s", unreachable),
 			"came back too late":       given("Retained Retained", timedOut),
 			"wiped, old Node exists":   given("Releasing Releasing: when Machine m is gone", maintenance),
 			"wiped, Machine is gone":   given("Available Available", maintenance, gone),

@@ -47,7 +47,7 @@ func patchWith(name, document string) string {
 func appManifest(release string) string {
 	return fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {name: app}, spec: {containers: [{name: app, image: "app:%[1]s"}]}}
 ---
-{apiVersion: v1, kind: Secret, metadata: {name: app}, stringData: {key: hunter%[1]s}}
+{apiVersion: v1, kind: Secret, metadata: {name: app, annotations: {key: hunter%[1]s}}}
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: app-%[1]s}}`, release)
 }
@@ -77,7 +77,7 @@ Added ConfigMap app-2 in the manifests
 Modified Pod app in the manifests
   spec.containers[0].image%s
 Modified Secret app in the manifests
-  stringData.key`
+  metadata.annotations.key`
 
 	g := NewWithT(t)
 

@@ -142,6 +142,8 @@ func TestHarmfulManifestIsRestored(t *testing.T) {
 				editManifests(c, inlineManifest("app", "a=bad", "left=1", "new=1"))
 				c.Reports(controlplanev1.OperationFailedReason, "Ichor undid the change")
 				c.Expect(settingsOf(c)).To(ConsistOf("a=good", "left=1"))
+
+				editManifests(c, inlineManifest("app", "a=good"))
 			})
 		})
 	}
