@@ -17,6 +17,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -168,6 +169,22 @@ func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
 		})
 	}
+}
+
+func TestEtcdRestoreAcceptsASnapshotFromBeforeAKubernetesCARotation(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+
+	for range 5 {
+		stored := &corev1.Secret{}
+		r.Expect(r.client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: "c-talos"}, stored)).To(Succeed())
+
+		next, err := secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{})
+		r.Expect(err).NotTo(HaveOccurred())
+		r.Expect(r.client.Update(t.Context(), next)).To(Succeed())
+		r.confirm()
+	}
+
+	r.Expect(r.output.String()).To(ContainSubstring("predates a rotation"))
 }
 
 func TestInterruptedEtcdRestoreResumes(t *testing.T) {

@@ -28,6 +28,9 @@ type remedyCommand struct {
 
 	// cancel withdraws the request. It is nil if that is impossible.
 	run, cancel remedy.Request
+
+	// bind adds the command's own flags, and returns run and cancel, which depend on them.
+	bind func(*cobra.Command) (run, cancel remedy.Request)
 }
 
 var remedyCommands = []remedyCommand{
@@ -49,11 +52,20 @@ var remedyCommands = []remedyCommand{
 		run: (*remedy.Cluster).Replace,
 	},
 	{
-		use: "rotate-ca", short: "Rotate the CA of the Talos API", args: cobra.NoArgs, asks: true,
+		use: "rotate-ca", short: "Rotate the CA of the Talos API, or of Kubernetes", args: cobra.NoArgs, asks: true,
 		warning: "A rotation cannot be canceled once it has started.",
-		run:     (*remedy.Cluster).RotateCA, cancel: (*remedy.Cluster).CancelRotation,
+		bind:    bindRotation,
 	},
 	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
+}
+
+func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {
+	o := &remedy.Rotation{}
+
+	command.Flags().BoolVar(&o.Kubernetes, "kubernetes", false, "rotate the Kubernetes CA instead, which revokes all kubeconfigs and interrupts pods")
+	command.Flags().BoolVar(&o.ListPods, "list-pods", false, "only list the running pods that started with the old Kubernetes CA")
+
+	return o.Requests()
 }
 
 func (r remedyCommand) long() string {
@@ -80,6 +92,10 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 
 	command.Flags().StringVar(&o.Cluster, "cluster", "", "name of the Cluster; optional if the namespace has only one")
 	o.Connection = addConnectionFlags(command)
+
+	if r.bind != nil {
+		r.run, r.cancel = r.bind(command)
+	}
 
 	if r.asks {
 		command.Flags().BoolVarP(&o.Yes, "yes", "y", false, "do not ask")

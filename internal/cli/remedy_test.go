@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -105,7 +106,13 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	target := &remedy.Cluster{Client: c, Cluster: cluster, ControlPlane: tcp, Confirm: func(context.Context, consent.Set) error { return answer }}
 	run := func(name, argument string) error {
 		i := slices.IndexFunc(remedyCommands, func(r remedyCommand) bool { return strings.HasPrefix(r.use, name) })
-		_, err := remedyCommands[i].run(target, ctx, argument)
+
+		request := remedyCommands[i].run
+		if bind := remedyCommands[i].bind; bind != nil {
+			request, _ = bind(&cobra.Command{})
+		}
+
+		_, err := request(target, ctx, argument)
 
 		return err
 	}

@@ -60,6 +60,7 @@ var rules = slices.Concat(identityRules, installRules, volumeRules, hostRules, n
 
 var identityRules = []rule{
 	{effect: Try, at: []string{"/machine/ca"}, when: (*comparison).swapsTalosCAs},
+	{effect: Restart, at: []string{"/cluster/ca", "KubeAPIServerCAConfig/issuingCA"}, when: (*comparison).swapsKubernetesCAs},
 	{effect: Impossible, obstacle: clusterIdentity, at: []string{
 		"/machine/token", "/cluster/token", "/cluster/id", "/cluster/secret", "DiscoveryIdentityConfig",
 		"/machine/ca", "/cluster/ca", "/cluster/aggregatorCA", "/cluster/etcd/ca", "KubeAPIServerCAConfig/issuingCA", "KubeAggregatorCAConfig/issuingCA",

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/siderolabs/crypto/x509"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
@@ -15,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -84,8 +86,12 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: []byte(certificate)})
 	}
 
-	if certificate := in.CARotation.Accepted; len(certificate) > 0 {
+	if certificate := in.CARotation.AcceptedFor(secrets.TalosCA); len(certificate) > 0 {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: certificate})
+	}
+
+	if certificate := in.CARotation.AcceptedFor(secrets.KubernetesCA); len(certificate) > 0 {
+		accepted.kubernetes = append(slices.Clone(accepted.kubernetes), string(certificate))
 	}
 
 	if document, ok := merge.Find[*k8s.KubeAPIServerCAConfigV1Alpha1](provider.Documents()); ok {

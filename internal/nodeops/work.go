@@ -73,7 +73,7 @@ const (
 	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never taken back.
 	PurposeInstallerImage
 
-	// PurposeRotateCA only brings the Talos CAs to the phase of a rotation. It has no Trial either.
+	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
 	PurposeRotateCA
 
 	// PurposeRevert applies a desired config that only puts back values of a kept one, as it does after a patch is deleted.
@@ -148,6 +148,9 @@ func (w Work) Light() bool { return w.Impact == ImpactLight }
 
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
+
+// RotatesKubernetesCA reports whether the work is a phase of that rotation. A phase of the Talos CA's is light.
+func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
 // Reverts reports whether the work is a revert, urgent or not.
 func (w Work) Reverts() bool { return w.Purpose == PurposeRevert || w.Purpose == PurposeUrgentRevert }

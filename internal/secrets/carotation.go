@@ -3,12 +3,13 @@
 package secrets
 
 import (
+	"cmp"
 	stdx509 "crypto/x509"
 	"encoding/json"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/siderolabs/crypto/x509"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
@@ -21,7 +22,38 @@ import (
 // CARotationKey is the key of the CARotation in the bundle Secret. One write changes it together with the bundle.
 const CARotationKey = "ca-rotation"
 
-// CAPhase is a phase of a rotation of the Talos CA. Source: Talos, pkg/rotate/pki/talos.
+// CA names a certificate authority that Ichor can rotate.
+type CA string
+
+// The values are stored in Secrets. Releases that could rotate only the Talos CA stored none.
+const (
+	TalosCA      CA = ""
+	KubernetesCA CA = "Kubernetes"
+)
+
+// RotatableCAs returns the CAs in the order in which their requests are served.
+func RotatableCAs() []CA { return []CA{TalosCA, KubernetesCA} }
+
+func (c CA) String() string { return cmp.Or(string(c), "Talos") + " CA" }
+
+// Annotations returns the annotation of the TalosControlPlane that requests a rotation, and that of the bundle Secret that reports its end.
+func (c CA) Annotations() Rotation {
+	if c == KubernetesCA {
+		return Rotation{Ask: controlplanev1.RotateKubernetesCAAnnotation, Answered: controlplanev1.RotatedKubernetesCAAnnotation}
+	}
+
+	return Rotation{Ask: controlplanev1.RotateTalosCAAnnotation, Answered: controlplanev1.RotatedTalosCAAnnotation}
+}
+
+func (c CA) in(bundle *Bundle) **x509.PEMEncodedCertificateAndKey {
+	if c == KubernetesCA {
+		return &bundle.Certs.K8s
+	}
+
+	return &bundle.Certs.OS
+}
+
+// CAPhase is a phase of a CA rotation. Source: Talos, pkg/rotate/pki.
 type CAPhase string
 
 // The phases, in order. They are stored in Secrets: never rename one.
@@ -36,13 +68,16 @@ const (
 	CADrop CAPhase = "Drop"
 )
 
-// CARotation is the state of the last rotation of a cluster's Talos CA. The zero value means that there has been none.
+// CARotation is the state of the last rotation of one of a cluster's CAs. The zero value means that there has been none.
 //
 // In every phase, the bundle has the CA that issues: nodes and clients sign with it, and also trust Accepted. A client therefore reaches
 // the nodes of its own phase, and those of the phases before and after it.
 type CARotation struct {
-	// Request is the value of the annotation that started the rotation.
-	Request string `json:"request"`
+	CA CA `json:"ca,omitempty"`
+
+	// Request and KubernetesRequest are the values of the annotations that started the last rotation of each CA.
+	Request           string `json:"request"`
+	KubernetesRequest string `json:"kubernetesRequest,omitempty"`
 
 	// Phase is empty once the rotation has finished.
 	Phase CAPhase `json:"phase,omitempty"`
@@ -54,6 +89,13 @@ type CARotation struct {
 	// Accepted is the PEM certificate of the CA that is trusted besides the bundle's. NewKey is its key during CAAccept.
 	Accepted []byte `json:"accepted,omitempty"`
 	NewKey   []byte `json:"newKey,omitempty"`
+
+	// FormerKubernetesCAs are the PEM certificates of the replaced Kubernetes CAs, which identify the cluster's older etcd snapshots.
+	FormerKubernetesCAs [][]byte `json:"formerKubernetesCAs,omitempty"`
+
+	// Switched is the time since which new pods get the new Kubernetes CA. StalePods names those that were still older at CADrop.
+	Switched  time.Time `json:"switched,omitzero"`
+	StalePods string    `json:"stalePods,omitempty"`
 }
 
 // Running reports whether a rotation has started and not finished.
@@ -61,6 +103,41 @@ func (r CARotation) Running() bool { return r.Phase != "" }
 
 // Started reports whether a rotation has ever started.
 func (r CARotation) Started() bool { return r.New != "" }
+
+// Rotates reports whether the running rotation is that of a CA.
+func (r CARotation) Rotates(ca CA) bool { return r.Running() && r.CA == ca }
+
+// RequestFor returns the request that started the last rotation of a CA, or "" if there has been none.
+func (r CARotation) RequestFor(ca CA) string {
+	if ca == KubernetesCA {
+		return r.KubernetesRequest
+	}
+
+	return r.Request
+}
+
+// AcceptedFor returns the PEM certificate that is trusted besides one of the bundle's CAs, or nil.
+func (r CARotation) AcceptedFor(ca CA) []byte {
+	if r.CA != ca {
+		return nil
+	}
+
+	return r.Accepted
+}
+
+// TrustProblem returns why a client must be renewed that trusts the CAs in PEM data, of which the first issues. It is "" if none.
+func (r CARotation) TrustProblem(ca CA, cas []byte) string {
+	trusted, accepted := Fingerprints(cas), Fingerprints(r.AcceptedFor(ca))
+
+	switch {
+	case len(accepted) > 0 && !slices.Contains(trusted, accepted[0]):
+		return fmt.Sprintf("it must trust both CAs while the %s is rotated", ca)
+	case len(accepted) == 0 && len(trusted) > 1 && r.HasReplaced(trusted[1:]):
+		return fmt.Sprintf("it trusts a %s that has been replaced", ca)
+	default:
+		return ""
+	}
+}
 
 // CARotationOf reads the state from a bundle Secret.
 func CARotationOf(object *corev1.Secret) (CARotation, error) {
@@ -80,6 +157,10 @@ func CARotationOf(object *corev1.Secret) (CARotation, error) {
 }
 
 func (r CARotation) complete() bool {
+	if !slices.Contains(RotatableCAs(), r.CA) {
+		return false
+	}
+
 	switch r.Phase {
 	case CAAccept:
 		return checkAuthority(&x509.PEMEncodedCertificateAndKey{Crt: r.Accepted, Key: r.NewKey}) == nil
@@ -92,25 +173,47 @@ func (r CARotation) complete() bool {
 	}
 }
 
-// AdvanceCARotation returns a copy of a bundle Secret in the next phase. If no rotation is running, it starts one for the request.
-func AdvanceCARotation(object *corev1.Secret, request string, clock Clock) (*corev1.Secret, error) {
+// CAStep is the input of AdvanceCARotation.
+type CAStep struct {
+	// CA and Request start a rotation if none is running.
+	CA      CA
+	Request string
+
+	// StateKey is the key of up's state, if the cluster has one. See NextKubernetesCA.
+	StateKey []byte
+
+	// StalePods is recorded when CAIssue ends.
+	StalePods string
+}
+
+// AdvanceCARotation returns a copy of a bundle Secret after the next step of its rotation. Each step begins a phase, except for the one
+// that records Switched.
+func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1.Secret, error) {
 	rotation, err := CARotationOf(object)
+	if err != nil {
+		return nil, err
+	}
+
+	bundle, _, err := FromSecret(object, clock)
 	if err != nil {
 		return nil, err
 	}
 
 	next := object.DeepCopy()
 
-	switch rotation.Phase {
-	case CAAccept:
-		next.Data[BundleKey], err = rotation.swap(object, clock)
-	case CAIssue:
-		rotation.Phase, rotation.Accepted = CADrop, nil
-	case CADrop:
+	switch {
+	case rotation.Phase == CAAccept:
+		rotation.swap(bundle)
+		next.Data[BundleKey], err = Encode(bundle)
+	case rotation.AwaitsSwitch():
+		rotation.Switched = clock.Now().UTC().Truncate(time.Second)
+	case rotation.Phase == CAIssue:
+		rotation.Phase, rotation.Accepted, rotation.StalePods = CADrop, nil, step.StalePods
+	case rotation.Phase == CADrop:
 		rotation.Phase = ""
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, controlplanev1.RotatedTalosCAAnnotation, rotation.Request)
+		metav1.SetMetaDataAnnotation(&next.ObjectMeta, rotation.CA.Annotations().Answered, rotation.RequestFor(rotation.CA))
 	default:
-		err = rotation.start(request, clock)
+		err = rotation.start(step, bundle, clock.Now())
 	}
 
 	if err != nil {
@@ -123,49 +226,55 @@ func AdvanceCARotation(object *corev1.Secret, request string, clock Clock) (*cor
 }
 
 // start generates the new CA. It is backdated, because a node with a slow clock would reject it.
-func (r *CARotation) start(request string, clock Clock) error {
-	ca, err := machinerysecrets.NewTalosCA(clock.Now().Add(-clockSkew))
-	if err != nil {
-		return errors.New("failed to generate a Talos CA")
+func (r *CARotation) start(step CAStep, bundle *Bundle, now time.Time) (err error) {
+	var ca *x509.CertificateAuthority
+
+	if step.CA == KubernetesCA {
+		r.KubernetesRequest, r.Switched = step.Request, time.Time{}
+		ca, err = NextKubernetesCA(bundle.Certs.K8s.Crt, step.StateKey, now)
+	} else {
+		r.Request = step.Request
+		ca, err = machinerysecrets.NewTalosCA(now.Add(-clockSkew))
 	}
 
-	r.Request, r.Phase = request, CAAccept
+	if err != nil {
+		return fmt.Errorf("failed to generate a %s", step.CA)
+	}
+
+	r.CA, r.Phase, r.StalePods = step.CA, CAAccept, ""
 	r.New, r.Accepted, r.NewKey = Fingerprints(ca.CrtPEM)[0], ca.CrtPEM, ca.KeyPEM
 
 	return nil
 }
 
-// swap returns the encoded bundle with the new CA. The key of the old one is discarded.
-func (r *CARotation) swap(object *corev1.Secret, clock Clock) ([]byte, error) {
-	bundle, _, err := FromSecret(object, clock)
-	if err != nil {
-		return nil, err
+// swap puts the new CA into a bundle that has passed Check. The key of the old one is discarded.
+func (r *CARotation) swap(bundle *Bundle) {
+	issuing := r.CA.in(bundle)
+	old := (*issuing).Crt
+	*issuing = &x509.PEMEncodedCertificateAndKey{Crt: r.Accepted, Key: r.NewKey}
+
+	r.Phase, r.Accepted, r.NewKey = CAIssue, old, nil
+	r.Replaced = append(r.Replaced, Fingerprints(old)[0])
+
+	if r.CA == KubernetesCA {
+		r.FormerKubernetesCAs = append(r.FormerKubernetesCAs, old)
 	}
-
-	old, err := talosCertificate(bundle)
-	if err != nil {
-		return nil, err
-	}
-
-	issuing := &x509.PEMEncodedCertificateAndKey{Crt: r.Accepted, Key: r.NewKey}
-
-	r.Phase, r.Accepted, r.NewKey = CAIssue, bundle.Certs.OS.Crt, nil
-	r.Replaced = append(r.Replaced, fingerprint(old))
-	bundle.Certs.OS = issuing
-
-	return Encode(bundle)
 }
 
-// CheckSameBundle is like the function of that name, and also accepts a supplied bundle whose Talos CA a rotation has replaced.
+// CheckSameBundle is like the function of that name, and also accepts a supplied bundle with CAs that a rotation has replaced.
 func (r CARotation) CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
-	hasCA := supplied.Certs != nil && supplied.Certs.OS != nil
-	if !hasCA || !r.HasReplaced(Fingerprints(supplied.Certs.OS.Crt)) {
+	if supplied.Certs == nil {
 		return CheckSameBundle(bundle, secretName, supplied)
 	}
 
-	rotated, certs := *supplied, *supplied.Certs
-	certs.OS = bundle.Certs.OS
-	rotated.Certs = &certs
+	rotated := *supplied
+	rotated.Certs = new(*supplied.Certs)
+
+	for _, ca := range RotatableCAs() {
+		if pair := ca.in(&rotated); *pair != nil && r.HasReplaced(Fingerprints((*pair).Crt)) {
+			*pair = *ca.in(bundle)
+		}
+	}
 
 	return CheckSameBundle(bundle, secretName, &rotated)
 }

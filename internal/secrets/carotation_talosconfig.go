@@ -23,21 +23,16 @@ func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bun
 		return review
 	}
 
-	trusted, accepted := Fingerprints(opened.authority), Fingerprints(r.Accepted)
-
-	switch {
-	case len(accepted) > 0 && !slices.Contains(trusted, accepted[0]):
-		return Review{Renew: true, Reason: "it must trust both CAs while the Talos CA is rotated"}
-	case len(accepted) == 0 && len(trusted) > 1 && r.HasReplaced(trusted[1:]):
-		return Review{Renew: true, Reason: "it trusts a Talos CA that has been replaced"}
-	default:
-		return review
+	if problem := r.TrustProblem(TalosCA, opened.authority); problem != "" {
+		return Review{Renew: true, Reason: problem}
 	}
+
+	return review
 }
 
 // Trusting adds the accepted CA to a newly issued talosconfig.
 func (r CARotation) Trusting(talosconfig []byte, cluster string) ([]byte, error) {
-	if len(r.Accepted) == 0 {
+	if len(r.AcceptedFor(TalosCA)) == 0 {
 		return talosconfig, nil
 	}
 

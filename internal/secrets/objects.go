@@ -47,6 +47,7 @@ const (
 
 	bundleSuffix         = "-talos"
 	talosconfigSuffix    = "-talosconfig"
+	kubernetesCASuffix   = "-ca"
 	serviceAccountSuffix = "-sa"
 
 	// publicKeyType is the PEM type that Kubernetes reads the public key of service accounts in.
@@ -58,7 +59,7 @@ var authorities = []struct {
 	suffix string
 	pair   func(*Bundle) **x509.PEMEncodedCertificateAndKey
 }{
-	{"-ca", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8s }},
+	{kubernetesCASuffix, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8s }},
 	{"-etcd", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.Etcd }},
 	{"-proxy", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8sAggregator }},
 }

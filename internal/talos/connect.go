@@ -52,8 +52,8 @@ func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Clu
 		}
 	}
 
-	if len(rotation.Accepted) > 0 {
-		credentials.AcceptedCAs = slices.Concat(rotation.Accepted, []byte("\n"), credentials.AcceptedCAs)
+	if accepted := rotation.AcceptedFor(secrets.TalosCA); len(accepted) > 0 {
+		credentials.AcceptedCAs = slices.Concat(accepted, []byte("\n"), credentials.AcceptedCAs)
 	}
 
 	opened, err := p.open(client.ObjectKeyFromObject(cluster), credentials)

@@ -4,8 +4,13 @@ package talos
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strconv"
 
+	"github.com/siderolabs/crypto/x509"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	secretsres "github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 	"golang.org/x/sync/errgroup"
 
@@ -13,10 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Trust reads the CAs that the Talos API of each node works with, over new connections. They may differ from those in the node's config:
-// a worker gets its certificate and its accepted CAs from trustd on a control-plane node, and keeps the old ones until trustd responds.
-// Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
-func (n *Nodes) Trust(ctx context.Context) map[string]carotation.Trust {
+// Trust reads what each node trusts in place of one of the cluster's CAs, over new connections.
+func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.Trust {
 	names := n.Machines()
 	results := make([]carotation.Trust, len(names))
 
@@ -25,7 +28,7 @@ func (n *Nodes) Trust(ctx context.Context) map[string]carotation.Trust {
 	reads.SetLimit(maxConcurrentQueries)
 
 	for i, name := range names {
-		reads.Go(func() error { results[i] = n.trustOf(ctx, name); return nil })
+		reads.Go(func() error { results[i] = n.trustOf(ctx, name, ca); return nil })
 	}
 
 	_ = reads.Wait() // errors are part of the results
@@ -38,27 +41,66 @@ func (n *Nodes) Trust(ctx context.Context) map[string]carotation.Trust {
 	return all
 }
 
-// trustOf needs the admin role, because the resource also holds the node's keys.
-func (n *Nodes) trustOf(ctx context.Context, machine string) carotation.Trust {
+// trustOf needs the admin role, because the resources also hold the node's keys.
+func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) carotation.Trust {
 	var trust carotation.Trust
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {
-			var cas []byte
-			for _, ca := range r.TypedSpec().AcceptedCAs {
-				cas = slices.Concat(cas, ca.Crt, []byte("\n"))
-			}
+		if ca == secrets.KubernetesCA {
+			return s.readKubernetesTrust(ctx, &trust)
+		}
 
-			trust.Accepted = secrets.Fingerprints(cas)
-
-			if server := r.TypedSpec().Server; server != nil {
-				trust.Issuer = secrets.IssuerOf(server.Crt, cas)
-			}
-		})
+		return s.readTalosTrust(ctx, &trust)
 	})
 	if err != nil {
 		return carotation.Trust{Unreachable: Message(err)}
 	}
 
 	return trust
+}
+
+// readTalosTrust may find other CAs than those in the node's config: a worker gets its certificate and its accepted CAs from trustd on a
+// control-plane node, and keeps the old ones until trustd responds.
+// Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
+func (s *session) readTalosTrust(ctx context.Context, trust *carotation.Trust) error {
+	return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {
+		cas := joinCertificates(r.TypedSpec().AcceptedCAs)
+		trust.Accepted = secrets.Fingerprints(cas)
+
+		if server := r.TypedSpec().Server; server != nil {
+			trust.Issuer = secrets.IssuerOf(server.Crt, cas)
+		}
+	})
+}
+
+func (s *session) readKubernetesTrust(ctx context.Context, trust *carotation.Trust) error {
+	active, err := s.config(ctx, configres.ActiveID)
+	if err != nil {
+		return err
+	}
+
+	config, err := configloader.NewFromBytes(active)
+	if err != nil || config.K8sAPIServerCAConfig() == nil {
+		return errors.New("failed to read the Kubernetes CAs in its config") // The error may quote the config.
+	}
+
+	trust.Accepted = secrets.Fingerprints(joinCertificates(config.K8sAPIServerCAConfig().AcceptedCAs()))
+
+	if kubelet := config.K8sKubeletConfig(); kubelet != nil {
+		trust.SignedKubelet, _ = kubelet.ExtraConfig()["serverTLSBootstrap"].(bool)
+
+		for _, value := range kubelet.ExtraArgs()["rotate-server-certificates"] {
+			trust.SignedKubelet, _ = strconv.ParseBool(value) // No kubelet starts with another value.
+		}
+	}
+
+	return nil
+}
+
+func joinCertificates(certificates []*x509.PEMEncodedCertificate) (joined []byte) {
+	for _, certificate := range certificates {
+		joined = slices.Concat(joined, certificate.Crt, []byte("\n"))
+	}
+
+	return joined
 }

@@ -21,10 +21,11 @@ func Connect(ctx context.Context, management client.Reader, clients Clients, clu
 		return c, nil
 	}
 
-	return connectDirectly(ctx, management, cluster)
+	return ConnectDirectly(ctx, management, cluster)
 }
 
-func connectDirectly(ctx context.Context, management client.Reader, cluster client.ObjectKey) (client.Client, error) {
+// ConnectDirectly returns an uncached client with the current content of the kubeconfig Secret.
+func ConnectDirectly(ctx context.Context, management client.Reader, cluster client.ObjectKey) (client.Client, error) {
 	config, err := restConfig(ctx, management, cluster)
 	if err != nil {
 		return nil, err

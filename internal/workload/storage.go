@@ -59,7 +59,7 @@ func ReadStorage(ctx context.Context, management client.Reader, cluster client.O
 
 // StorageSource connects to a workload cluster with its kubeconfig Secret, for a command.
 func StorageSource(ctx context.Context, management client.Reader, cluster client.ObjectKey) (longhornapi.Source, error) {
-	reader, readerErr := connectDirectly(ctx, management, cluster)
+	reader, readerErr := ConnectDirectly(ctx, management, cluster)
 	config, configErr := restConfig(ctx, management, cluster)
 
 	return longhornapi.Source{Reader: reader, Config: config}, cmp.Or(readerErr, configErr)

@@ -9,9 +9,16 @@ const (
 
 	// RotatedTalosCAAnnotation on the Secret <cluster>-talos is the value of RotateTalosCAAnnotation whose rotation finished last.
 	RotatedTalosCAAnnotation = "controlplane.ichor.maesh.dev/rotated-talos-ca"
+
+	// RotateKubernetesCAAnnotation on the TalosControlPlane requests a rotation of the Kubernetes CA, which interrupts every pod that uses
+	// the Kubernetes API. Each new value that is not empty triggers one rotation. A rotation that has started cannot be canceled.
+	RotateKubernetesCAAnnotation = "controlplane.ichor.maesh.dev/rotate-kubernetes-ca"
+
+	// RotatedKubernetesCAAnnotation on the Secret <cluster>-talos is the value of RotateKubernetesCAAnnotation whose rotation finished last.
+	RotatedKubernetesCAAnnotation = "controlplane.ichor.maesh.dev/rotated-kubernetes-ca"
 )
 
-// Reasons of the NodeOperations condition that concern the Talos API CA.
+// Reasons of the NodeOperations condition that concern the cluster's CAs.
 const (
 	// CARotationInProgressReason means that a rotation waits to start, to enter its next phase, or to finish.
 	CARotationInProgressReason = "CARotationInProgress"

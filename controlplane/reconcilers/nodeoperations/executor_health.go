@@ -80,7 +80,7 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) health.
 
 	const unreadable = "the control-plane endpoint does not respond, or rejects the request"
 
-	live, err := workload.Connect(ctx, o.Client, o.ClusterCache, o.key)
+	live, err := o.connectToEndpoint(ctx)
 	if err != nil {
 		return health.Kubernetes{Unreadable: unreadable}
 	}

@@ -23,6 +23,7 @@ func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
 
 	switch recorded := o.State.Record.Workloads; {
 	case o.Deleting || !o.machine.Status.NodeRef.IsDefined():
+	case o.State.Record.Work.RotatesKubernetesCA(): // pods are expected to fail, and only finishing the phase repairs them
 	case reads.Has(steps.ReadsWorkloads):
 		if o.Workloads, err = o.affectedWorkloads(ctx); err != nil {
 			o.WorkloadsUnknown = true

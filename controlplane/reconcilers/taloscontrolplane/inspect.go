@@ -163,7 +163,7 @@ func (r *Reconciler) endpointIsServed(ctx context.Context, seen *observation) bo
 		return false // an invalid bundle blocks bootstrap anyway
 	}
 
-	if err := workload.Serves(ctx, serverOf(seen.cluster), bundle.Certs.K8s.Crt); err != nil {
+	if err := workload.Serves(ctx, serverOf(seen.cluster), seen.caRotation().TrustedKubernetesCAs(bundle.Certs.K8s.Crt)); err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("Found no existing API server before bootstrapping etcd", "err", err.Error())
 
 		return false

@@ -3,6 +3,7 @@
 package taloscontrolplane
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
@@ -73,7 +74,27 @@ func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.
 	}
 
 	// A missing one will be derived from the bundle, and a watch reports that.
-	return objects.FindSecret(ctx, r.Client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)})
+	found, err := objects.FindSecret(ctx, r.Client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)})
+	if found == nil || err != nil {
+		return nil, err
+	}
+
+	// A Secret from another phase of a rotation than the bundle would yield a kubeconfig that trusts only one of the two CAs.
+	state := seen.caRotation()
+	if state.Outdates(seen.cluster.Name, found) || state.Phase == secrets.CAAccept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted) {
+		return nil, nil
+	}
+
+	return found, nil
+}
+
+// caRotation leaves an invalid state to the CertificatesAvailable condition.
+func (o *observation) caRotation() (state secrets.CARotation) {
+	if o.bundle != nil {
+		state, _ = secrets.CARotationOf(o.bundle)
+	}
+
+	return state
 }
 
 // noteUserManaged reports a rotation request on a user-managed Secret.
@@ -97,7 +118,7 @@ func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, au
 		return err
 	}
 
-	content, err := newKubeconfig(seen.cluster, authority)
+	content, err := newKubeconfig(seen.cluster, authority, seen.caRotation())
 	if err != nil {
 		return fmt.Errorf("secret %s: %w", key.Name, err)
 	}
@@ -137,7 +158,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 	}
 
-	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, r.Clock.Now())
+	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, seen.caRotation(), r.Clock.Now())
 	if why == "" && rotation.Asked(existing) {
 		why = rotation.Reason()
 	}
@@ -148,7 +169,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 	case why != "" && ptr.Deref(existing.Immutable, false):
 		return fmt.Errorf("secret %s: %s, but the Secret is immutable: delete it to regenerate it", existing.Name, why)
 	case why != "":
-		content, err := newKubeconfig(seen.cluster, authority)
+		content, err := newKubeconfig(seen.cluster, authority, seen.caRotation())
 		if err != nil {
 			return fmt.Errorf("secret %s: %w", existing.Name, err)
 		}
@@ -177,7 +198,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 }
 
 // newKubeconfig generates a kubeconfig with a new client certificate.
-func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte, error) {
+func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret, state secrets.CARotation) ([]byte, error) {
 	certificate, err := certs.DecodeCertPEM(authority.Data[secret.TLSCrtDataName])
 	if err != nil || certificate == nil {
 		return nil, fmt.Errorf("secret %s: key %q: not a certificate", authority.Name, secret.TLSCrtDataName)
@@ -195,6 +216,9 @@ func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte
 	if err != nil {
 		return nil, fmt.Errorf("generate kubeconfig: %w", err)
 	}
+
+	entry := config.Clusters[cluster.Name]
+	entry.CertificateAuthorityData = state.TrustedKubernetesCAs(entry.CertificateAuthorityData)
 
 	return clientcmd.Write(*config)
 }

@@ -17,6 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // The rotation annotation triggers one rotation per value, and another if it is removed and set again.
@@ -32,7 +33,7 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 
 		after := w.content()
 		w.Expect(after).NotTo(Equal(before), value)
-		w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, time.Now())).To(BeEmpty(), value)
+		w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, secrets.CARotation{}, time.Now())).To(BeEmpty(), value)
 
 		w.reports("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
 

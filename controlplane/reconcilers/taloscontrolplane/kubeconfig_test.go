@@ -54,13 +54,13 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ca := newCASecretAt(t, cluster, time.Now().Add(-age))
 
-			content, err := newKubeconfig(cluster, ca)
+			content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
 			check.NoError(t, err)
 
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				check.EqualIn(t, "after "+after.String(), want, clustersecrets.KubeconfigRenewalReason(content, cluster, ca, time.Now().Add(after)))
+				check.EqualIn(t, "after "+after.String(), want, clustersecrets.KubeconfigRenewalReason(content, cluster, ca, secrets.CARotation{}, time.Now().Add(after)))
 			}
 		})
 	}
@@ -74,10 +74,10 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 	}
 	ca, other := newCASecretAt(t, cluster, time.Now()), newCASecretAt(t, cluster, time.Now())
 
-	content, err := newKubeconfig(cluster, ca)
+	content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
 	check.NoError(t, err)
 
-	foreign, err := newKubeconfig(cluster, other)
+	foreign, err := newKubeconfig(cluster, other, secrets.CARotation{})
 	check.NoError(t, err)
 
 	edited := func(change func(*api.Config)) []byte {
@@ -120,7 +120,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			check.Equal(t, test.want, clustersecrets.KubeconfigRenewalReason(test.content, cluster, ca, time.Now().Add(test.after)))
+			check.Equal(t, test.want, clustersecrets.KubeconfigRenewalReason(test.content, cluster, ca, secrets.CARotation{}, time.Now().Add(test.after)))
 		})
 	}
 }
@@ -162,7 +162,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	labelled := map[string]string{clusterv1.ClusterNameLabel: "prod"}
 	before := metav1.OwnerReference{APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: "cp", UID: "before", Controller: new(true)}
 
-	content, err := newKubeconfig(cluster, ca)
+	content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
 	check.NoError(t, err)
 
 	tests := map[string]struct {
@@ -223,7 +223,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			check.Equal(t, "", clustersecrets.KubeconfigRenewalReason(got.Data["value"], cluster, ca, time.Now()))
+			check.Equal(t, "", clustersecrets.KubeconfigRenewalReason(got.Data["value"], cluster, ca, secrets.CARotation{}, time.Now()))
 		})
 	}
 }

@@ -27,10 +27,12 @@ const (
 	Formats  Kind = "Creates or changes volumes, which may FORMAT the disks that they select, on"
 	Reboots  Kind = "Reboots"
 	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
-	Shrinks  Kind = "Asks again with the names of the Machines that it deletes from"
-	Unclear  Kind = "Has an effect that cannot be predicted on"
-	Undoes   Kind = "May undo an edit from another computer, unless the folder includes it, of"
-	Drifted  Kind = "May overwrite a config that was changed from elsewhere, on"
+	Revokes  Kind = "Rotates the Kubernetes CA, which restarts the kubelets, the API servers and the pods in kube-system, " +
+		"cuts all other pods off the Kubernetes API until YOU restart them, and invalidates all kubeconfigs of Cluster"
+	Shrinks Kind = "Asks again with the names of the Machines that it deletes from"
+	Unclear Kind = "Has an effect that cannot be predicted on"
+	Undoes  Kind = "May undo an edit from another computer, unless the folder includes it, of"
+	Drifted Kind = "May overwrite a config that was changed from elsewhere, on"
 )
 
 // Item is one disruption of one disk, host or cluster.
@@ -77,7 +79,7 @@ func (s Set) String() string {
 		}
 	}
 
-	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Unclear, Undoes, Drifted} {
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Revokes, Unclear, Undoes, Drifted} {
 		if subjects := s.Subjects(kind); len(subjects) > 0 {
 			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
 		}

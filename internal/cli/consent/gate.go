@@ -76,8 +76,8 @@ func (g *Gate) needs(before, after runtime.Object) Set {
 			needed.addCall(before, changed)
 		}
 	case *corev1.Secret:
-		if changed, updated := after.(*corev1.Secret); updated && !rotates(before) && rotates(changed) {
-			needed.Add(Rotates, g.cluster)
+		if changed, updated := after.(*corev1.Secret); updated && !rotationIn(before).Running() && rotationIn(changed).Running() {
+			needed.Add(RotationOf(rotationIn(changed).CA), g.cluster)
 		}
 	}
 
@@ -98,8 +98,17 @@ func (s Set) addCall(before, after *infrastructurev1.TalosHost) {
 	}
 }
 
-func rotates(bundle *corev1.Secret) bool {
+// RotationOf returns the disruption that the rotation of a CA causes.
+func RotationOf(ca secrets.CA) Kind {
+	if ca == secrets.KubernetesCA {
+		return Revokes
+	}
+
+	return Rotates
+}
+
+func rotationIn(bundle *corev1.Secret) secrets.CARotation {
 	rotation, _ := secrets.CARotationOf(bundle) // No rotation runs from an invalid state.
 
-	return rotation.Running()
+	return rotation
 }

@@ -26,7 +26,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.Cluster.Name, r.ControlPlane.Name)
 	}
 
-	bundle, _, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
+	bundle, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return err
 	}
 
-	if err := r.checkSnapshotCA(bundle.Certs.K8s.Crt); err != nil {
+	if err := r.checkSnapshotCA(bundle.Certs.K8s.Crt, rotation.FormerKubernetesCAs); err != nil {
 		return err
 	}
 
@@ -92,7 +92,8 @@ func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 	return err
 }
 
-func (r *restoration) checkSnapshotCA(ca []byte) error {
+// checkSnapshotCA also accepts a snapshot from before a rotation. No CA encrypts or signs what etcd stores.
+func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
 	if r.SkipCACheck {
 		return nil
 	}
@@ -100,6 +101,16 @@ func (r *restoration) checkSnapshotCA(ca []byte) error {
 	own, err := snapshot.HasCA(r.content(), ca)
 	if own || err != nil {
 		return err
+	}
+
+	for _, ca := range former {
+		if own, err := snapshot.HasCA(r.content(), ca); err != nil {
+			return err
+		} else if own {
+			r.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
+
+			return nil
+		}
 	}
 
 	return fmt.Errorf("%s does not contain the Kubernetes CA of Cluster %s, so it is probably from another cluster; "+

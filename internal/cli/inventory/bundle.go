@@ -71,7 +71,7 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 	return found, nil
 }
 
-// rotatedFrom reports whether another bundle is the source of this one, from before a rotation of the Talos CA.
+// rotatedFrom reports whether another bundle is the source of this one, from before a CA rotation.
 func (b *bundle) rotatedFrom(other *bundle) bool {
 	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }
@@ -116,7 +116,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err 
 		return bundleError(own.Name, err)
 	}
 
-	if err = secrets.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
+	if err = b.rotation.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
 		return bundleError(own.Name, err)
 	}
 

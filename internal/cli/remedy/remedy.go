@@ -26,7 +26,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/nodelookup"
 	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -141,32 +140,6 @@ func RebootRequested(m *clusterv1.Machine) bool {
 	request, requested := m.Annotations[controlplanev1.RebootAnnotation]
 
 	return requested && nodeops.Digest(request) != state.History.Rebooted
-}
-
-// CancelRotation withdraws the request to rotate the Talos CA.
-func (c *Cluster) CancelRotation(ctx context.Context, _ string) (string, error) {
-	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
-	rotation := carotation.Rotation{State: state, Request: c.ControlPlane.Annotations[controlplanev1.RotateTalosCAAnnotation]}
-
-	switch {
-	case err != nil:
-		return "", err
-	case state.Running():
-		return "", rejectf("the rotation of the Talos CA of Cluster %s has started, and must finish", c.Cluster.Name)
-	case !rotation.Pending():
-		return "No rotation of the Talos CA is requested", nil
-	default:
-		return "Withdrew the request to rotate the Talos CA", annotate(ctx, c.Client, c.ControlPlane, controlplanev1.RotateTalosCAAnnotation, nil)
-	}
-}
-
-// RotateCA requests one rotation of the Talos CA.
-func (c *Cluster) RotateCA(ctx context.Context, _ string) (string, error) {
-	if err := c.Confirm(ctx, consent.Set{{Kind: consent.Rotates, Subject: c.Cluster.Name}: true}); err != nil {
-		return "", err
-	}
-
-	return "Requested a rotation of the Talos CA", annotate(ctx, c.Client, c.ControlPlane, controlplanev1.RotateTalosCAAnnotation, newRequest())
 }
 
 // Replace deletes the Machine of a host.

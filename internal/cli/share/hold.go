@@ -239,7 +239,7 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		}
 	}
 
-	c, held, err := s.read(ctx, s.key.CA, max(contactTimeout, 2*s.latency))
+	c, held, err := s.read(ctx, s.access, max(contactTimeout, 2*s.latency))
 	if err != nil {
 		return &UnreachableError{err}
 	}

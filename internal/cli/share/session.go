@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -62,6 +63,9 @@ type Session struct {
 	key      *statekey.Key
 	position position
 
+	// access reaches all API servers. It differs from the key's CA during a rotation, and if the key is older than the last one.
+	access statekey.CA
+
 	// found is what the cluster had before this command wrote to it. It is nil if that is unknown.
 	found *workload.Holding
 
@@ -84,11 +88,11 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	s.found, s.archive = nil, nil
 
 	if first := cmp.Or(s.key, s.Given); first != nil {
-		s.readFirst(ctx, first.CA)
+		s.readFirst(ctx, first)
 
 		// The cluster may have been created again.
 		if s.found == nil && s.Given != nil && !s.Given.IsFor(first.CA) {
-			s.readFirst(ctx, s.Given.CA)
+			s.readFirst(ctx, s.Given)
 		}
 	}
 
@@ -109,11 +113,24 @@ func (s *Session) Find(ctx context.Context) (err error) {
 }
 
 // readFirst leaves it to Hold to report an unreachable cluster.
-func (s *Session) readFirst(ctx context.Context, ca statekey.CA) {
-	begin := time.Now()
+func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 
-	if _, s.found, _ = s.read(ctx, ca, requestTimeout); s.found != nil {
-		s.latency = time.Since(begin)
+	for ca := range key.Generations(time.Now()) {
+		begin := time.Now()
+
+		_, found, err := s.read(ctx, ca, requestTimeout)
+		if found != nil {
+			s.found, s.access, s.latency = found, ca, time.Since(begin)
+
+			return
+		}
+
+		// No other CA helps if nothing responds.
+		if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" || ctx.Err() != nil {
+			return
+		}
 	}
 }
 
@@ -266,7 +283,7 @@ func (s *Session) Current() (objects local.Objects, cluster client.Client, known
 		return nil, nil, false
 	}
 
-	cluster, err := s.Connect(s.Cluster, s.key.CA)
+	cluster, err := s.Connect(s.Cluster, s.access)
 
 	return s.archive.Objects, cluster, err == nil
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach the cluster, and
-// the key of the copy. init and adopt write it to the secrets file. A rotation of the Talos CA changes neither.
+// the key of the copy. init and adopt write it to the secrets file. It keeps working after a rotation of either CA.
 package statekey
 
 import (
@@ -10,6 +10,8 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/siderolabs/crypto/x509"
@@ -17,17 +19,22 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 const (
 	// DataKey is the entry of the Secret that holds the key.
-	DataKey = "key"
+	DataKey = secrets.StateKeyEntry
 
 	// Size is the length of the key in bytes.
-	Size = 32
+	Size = secrets.StateKeySize
+
+	// maxRotations is how many rotations of the Kubernetes CA a secrets file outlasts.
+	maxRotations = 16
 )
 
-// CA is the Kubernetes CA of a cluster.
+// CA is the Kubernetes CA of a cluster. To connect during a rotation, further certificates to trust follow its own.
 type CA = x509.PEMEncodedCertificateAndKey
 
 // Key is the content of the Secret.
@@ -38,7 +45,7 @@ type Key struct {
 }
 
 // Name returns the name of a cluster's Secret.
-func Name(cluster string) string { return cluster + "-state-key" }
+func Name(cluster string) string { return secrets.StateKeyName(cluster) }
 
 // New returns a random key for the cluster with a CA.
 func New(ca CA) *Key {
@@ -94,6 +101,23 @@ func (k *Key) IsFor(ca CA) bool { return k != nil && bytes.Equal(k.CA.Crt, ca.Cr
 
 // With returns the same key for a cluster whose CA has been replaced.
 func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
+
+// Generations yields the key's CA, and then those that rotations replace it with. Each also trusts its neighbors, because the API servers
+// switch one at a time.
+func (k *Key) Generations(now time.Time) iter.Seq[CA] {
+	return func(yield func(CA) bool) {
+		previous, current := []byte(nil), k.CA
+
+		for range maxRotations + 1 {
+			next, err := secrets.NextKubernetesCA(current.Crt, k.aes, now)
+			if err != nil || !yield(CA{Crt: slices.Concat(current.Crt, []byte("\n"), next.CrtPEM, previous), Key: current.Key}) {
+				return
+			}
+
+			previous, current = current.Crt, CA{Crt: next.CrtPEM, Key: next.KeyPEM}
+		}
+	}
+}
 
 // Seal encrypts with AES-256-GCM. The result begins with the nonce.
 func (k *Key) Seal(plaintext []byte) []byte { return k.cipher().Seal(nil, nil, plaintext, nil) }

@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -253,9 +254,11 @@ func (p *preview) addRotationRequest(c *changes, now snapshot) {
 			continue
 		}
 
-		request := accepted.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation]
-		if request != "" && request != stored.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation] {
-			p.disruptions.Add(consent.Rotates, now.cluster.Name)
+		for _, ca := range secrets.RotatableCAs() {
+			key := ca.Annotations().Ask
+			if request := accepted.GetAnnotations()[key]; request != "" && request != stored.GetAnnotations()[key] {
+				p.disruptions.Add(consent.RotationOf(ca), now.cluster.Name)
+			}
 		}
 	}
 }

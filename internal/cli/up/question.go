@@ -12,6 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -48,10 +49,13 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 		}
 	}
 
-	const rotation = controlplanev1.RotateTalosCAAnnotation
+	commands := map[secrets.CA]string{secrets.TalosCA: "rotate-ca", secrets.KubernetesCA: "rotate-ca --kubernetes"}
 
-	if len(disruptions.Subjects(consent.Rotates)) > 0 && s.controlPlane.Annotations[rotation] != "" && !remedy.InManifest(&s.controlPlane, rotation) {
-		lines += "\nTo withdraw the request to rotate the CA, run " + prose.Command("rotate-ca", "--cancel")
+	for _, ca := range secrets.RotatableCAs() {
+		key := ca.Annotations().Ask
+		if len(disruptions.Subjects(consent.RotationOf(ca))) > 0 && s.controlPlane.Annotations[key] != "" && !remedy.InManifest(&s.controlPlane, key) {
+			lines += "\nTo withdraw the request to rotate the CA, run " + prose.Command(commands[ca], "--cancel")
+		}
 	}
 
 	return lines

@@ -120,7 +120,7 @@ func (r *run) credentialsDue(ctx context.Context, cluster *clusterv1.Cluster) bo
 
 	kubeconfig, ca := read(secret.Name(cluster.Name, secret.Kubeconfig)), read(secret.Name(cluster.Name, secret.ClusterCA))
 
-	return clustersecrets.KubeconfigRenewalReason(kubeconfig.Data[secret.KubeconfigDataName], cluster, ca, time.Now()) != "" ||
+	return clustersecrets.KubeconfigRenewalReason(kubeconfig.Data[secret.KubeconfigDataName], cluster, ca, rotation, time.Now()) != "" ||
 		rotation.ReviewTalosconfig(read(secrets.TalosconfigName(cluster.Name)), cluster.Name, bundle, time.Now()).Renew
 }
 

@@ -19,10 +19,10 @@ import (
 
 const helmReleaseAnnotation = "meta.helm.sh/release-name"
 
-// AdvanceCARotation stores the next phase of a rotation of the Talos CA, or starts one for the request. It returns a conflict error if
+// AdvanceCARotation stores the next step of a CA rotation, or starts one. It returns a conflict error if
 // the bundle Secret has changed, so that a phase ends only for the state that the nodes were checked against.
-func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, request string) (secrets.CARotation, error) {
-	next, err := secrets.AdvanceCARotation(secret, request, k.clock)
+func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, step secrets.CAStep) (secrets.CARotation, error) {
+	next, err := secrets.AdvanceCARotation(secret, step, k.clock)
 	if err != nil {
 		return secrets.CARotation{}, err
 	}
@@ -60,28 +60,33 @@ func (k *Keeper) BundleObstacle(ctx context.Context, cluster *clusterv1.Cluster)
 
 	const remedy = "have that tool write the bundle to a Secret of another name, and refer to it in spec.secretsRef of the TalosClusterConfig"
 
+	return overwriteObstacle(secret, secrets.BundleKey, remedy), nil
+}
+
+// overwriteObstacle returns why Ichor must not write a new CA to a key of a Secret, or "".
+func overwriteObstacle(secret *corev1.Secret, key, remedy string) string {
 	owner := metav1.GetControllerOf(secret)
-	applier := applierOf(secret)
+	applier := applierOf(secret, key)
 
 	switch {
 	case ptr.Deref(secret.Immutable, false):
-		return fmt.Sprintf("Secret %s is immutable; pause the Cluster, and recreate the Secret without that field", secret.Name), nil
+		return fmt.Sprintf("Secret %s is immutable; pause the Cluster, and recreate the Secret without that field", secret.Name)
 	case owner != nil && owner.Kind != clusterv1.ClusterKind:
 		return fmt.Sprintf("Secret %s is controlled by %s %s, which would restore the old CA; remove that owner reference, %s",
-			secret.Name, owner.Kind, owner.Name, remedy), nil
+			secret.Name, owner.Kind, owner.Name, remedy)
 	case applier != "":
 		return fmt.Sprintf("Secret %s is applied by %s, which would restore the old CA; %s. Then remove its managed fields and the annotations %s and %s",
-			secret.Name, applier, remedy, corev1.LastAppliedConfigAnnotation, helmReleaseAnnotation), nil
+			secret.Name, applier, remedy, corev1.LastAppliedConfigAnnotation, helmReleaseAnnotation)
 	default:
-		return "", nil
+		return ""
 	}
 }
 
-// applierOf names the tool that has written the bundle from a manifest, or returns "".
-func applierOf(secret *corev1.Secret) string {
+// applierOf names the tool that has written a key from a manifest, or returns "".
+func applierOf(secret *corev1.Secret, key string) string {
 	for _, entry := range secret.ManagedFields {
-		ownsBundle := entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:`+secrets.BundleKey+`"`)
-		if ownsBundle && entry.Operation == metav1.ManagedFieldsOperationApply {
+		ownsKey := entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:`+key+`"`)
+		if ownsKey && entry.Operation == metav1.ManagedFieldsOperationApply {
 			return entry.Manager
 		}
 	}

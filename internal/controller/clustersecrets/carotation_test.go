@@ -3,10 +3,13 @@
 package clustersecrets
 
 import (
+	"bytes"
 	"encoding/base64"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
+	"github.com/siderolabs/crypto/x509"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,7 +22,7 @@ func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 	d := settled(t)
 
 	for _, trusted := range []int{2, 2, 1, 1} {
-		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")).Error().NotTo(HaveOccurred())
+		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{Request: "1"})).Error().NotTo(HaveOccurred())
 		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 		bundle, err := d.keeper.Read(d.secret("c-talos"))
@@ -42,9 +45,11 @@ func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
 
 	var rotation secrets.CARotation
 
-	for range 4 {
-		rotation, err = d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")
-		d.Expect(err).NotTo(HaveOccurred())
+	for ca, steps := range map[secrets.CA]int{secrets.TalosCA: 4, secrets.KubernetesCA: 5} {
+		for range steps {
+			rotation, err = d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{CA: ca, Request: "1"})
+			d.Expect(err).NotTo(HaveOccurred())
+		}
 	}
 
 	rotated, err := d.keeper.Read(d.secret("c-talos"))
@@ -59,9 +64,9 @@ func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 
 	stale := d.secret("c-talos")
 
-	d.Expect(d.keeper.AdvanceCARotation(t.Context(), stale, "1")).Error().NotTo(HaveOccurred())
+	d.Expect(d.keeper.AdvanceCARotation(t.Context(), stale, secrets.CAStep{Request: "1"})).Error().NotTo(HaveOccurred())
 
-	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, "1")
+	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, secrets.CAStep{Request: "1"})
 	d.Expect(err).To(Satisfy(apierrors.IsConflict))
 }
 
@@ -105,5 +110,60 @@ func TestOnlyServerSideApplyOfTheBundleKeyCountsAsAnApplier(t *testing.T) {
 		entry("kustomize-controller", metav1.ManagedFieldsOperationApply, `{"f:data":{"f:bundle":{}}}`),
 	}}}
 
-	NewWithT(t).Expect(applierOf(secret)).To(Equal("kustomize-controller"))
+	NewWithT(t).Expect(applierOf(secret, secrets.BundleKey)).To(Equal("kustomize-controller"))
+}
+
+func TestCASecretFollowsAKubernetesCARotationAndTheTalosconfigStays(t *testing.T) {
+	d := settled(t)
+	old, talosconfig := d.secret("c-ca").Data, d.secret("c-talosconfig").Data
+
+	for range 5 {
+		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"})).Error().NotTo(HaveOccurred())
+		d.Expect(d.keeper.State(t.Context(), clusterC())).To(HaveField("Fault", BeNil()))
+		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
+
+		bundle, err := d.keeper.Read(d.secret("c-talos"))
+		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(secrets.CheckSupplied(bundle, "c", d.secret("c-ca"))).To(Succeed())
+	}
+
+	d.Expect(d.secret("c-ca").Data).NotTo(Equal(old))
+	d.Expect(d.secret("c-talosconfig").Data).To(Equal(talosconfig))
+}
+
+func TestKubernetesCARotationRejectsAUserManagedKubeconfig(t *testing.T) {
+	d := settled(t)
+	own := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: clusterC().Namespace, Name: "c-kubeconfig"}}
+
+	d.Expect(d.keeper.client.Create(t.Context(), own)).To(Succeed())
+	d.Expect(d.keeper.KubeconfigObstacle(t.Context(), clusterC())).To(ContainSubstring("Secret c-kubeconfig is user-managed"))
+}
+
+func TestReleasedRotationRecordContinuesWithTheTalosCA(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+	d.bundle(func(secret *corev1.Secret) {
+		secret.Data[secrets.CARotationKey] = []byte(`{"request":"1","phase":"Drop","new":"b","replaced":["a"]}`)
+	})
+
+	d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{})).Error().NotTo(HaveOccurred())
+	d.Expect(d.secret("c-talos").Annotations).To(HaveKeyWithValue("controlplane.ichor.maesh.dev/rotated-talos-ca", "1"))
+	d.Expect(d.secret("c-talos").Data[secrets.CARotationKey]).To(MatchJSON(`{"request":"1","new":"b","replaced":["a"]}`))
+}
+
+func TestNextKubernetesCAIsPredictableOnlyWithTheStateKey(t *testing.T) {
+	d := settled(t)
+	old, stateKey := d.secret("c-ca").Data[corev1.TLSCertKey], bytes.Repeat([]byte{1}, secrets.StateKeySize)
+
+	next := func(current, stateKey []byte) *x509.CertificateAuthority {
+		ca, err := secrets.NextKubernetesCA(current, stateKey, time.Now())
+		d.Expect(err).NotTo(HaveOccurred())
+
+		return ca
+	}
+	derived := next(old, stateKey)
+
+	d.Expect(next(old, stateKey).KeyPEM).To(Equal(derived.KeyPEM))
+	d.Expect(next(old, make([]byte, secrets.StateKeySize)).KeyPEM).NotTo(Equal(derived.KeyPEM))
+	d.Expect(next(derived.CrtPEM, stateKey).KeyPEM).NotTo(Equal(derived.KeyPEM))
+	d.Expect(next(old, nil).KeyPEM).NotTo(Equal(next(old, nil).KeyPEM))
 }

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -84,7 +83,7 @@ func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *cluste
 		}
 
 		all = append(all, derived)
-		found = append(found, k.checkMatchesBundle(cluster, bundle, inputs.ContentVersion(secret), derived))
+		found = append(found, k.checkMatchesBundle(cluster, bundle, secret, derived))
 	}
 
 	return append(found, k.rejectLeftovers(ctx, cluster, all))

@@ -29,7 +29,7 @@ type reader func(context.Context, client.ObjectKey) (*corev1.Secret, error)
 // ensure creates the derived Secrets and makes the Cluster own them and the bundle. A Secret that conflicts with the bundle
 // is an error, because nodes would not trust the certificates it signs.
 func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
-	found, err := k.derived(ctx, k.shared, cluster, bundle, inputs.ContentVersion(bundleSecret))
+	found, err := k.derived(ctx, k.shared, cluster, bundle, bundleSecret)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func derivedNames(cluster *clusterv1.Cluster) []string {
 }
 
 // derived returns the existing derived Secrets after verifying them against the bundle.
-func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version,
+func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made *corev1.Secret,
 ) (map[string]*corev1.Secret, error) {
 	found := map[string]*corev1.Secret{}
 
@@ -82,13 +82,18 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 }
 
 // checkMatchesBundle verifies an existing Secret against the bundle. A talosconfig may be user-managed; see renew.
-func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
+func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made, secret *corev1.Secret) error {
 	if err := rejectBootstrapData(secret); err != nil {
 		return err
 	}
 
-	err := k.verifyOnce(proof{bundle: made, object: inputs.ContentVersion(secret)}, func() error {
-		return secrets.CheckSupplied(bundle, cluster.Name, secret)
+	err := k.verifyOnce(proof{bundle: inputs.ContentVersion(made), object: inputs.ContentVersion(secret)}, func() error {
+		rotation, err := secrets.CARotationOf(made)
+		if err != nil {
+			return err
+		}
+
+		return rotation.CheckSupplied(bundle, cluster.Name, secret)
 	})
 	if _, differs := errors.AsType[*secrets.MismatchError](err); err != nil && !differs {
 		err = fmt.Errorf("%w: delete the Secret to regenerate it from the bundle", err)
@@ -103,7 +108,7 @@ func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.
 
 // complete creates the missing Secrets. It verifies everything before the first write.
 func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
-	found, err := k.derived(ctx, k.find, cluster, bundle, inputs.ContentVersion(bundleSecret))
+	found, err := k.derived(ctx, k.find, cluster, bundle, bundleSecret)
 	if err != nil {
 		return err
 	}
@@ -136,7 +141,7 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 	}
 
 	for _, secret := range made {
-		if err := k.createDerived(ctx, cluster, bundle, inputs.ContentVersion(bundleSecret), secret); err != nil {
+		if err := k.createDerived(ctx, cluster, bundle, bundleSecret, secret); err != nil {
 			return err
 		}
 	}
@@ -172,7 +177,7 @@ func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found 
 }
 
 // createDerived creates the Secret, or adopts a concurrently created one that matches the bundle.
-func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
+func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made, secret *corev1.Secret) error {
 	existing, err := k.create(ctx, secret)
 	if err != nil {
 		return err

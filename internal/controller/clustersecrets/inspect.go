@@ -43,7 +43,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 		return true, err
 	}
 
-	_, err = k.derived(ctx, k.shared, cluster, bundle, inputs.ContentVersion(secret))
+	_, err = k.derived(ctx, k.shared, cluster, bundle, secret)
 
 	return true, err
 }

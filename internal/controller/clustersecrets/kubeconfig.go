@@ -14,10 +14,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/certs"
 	"sigs.k8s.io/cluster-api/util/secret"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // KubeconfigRenewalReason returns the reason to renew a kubeconfig, or "".
-func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, now time.Time) string {
+func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, rotation secrets.CARotation, now time.Time) string {
 	config, err := clientcmd.Load(content)
 	if err != nil {
 		return "it cannot be read"
@@ -42,7 +44,7 @@ func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authori
 		}
 	}
 
-	return ""
+	return rotation.TrustProblem(secrets.KubernetesCA, found.CertificateAuthorityData)
 }
 
 func userRenewalReason(user *api.AuthInfo, authority *corev1.Secret, now time.Time) string {

@@ -88,7 +88,7 @@ func (k *Keeper) verifyAll(cluster *clusterv1.Cluster, bundleSecret *corev1.Secr
 	}
 
 	for _, secret := range derived {
-		if err := k.checkMatchesBundle(cluster, bundle, inputs.ContentVersion(bundleSecret), secret); err != nil {
+		if err := k.checkMatchesBundle(cluster, bundle, bundleSecret, secret); err != nil {
 			return err
 		}
 	}

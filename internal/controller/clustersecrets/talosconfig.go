@@ -53,6 +53,10 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		return time.Time{}, invalid(err)
 	}
 
+	if err := k.followKubernetesCA(ctx, cluster, bundle, rotation); err != nil {
+		return time.Time{}, err
+	}
+
 	return k.renew(ctx, cluster, bundle, rotation, talosconfig)
 }
 

@@ -8,11 +8,14 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/clock"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
@@ -98,5 +101,68 @@ func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 
 	if got.Work.Summary != "take back the config changes at Config:/debug" || !bytes.Contains(got.Config, []byte(newKey)) {
 		t.Errorf("work %q, irreversible %q", got.Work.Summary, got.Irreversible)
+	}
+}
+
+// kubernetesPhases returns a bundle Secret before a rotation of the Kubernetes CA, and in each of its phases.
+func kubernetesPhases() []*corev1.Secret {
+	next := func(secret *corev1.Secret) *corev1.Secret {
+		return must(secrets.AdvanceCARotation(secret, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
+	}
+
+	first := nodeopstest.NewBundleSecret()
+	accept := next(first)
+	issue := next(accept)
+
+	return []*corev1.Secret{first, accept, issue, next(next(issue))}
+}
+
+func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *testing.T) {
+	phases := kubernetesPhases()
+
+	for _, talos := range []string{"v1.13.9", "v1.14.1"} {
+		for _, controlPlane := range []bool{true, false} {
+			between := func(running, desired int) *assess.Subject {
+				s := subjectAt(phases[running], controlPlane)
+				s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
+				s.Input.Contract = must(version.ParseTalos(talos)).Contract()
+				s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+				s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(phases[desired])
+
+				return s
+			}
+
+			// A worker trusts the same CAs in phases 1 and 2. Only one that joins in phase 2 has its config.
+			moves := [][2]int{{0, 1}, {1, 2}, {2, 3}}
+			if !controlPlane {
+				moves[1] = [2]int{1, 3}
+			}
+
+			if inSync := assess.Assess(*between(1, 2)).InSync; inSync == controlPlane {
+				t.Errorf("%s, control plane %t: in sync with phase 2: %t", talos, controlPlane, inSync)
+			}
+
+			for _, move := range moves {
+				phase := move[1]
+				got := assess.Assess(*between(move[0], phase))
+				complete := bytes.Equal(got.Config, between(phase, phase).Node.Active)
+
+				if work := got.Work; !work.RotatesKubernetesCA() || work.Impact != nodeops.ImpactRestart || work.SyncsManifests() || !complete {
+					t.Errorf("%s, control plane %t, phase %d: work %+v, problem %v", talos, controlPlane, phase, work, got.Problem)
+				}
+			}
+
+			if got := assess.Assess(*between(0, 3)); got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
+				t.Errorf("%s, control plane %t: skips phases with %q", talos, controlPlane, got.Work.Summary)
+			}
+
+			s, lastGood := between(3, 3), withDebug(between(1, 1).Node.Active)
+			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
+			s.Kept, s.TakeBack = keeping(lastGood), true
+
+			if got := assess.Assess(*s); got.Work.Summary != "take back the config changes at Config:/debug" || got.Irreversible != "" {
+				t.Errorf("%s, control plane %t: work %q, irreversible %q", talos, controlPlane, got.Work.Summary, got.Irreversible)
+			}
+		}
 	}
 }

@@ -228,6 +228,8 @@ func newScheduler(input *Input) *scheduler {
 
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
+	case m.ControlPlane && m.Work().RotatesKubernetesCA():
+		return tierAfterWorkers
 	case m.ControlPlane:
 		return tierControlPlane
 	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:

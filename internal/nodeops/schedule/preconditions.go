@@ -42,6 +42,7 @@ var preconditions = []precondition{
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
+	{"The control plane gets new Kubernetes CAs only once every worker has them.", (*scheduler).kubeletsUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
 	{"The first node of a pool passes the canary pod before a second one starts.", (*scheduler).canaryPassed},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
@@ -328,7 +329,7 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blo
 func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	servesNothing := m.NodeDown || m.Unjoined
 	mayRepairLive := m.Unavailable && !m.Work().Reboots()
-	exempt := servesNothing || mayRepairLive || m.revertsLive() || s.mayReopenGates(m)
+	exempt := servesNothing || mayRepairLive || m.revertsLive() || s.mayReopenGates(m) || s.completesCASwitch(m)
 
 	return blockIf(!exempt, s.Checks.Gates)
 }
@@ -359,13 +360,3 @@ func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
 func (m queued) revertsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
 
 func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work().Reboots() }
-
-// trustdUpdated holds workers back. When its own CAs change, a worker requests its certificate and its accepted CAs from any
-// control-plane node, and keeps the response for hours.
-func (s *scheduler) trustdUpdated(m queued) nodeops.Blocker {
-	if m.Work().Purpose == nodeops.PurposeRotateCA && !m.ControlPlane && s.controlPlaneOutdated != "" {
-		return nodeops.Queued("control-plane Machine %s goes first", s.controlPlaneOutdated)
-	}
-
-	return nodeops.Blocker{}
-}

@@ -30,6 +30,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "NodeOperationsAnnotation", "TalosControlPlane"},
 	{"controlplane", "InsistAnnotation", "TalosControlPlane"},
 	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},
+	{"controlplane", "RotateKubernetesCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
 	{"controlplane", "EtcdLostAnnotation", "TalosControlPlane"},
 	{"controlplane", "ServedElsewhereAnnotation", "TalosControlPlane"},

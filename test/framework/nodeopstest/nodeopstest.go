@@ -96,7 +96,7 @@ func NewBundleSecret() *corev1.Secret {
 
 // NextCAPhase returns a bundle Secret in the next phase of a CA rotation.
 func NextCAPhase(secret *corev1.Secret, request string) *corev1.Secret {
-	return Must(secrets.AdvanceCARotation(secret, request, machinerysecrets.NewFixedClock(Now)))
+	return Must(secrets.AdvanceCARotation(secret, secrets.CAStep{Request: request}, machinerysecrets.NewFixedClock(Now)))
 }
 
 // OpenBundle decodes a bundle Secret.

@@ -22,12 +22,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
-	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -144,12 +142,7 @@ func (c *cluster) trustsOnlyTheNewCA(old *clientconfig.Config) {
 		}
 	})
 	c.Step("a new Machine joins", func() {
-		image := infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}
-		c.Create(worker("new").On(builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: image}))
-		c.Machines(len(c.all()) + 1)
-
-		c.workers = append(c.workers, "new")
-		c.upToDate()
+		c.joins(talos113)
 		c.reachesAllNodes(c.WithT)
 	})
 }
@@ -245,7 +238,7 @@ func TestCARotationByTalosctlIsDetectedAndTheNewCACanBeImported(t *testing.T) {
 		for range 3 {
 			var err error
 
-			foreign, err = secrets.AdvanceCARotation(foreign, "talosctl", clock.RealClock{})
+			foreign, err = secrets.AdvanceCARotation(foreign, secrets.CAStep{Request: "talosctl"}, clock.RealClock{})
 			c.Expect(err).NotTo(HaveOccurred())
 
 			for _, name := range c.all() {

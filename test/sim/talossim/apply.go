@@ -134,6 +134,7 @@ func (b *boot) use(config *nodeConfig) {
 	if !slices.EqualFunc(before.acceptedCAs(), config.acceptedCAs(), bytes.Equal) {
 		b.renewCertificate()
 	}
+	_ = b.announceKubernetes(config) // With an invalid CA, the API server does not start.
 	b.node.gate.filter(!config.allowsTalosAPI())
 	b.node.configureEncryption(config)
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {
@@ -169,7 +170,11 @@ func kubeletPrint(c *nodeConfig, n *Node) string {
 	if kubelet == nil {
 		return ""
 	}
-	return fmt.Sprint(c.nodename(n), kubelet.Image(), flags(kubelet.ExtraArgs()), kubelet.ExtraConfig(), kubelet.ExtraMounts())
+	var trusted []byte
+	if ca := c.K8sAPIServerCAConfig(); ca != nil {
+		trusted = joinPEM(ca.AcceptedCAs())
+	}
+	return fmt.Sprint(string(trusted), c.nodename(n), kubelet.Image(), flags(kubelet.ExtraArgs()), kubelet.ExtraConfig(), kubelet.ExtraMounts())
 }
 
 // tryOut activates a config without storing it, and reverts to the previous one unless another is applied in time.

@@ -274,7 +274,7 @@ func (b *boot) up() error {
 			b.serviceIs(service.id, machine.ServiceStateEvent_RUNNING, "Started service")
 		}
 	}
-	if err := b.announceKubernetes(); err != nil {
+	if err := b.announceKubernetes(b.active); err != nil {
 		return fmt.Errorf("node %s: %w", n.Name(), err)
 	}
 	if n.world.kubernetes() {
@@ -287,9 +287,9 @@ func (b *boot) up() error {
 }
 
 // announceKubernetes publishes the key that signs kubelet certificates.
-func (b *boot) announceKubernetes() error {
-	ca := b.active.K8sAPIServerCAConfig()
-	if !b.active.controlPlane() || ca == nil || ca.IssuingCA() == nil {
+func (b *boot) announceKubernetes(config *nodeConfig) error {
+	ca := config.K8sAPIServerCAConfig()
+	if !config.controlPlane() || ca == nil || ca.IssuingCA() == nil {
 		return nil
 	}
 	authority, err := x509.NewCertificateAuthorityFromCertificateAndKey(ca.IssuingCA())

@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -99,10 +100,11 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	if ca == nil || len(ca.AcceptedCAs()) == 0 || c.K8sClusterConfig() == nil {
 		return nil, errNoConfig
 	}
-	authority, err := b.node.world.authority(b.ctx, ca.AcceptedCAs()[0].Crt)
+	authority, err := b.kubeletIssuer(ca.AcceptedCAs())
 	if err != nil {
 		return nil, err
 	}
+	trusted := joinPEM(ca.AcceptedCAs())
 	// Prefer the node's own API server if it is serving, and otherwise use the cluster endpoint. This imitates KubePrism, which is on by
 	// default and lets the kubelet reach any API server.
 	server := c.K8sClusterConfig().ClusterEndpoint().String()
@@ -110,18 +112,18 @@ func (b *boot) newKubelet() (*kubelet, error) {
 		server = "https://" + c.serverAddress(b.node.address)
 	}
 	name := c.nodename(b.node)
-	core, coordination, err := b.node.world.kubernetesClients(authority, server, "system:node:"+name, "system:nodes")
+	core, coordination, err := b.node.world.kubernetesClients(authority, trusted, server, "system:node:"+name, "system:nodes")
 	if err != nil {
 		return nil, err
 	}
 	k := &kubelet{boot: b, config: c, name: name, nodes: core.Nodes(), pods: core.Pods, leases: coordination.Leases(corev1.NamespaceNodeLease)}
-	cloud, _, err := b.node.world.kubernetesClients(authority, server, "cloud-controller-manager", "system:masters")
+	cloud, _, err := b.node.world.kubernetesClients(authority, trusted, server, "cloud-controller-manager", "system:masters")
 	if err != nil {
 		return nil, err
 	}
 	k.admin, k.cloud = k.nodes, cloud.Nodes()
 	if c.controlPlane() {
-		admin, _, err := b.node.world.kubernetesClients(authority, server, "talos", "system:masters")
+		admin, _, err := b.node.world.kubernetesClients(authority, trusted, server, "talos", "system:masters")
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +132,27 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	return k, nil
 }
 
-func (w *World) kubernetesClients(ca *x509.CertificateAuthority, server, user, group string,
+// kubeletIssuer returns the CA of the kubelet's client certificate. The kubelet keeps that certificate while its own node accepts the CA,
+// and only then requests another. Source: Talos, refreshKubeletCerts in internal/app/machined/pkg/controllers/k8s/kubelet_service.go.
+func (b *boot) kubeletIssuer(accepted []*x509.PEMEncodedCertificate) (*x509.CertificateAuthority, error) {
+	if kept := b.node.kubeletCA.Load(); kept != nil && bytes.Contains(joinPEM(accepted), kept.CrtPEM) {
+		return kept, nil
+	}
+	signing := slices.IndexFunc(accepted, func(ca *x509.PEMEncodedCertificate) bool { return b.node.world.knows(ca.Crt) })
+	issuer, err := b.node.world.authority(b.ctx, accepted[max(signing, 0)].Crt)
+	b.node.kubeletCA.Store(issuer)
+	return issuer, err
+}
+
+// KubeletIssuer returns the PEM certificate of the CA that has signed the kubelet's client certificate, or nil.
+func (n *Node) KubeletIssuer() []byte {
+	if ca := n.kubeletCA.Load(); ca != nil {
+		return ca.CrtPEM
+	}
+	return nil
+}
+
+func (w *World) kubernetesClients(ca *x509.CertificateAuthority, trusted []byte, server, user, group string,
 ) (*coreclient.CoreV1Client, *coordinationclient.CoordinationV1Client, error) {
 	pair, err := signClient(ca, user, group)
 	if err != nil {
@@ -138,7 +160,7 @@ func (w *World) kubernetesClients(ca *x509.CertificateAuthority, server, user, g
 	}
 	config := &rest.Config{
 		Host: server, QPS: -1, Timeout: 10 * time.Second, Dial: w.clientDialer(),
-		TLSClientConfig: rest.TLSClientConfig{CAData: ca.CrtPEM, CertData: pair.CrtPEM, KeyData: pair.KeyPEM},
+		TLSClientConfig: rest.TLSClientConfig{CAData: trusted, CertData: pair.CrtPEM, KeyData: pair.KeyPEM},
 	}
 	shared, err := rest.HTTPClientFor(config)
 	if err != nil {

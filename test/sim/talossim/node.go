@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/blang/semver/v4"
+	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
@@ -70,6 +71,8 @@ type Node struct {
 
 	// kubeletPull is the duration that DelayNextKubelet has set.
 	kubeletPull atomic.Int64
+	// kubeletCA has signed the kubelet's client certificate, which outlasts a boot.
+	kubeletCA atomic.Pointer[x509.CertificateAuthority]
 
 	world   *World
 	options NodeOptions

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clustersecrets
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/secret"
+
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// followKubernetesCA puts the bundle's CA into <cluster>-ca if a rotation has replaced the one there.
+func (k *Keeper) followKubernetesCA(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation) error {
+	stored, err := k.cached(ctx, keyOf(cluster, secret.Name(cluster.Name, secret.ClusterCA)))
+	if stored == nil || err != nil || !rotation.Outdates(cluster.Name, stored) {
+		return err
+	}
+
+	next := stored.DeepCopy()
+	next.Data[corev1.TLSCertKey], next.Data[corev1.TLSPrivateKeyKey] = bundle.Certs.K8s.Crt, bundle.Certs.K8s.Key
+
+	err = k.client.Patch(ctx, next, objects.IfUnchanged(stored))
+	if err == nil || apierrors.IsConflict(err) {
+		return err
+	}
+
+	return redactedWriteError(stored, "store the new Kubernetes CA", err)
+}
+
+// kubernetesSecrets returns <cluster>-ca and <cluster>-kubeconfig. The latter is nil if either does not exist.
+func kubernetesSecrets(ctx context.Context, read reader, cluster *clusterv1.Cluster) (ca, kubeconfig *corev1.Secret, err error) {
+	ca, err = read(ctx, keyOf(cluster, secret.Name(cluster.Name, secret.ClusterCA)))
+	if ca == nil || err != nil {
+		return nil, nil, err
+	}
+
+	kubeconfig, err = read(ctx, keyOf(cluster, secret.Name(cluster.Name, secret.Kubeconfig)))
+
+	return ca, kubeconfig, err
+}
+
+// KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig Secret has yet to follow the phase of a rotation.
+func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, rotation secrets.CARotation) (bool, error) {
+	ca, kubeconfig, err := kubernetesSecrets(ctx, k.cached, cluster)
+	if kubeconfig == nil || err != nil {
+		return true, err
+	}
+
+	reason := KubeconfigRenewalReason(kubeconfig.Data[secret.KubeconfigDataName], cluster, ca, rotation, k.clock.Now())
+
+	return reason != "" || rotation.Outdates(cluster.Name, ca), nil
+}
+
+// KubeconfigObstacle is like BundleObstacle, for the Secrets through which Ichor and Cluster API reach the Kubernetes API.
+func (k *Keeper) KubeconfigObstacle(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+	ca, kubeconfig, err := kubernetesSecrets(ctx, k.read, cluster)
+	if kubeconfig == nil || err != nil {
+		return "", err
+	}
+
+	if kubeconfig.Type != clusterv1.ClusterSecretType || ptr.Deref(kubeconfig.Immutable, false) {
+		return fmt.Sprintf("Secret %s is user-managed or immutable, and would stop working; delete it, so that Ichor generates its own", kubeconfig.Name), nil
+	}
+
+	return overwriteObstacle(ca, corev1.TLSCertKey, "remove the Secret from that tool's manifests"), nil
+}
+
+// StateKey returns the key of up's state, or nil if the cluster has none.
+func (k *Keeper) StateKey(ctx context.Context, cluster *clusterv1.Cluster) ([]byte, error) {
+	stored, err := k.read(ctx, keyOf(cluster, secrets.StateKeyName(cluster.Name)))
+	if stored == nil || err != nil {
+		return nil, err
+	}
+
+	return stored.Data[secrets.StateKeyEntry], nil
+}

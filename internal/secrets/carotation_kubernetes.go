@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package secrets
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	stdx509 "crypto/x509"
+	"encoding/pem"
+	"slices"
+	"time"
+
+	"github.com/siderolabs/crypto/x509"
+	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	corev1 "k8s.io/api/core/v1"
+)
+
+const (
+	// StateKeyEntry is the entry of the Secret StateKeyName that holds the key of up's state.
+	StateKeyEntry = "key"
+
+	// StateKeySize is the length of that key in bytes.
+	StateKeySize = 32
+
+	// nextCAForm is the HKDF info string of NextKubernetesCA. Changing it would lock older secrets files out of rotated clusters.
+	nextCAForm = "ichor: next Kubernetes CA, form 1"
+)
+
+// StateKeyName is the name of the Secret in the secrets file of a cluster that up manages.
+func StateKeyName(cluster string) string { return cluster + "-state-key" }
+
+// NextKubernetesCA returns the CA that replaces the one with a PEM certificate. Without a state key, its private key is random.
+//
+// With one, the private key derives from the state key and the old public key. The cluster holds the only shared copy of up's state, so a
+// random key would lock out every other computer, and all of them if a CI job did the rotation. The state key decrypts the whole bundle
+// anyway, and neither a kubeconfig nor the old CA's key reveals it.
+func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.CertificateAuthority, error) {
+	random, err := machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
+	if err != nil || len(stateKey) != StateKeySize {
+		return random, err
+	}
+
+	old, err := parseCertificate(current)
+	if err != nil {
+		return nil, err
+	}
+
+	scalar, err := hkdf.Key(sha256.New, stateKey, old.RawSubjectPublicKeyInfo, nextCAForm, sha256.Size)
+	if err != nil {
+		return nil, err
+	}
+
+	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), scalar)
+	if err != nil {
+		return nil, err
+	}
+
+	return withKey(*random.Crt, key)
+}
+
+// withKey returns a self-signed CA that differs from a template only in its key.
+func withKey(template stdx509.Certificate, key *ecdsa.PrivateKey) (*x509.CertificateAuthority, error) {
+	template.PublicKey, template.SubjectKeyId = key.Public(), nil
+
+	certificate, err := stdx509.CreateCertificate(rand.Reader, &template, &template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+
+	private, err := stdx509.MarshalECPrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+
+	return x509.NewCertificateAuthorityFromCertificateAndKey(&x509.PEMEncodedCertificateAndKey{
+		Crt: pem.EncodeToMemory(&pem.Block{Type: x509.PEMTypeCertificate, Bytes: certificate}),
+		Key: pem.EncodeToMemory(&pem.Block{Type: x509.PEMTypeECPrivate, Bytes: private}),
+	})
+}
+
+// AwaitsSwitch reports whether the new Kubernetes CA issues, and is not yet known to have reached all API servers and new pods.
+func (r CARotation) AwaitsSwitch() bool {
+	return r.CA == KubernetesCA && r.Phase == CAIssue && r.Switched.IsZero()
+}
+
+// TrustedKubernetesCAs returns the PEM certificates that a client needs to reach every API server, starting with the issuing one.
+func (r CARotation) TrustedKubernetesCAs(issuing []byte) []byte {
+	if accepted := r.AcceptedFor(KubernetesCA); len(accepted) > 0 {
+		return slices.Concat(issuing, []byte("\n"), accepted)
+	}
+
+	return issuing
+}
+
+// Outdates reports whether an object is the cluster's Secret <cluster>-ca, with a CA that a rotation has replaced.
+func (r CARotation) Outdates(cluster string, object *corev1.Secret) bool {
+	return len(r.FormerKubernetesCAs) > 0 && object.Name == cluster+kubernetesCASuffix && r.HasReplaced(Fingerprints(object.Data[corev1.TLSCertKey]))
+}
+
+// CheckSupplied is like the function of that name, and also accepts a Secret that has yet to follow a rotation.
+func (r CARotation) CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
+	current := slices.DeleteFunc(slices.Clone(supplied), func(object *corev1.Secret) bool { return r.Outdates(cluster, object) })
+
+	return CheckSupplied(bundle, cluster, current...)
+}
