@@ -181,7 +181,7 @@ func TestEtcdRestoreAcceptsASnapshotFromBeforeAKubernetesCARotation(t *testing.T
 		next, err := secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{})
 		r.Expect(err).NotTo(HaveOccurred())
 		r.Expect(r.client.Update(t.Context(), next)).To(Succeed())
-		r.confirm()
+		r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=c-")))
 	}
 
 	r.Expect(r.output.String()).To(ContainSubstring("predates a rotation"))
