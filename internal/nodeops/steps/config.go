@@ -124,6 +124,12 @@ func (o *Operation) try() Decision {
 
 // tryingWith handles a problem that the node did not have before the change. Most pass once the components have restarted.
 func (o *Operation) tryingWith(problem health.Check) Decision {
+	// New Kubernetes CAs restart the kubelet together with the static pods. It stops the previous pods only once it has reached the API,
+	// for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
+	if o.State.Record.Work.RotatesKubernetesCA() {
+		problem.Severity = min(problem.Severity, health.Failing)
+	}
+
 	s, probeFails := o.trackProbes(o.unhealthy("%s", problem.Problem))
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.

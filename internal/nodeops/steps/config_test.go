@@ -158,6 +158,15 @@ var liveChanges = map[string]struct {
 	"a crashing API server is undone at once": {
 		world: restartsThen(crashes), want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
 	},
+	"an API server may crash for a while after new Kubernetes CAs": {
+		world: restartsThen(func(l *liveChange) {
+			l.State.Record.Work.Purpose = nodeops.PurposeRotateCA
+			if l.trying() < 90*time.Second {
+				crashes(l)
+			}
+		}),
+		want: "Try at 2s, Confirm at 122s, Succeeded",
+	},
 	"a ready pod that never answers is undone": {
 		world: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
 		want:  "Try at 2s, Undo at 284s, Failed", message: "/readyz returned 500",
