@@ -15,7 +15,7 @@ import (
 func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 	set.DurationVar(&timing.Settle, "operation-settle-period", timing.Settle,
 		"How long a worker must stay healthy after a live change, and any node after an Immediate change. "+
-			"Once one node has passed an Immediate change, the others are checked only once.")
+			"Once the first node of a pool has passed an Immediate change, the others are checked only once. So is a change to only labels, annotations or logging.")
 	set.DurationVar(&timing.Stability, "operation-stability-period", timing.Stability,
 		"How long a control-plane node must stay healthy, without a restart, after a reboot or a change that is not Immediate.")
 	set.DurationVar(&timing.Grace, "operation-call-grace-period", timing.Grace,
@@ -27,9 +27,26 @@ func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 	set.DurationVar(&timing.Backoff, "operation-retry-delay", timing.Backoff,
 		"Delay before a postponed node operation is retried.")
 	set.DurationVar(&timing.Watch, "operation-watch-period", timing.Watch,
-		"How long the cluster is monitored after a config change reaches the last node. A failure in this period takes the change back.")
+		"How long the cluster is monitored after a config change reaches the last node. A failure in this period takes the change back. "+
+			"Unless you set this flag, changes to only labels, annotations, taints or logging are not monitored.")
 	set.DurationVar(&timing.Tolerance, "operation-failure-period", timing.Tolerance,
 		"How long the endpoint or a probe must keep failing to be considered failed. Nodes and etcd members get three times as long.")
+
+	watch := set.Lookup("operation-watch-period")
+	watch.Value = notedValue{watch.Value, &timing.WatchAll}
+}
+
+// notedValue notes that its flag was given, even with the default value.
+type notedValue struct {
+	pflag.Value
+
+	given *bool
+}
+
+func (v notedValue) Set(value string) error {
+	*v.given = true
+
+	return v.Value.Set(value)
 }
 
 // validateTiming rejects timeouts within which no change could be confirmed.

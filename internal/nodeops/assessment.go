@@ -79,6 +79,9 @@ type Assessment struct {
 	// UsesISCSI is true if the node has, or is to get, an iSCSI initiator.
 	UsesISCSI bool
 
+	// Placement is what all remaining stages do to the labels and taints of the Node.
+	Placement configchange.PlacementChange
+
 	// Inputs are the objects that the desired config is rendered from.
 	Inputs []machineconfig.Source
 

@@ -102,9 +102,10 @@ func (m *Machine) NeedsSnapshot() bool {
 // Busy reports whether the Machine's own operation evaluates its health.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
-	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step == StepRetest || record.Step.InService()
+	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
+	undone := record.Step == StepRetest || record.Step == StepCompare
 
-	return m.State.Running() && !passed && !record.Stuck
+	return m.State.Running() && !passed && !undone && !record.Stuck
 }
 
 // SoleControlPlane returns the only control-plane Machine, or nil. While it reboots, workers lose the Kubernetes API, and Ichor loses

@@ -33,6 +33,7 @@ const (
 	StepCanaryAfter  Step = "CanaryAfter"
 	StepWorkloads    Step = "AwaitWorkloads"
 	StepRetest       Step = "Retest"
+	StepCompare      Step = "Compare"
 
 	// StepEnd stands for the end of the operation in a list of steps.
 	StepEnd Step = ""

@@ -24,6 +24,9 @@ type Timing struct {
 	// Watch is how long a config rollout can be taken back after its last operation.
 	Watch time.Duration
 
+	// WatchAll is true if the user has set Watch, which then applies to contained changes too.
+	WatchAll bool
+
 	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three times as long.
 	Tolerance time.Duration
 }
@@ -50,4 +53,13 @@ func (t Timing) RecoveryTime(work Work) time.Duration {
 	}
 
 	return t.RestartTimeout
+}
+
+// WatchPeriod is how long a trial is watched after its last operation. With zero, it is not watched during the operation either.
+func (t Timing) WatchPeriod(trial *Trial) time.Duration {
+	if trial.Contained && !t.WatchAll {
+		return 0
+	}
+
+	return t.Watch
 }

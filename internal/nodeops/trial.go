@@ -2,7 +2,13 @@
 
 package nodeops
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
 
 // Change identifies a config change across nodes.
 type Change struct {
@@ -45,10 +51,33 @@ type Trial struct {
 	// TakenBack is true once the change has been taken back. Stays names the parts that could not be.
 	TakenBack bool   `json:"undone,omitempty"`
 	Stays     string `json:"stays,omitempty"`
+
+	// Contained is true if all stages so far were. See health.Risk.
+	Contained bool `json:"contained,omitempty"`
+
+	// Interruptible is true for a worker that its provider may reclaim at any time.
+	Interruptible bool `json:"interruptible,omitempty"`
+
+	Doubt Doubt `json:"doubt,omitzero"`
 }
 
 // Reversible reports whether the node has a change that can be taken back.
 func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
+
+// MayBeReclaimed reports whether a failure of the node is no evidence against the change: the node is interruptible, and has not failed
+// with the change before.
+func (t Trial) MayBeReclaimed() bool {
+	failedBefore := t.Doubt.Phase == DoubtRepeated && t.Doubt.Key == ""
+
+	return t.Interruptible && !failedBefore
+}
+
+// Failure returns the failure that has the trial's rollout taken back.
+func (t Trial) Failure(cause string) Failure {
+	message := prose.Shorten(fmt.Sprintf(HarmFormat, t.Summary, cause))
+
+	return Failure{Kind: KindConfig, Goal: t.Goal, Message: message, Rollout: t.Rollout, Check: health.CheckTalos}
+}
 
 // HarmFormat is the message of a Failure that a config change has caused. It takes the summary of the change and the cause.
 const HarmFormat = "failed to %s: %s"

@@ -124,6 +124,9 @@ type Work struct {
 	// Change identifies the inputs and the paths of a config change.
 	Change Change `json:"change,omitzero"`
 
+	// Contained is true if the change needs neither the canary pod, nor the check of workloads, nor the watch. See health.Risk.
+	Contained bool `json:"contained,omitempty"`
+
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 

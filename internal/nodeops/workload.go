@@ -2,7 +2,12 @@
 
 package nodeops
 
-import "k8s.io/apimachinery/pkg/types"
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
 
 // Kinds of workloads. They are stored in annotations: never rename one.
 const (
@@ -32,6 +37,12 @@ type Workload struct {
 	// Generation is that of its controller, or zero if that is unknown.
 	Generation int64 `json:"generation,omitempty"`
 
+	// Updating is true if its controller was in a rolling update.
+	Updating bool `json:"updating,omitempty"`
+
+	// Seen is when all this was read, in Unix seconds, or zero if that is unknown.
+	Seen int64 `json:"seen,omitempty"`
+
 	// InManifests is true if the operation updates the workload from Talos' manifests, and so replaces its pods on all nodes.
 	InManifests bool `json:"inManifests,omitempty"`
 
@@ -47,7 +58,7 @@ type Outage struct {
 
 	Cause string
 
-	// Blamed is true if the operation explains it. It does not if the workload was edited meanwhile, or only fails on other nodes.
+	// Blamed is true if the operation can explain it. It cannot if the workload is being updated, or only fails on other nodes.
 	Blamed bool
 
 	// Stalled is true if no pod is starting that could end it.
@@ -64,6 +75,16 @@ func UnreadOutage(w Workload) Outage {
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
 
+// Conclusive reports whether the outage needs no further evidence. The workload is part of the node or its config, or the kubelet has
+// ended a Pod that no undo brings back.
+func (o Outage) Conclusive() bool {
+	nodeAgent := o.Kind == KindDaemonSet && o.Namespace == metav1.NamespaceSystem
+	inConfig := o.InManifests || o.Kind == KindStaticPod
+	endedForGood := o.Kind == KindPod && o.Operator == "" && o.Stalled
+
+	return o.Blamed && (nodeAgent || inConfig || endedForGood)
+}
+
 // Outages are those of one node's workloads.
 type Outages []Outage
 
@@ -77,10 +98,25 @@ func (o Outages) Workloads() []Workload {
 	return workloads
 }
 
-// Blamed returns the outage that counts most against the operation.
-func (o Outages) Blamed() (worst Outage, found bool) {
+// Names returns the names of what is unavailable.
+func (o Outages) Names() []string {
+	var names []string
 	for _, outage := range o {
-		if outage.Blamed && (!found || outage.Stalled && !worst.Stalled) {
+		names = append(names, outage.Workload.String())
+	}
+
+	return names
+}
+
+// Known leaves out the workloads that could not be read.
+func (o Outages) Known() Outages {
+	return slices.DeleteFunc(slices.Clone(o), func(outage Outage) bool { return outage.Unread })
+}
+
+// Worst returns the first outage that is stalled, or else the first one.
+func (o Outages) Worst() (worst Outage, found bool) {
+	for _, outage := range o {
+		if !found || outage.Stalled && !worst.Stalled {
 			worst, found = outage, true
 		}
 	}

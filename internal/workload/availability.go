@@ -96,6 +96,7 @@ func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 		}
 
 		w.Available, w.Generation = found.available, found.generation
+		w.Updating, w.Seen = found.updating(), a.Now.Unix()
 		workloads = append(workloads, w)
 	}
 
@@ -154,10 +155,16 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	}
 
 	outage, err := a.controllerOutage(ctx, w, found, onNode)
-	edited := w.Generation != 0 && w.Generation != found.generation
-	outage.Blamed = outage.Blamed && !edited
+	outage.Blamed = outage.Blamed && !updated(w, found)
 
 	return outage, err
+}
+
+// updated reports whether a workload's controller has had its own reason to replace pods during the operation.
+func updated(w nodeops.Workload, found controller) bool {
+	edited := w.Generation != 0 && w.Generation != found.generation
+
+	return edited || w.Updating
 }
 
 // operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want fewer pods now.
@@ -197,7 +204,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 
 	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=")
-	if err != nil || perNode && !found.selects(node) {
+	if err != nil || perNode && !mayRunOn(found.pod, node) {
 		return nodeops.Outage{}, err
 	}
 
@@ -206,13 +213,29 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	switch {
 	case !perNode && node.Spec.Unschedulable:
 		return nodeops.Outage{Cause: "the Node is cordoned"}, nil // its pods may fit nowhere else
-	case perNode || len(missing) > 0:
+	case perNode:
 		return a.outageOnNode(missing), nil
+	case len(missing) > 0:
+		return a.replicaOutage(ctx, w, found, missing)
 	case found.created < found.desired:
 		return nodeops.Outage{Cause: "its controller has not replaced a Pod", Blamed: true}, nil
 	default:
 		return nodeops.Outage{Cause: "a Pod on another node is not ready"}, nil
 	}
+}
+
+// replicaOutage does not blame the operation for pods that wait for a Node, if all that it has displaced have available replacements.
+func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, found controller, missing []*corev1.Pod) (nodeops.Outage, error) {
+	outage := a.outageOnNode(missing)
+	if w.Seen == 0 || slices.ContainsFunc(missing, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Node }) {
+		return outage, nil
+	}
+
+	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
+	replacements := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !a.available(&pod) || pod.CreationTimestamp.Unix() < w.Seen })
+	outage.Blamed = len(replacements) < int(w.OnNode)
+
+	return outage, err
 }
 
 // missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed pods, however old they are.

@@ -7,15 +7,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -79,6 +76,9 @@ type controller struct {
 	generation, observedGeneration       int64
 	desired, created, updated, available int32
 
+	// rolls is true if an update reaches all pods without the user.
+	rolls bool
+
 	selector *metav1.LabelSelector
 	pod      *corev1.PodSpec
 }
@@ -87,6 +87,7 @@ func deploymentController(d *appsv1.Deployment) controller {
 	return controller{
 		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector,
 		desired: ptr.Deref(d.Spec.Replicas, 1), created: d.Status.Replicas, updated: d.Status.UpdatedReplicas, available: d.Status.AvailableReplicas,
+		rolls: !d.Spec.Paused,
 	}
 }
 
@@ -94,6 +95,7 @@ func daemonSetController(d *appsv1.DaemonSet) controller {
 	return controller{
 		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector, pod: &d.Spec.Template.Spec,
 		desired: d.Status.DesiredNumberScheduled, updated: d.Status.UpdatedNumberScheduled, available: d.Status.NumberAvailable,
+		rolls: d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType,
 	}
 }
 
@@ -119,6 +121,7 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 		if s, err = apps.StatefulSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = controller{
 				generation: s.Generation, selector: s.Spec.Selector, desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, available: s.Status.AvailableReplicas,
+				updated: s.Status.UpdatedReplicas, rolls: s.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType,
 			}
 			found.object, found.observedGeneration, found.updated = s, s.Status.ObservedGeneration, s.Status.UpdatedReplicas
 		}
@@ -154,14 +157,5 @@ func (c controller) pods(ctx context.Context, client kubernetes.Interface, names
 	return list.Items, nil
 }
 
-// selects reports whether a DaemonSet should run on a Node. Its controller tolerates the taints of the Node's conditions.
-func (c controller) selects(node *corev1.Node) bool {
-	keepsOff := func(taint *corev1.Taint) bool {
-		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(taint.Key, "node.kubernetes.io/")
-	}
-
-	matches, _ := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: *c.pod}).Match(node) // an invalid term matches no Node
-	_, untolerated := scheduling.FindMatchingUntoleratedTaint(logr.Discard(), node.Spec.Taints, c.pod.Tolerations, keepsOff, true)
-
-	return matches && !untolerated
-}
+// updating reports whether the controller is replacing its pods by itself.
+func (c controller) updating() bool { return c.rolls && c.updated > 0 && c.updated < c.desired }

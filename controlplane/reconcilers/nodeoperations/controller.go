@@ -120,6 +120,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		Watches(&clusterv1.MachineDrainRule{}, namespace, specChanged).
 		WatchesRawSource(r.referenced(machineconfig.KindSecret)).
 		WatchesRawSource(r.referenced(machineconfig.KindConfigMap)).
+		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, itself)). // no work starts until the workload cluster is connected
 		WatchesRawSource(&r.scheduler).
 		Complete(reconcile.Func(r.schedule))
 
@@ -144,6 +145,10 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 }
 
 type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+func itself(_ context.Context, object client.Object) []reconcile.Request {
+	return []reconcile.Request{{NamespacedName: client.ObjectKeyFromObject(object)}}
+}
 
 // wakeGranted enqueues the Machines that have a new lease entry.
 func wakeGranted(queue requestQueue, before, after client.Object) {

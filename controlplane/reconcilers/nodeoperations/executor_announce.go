@@ -52,6 +52,10 @@ func (o *operation) announceWarnings(next nodeops.State) {
 		o.event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 
+	if doubt := next.History.Trial.Doubt; doubt.Untested() && !o.State.History.Trial.Doubt.Untested() {
+		o.event(corev1.EventTypeWarning, "ChangeInDoubt", "Undoing the change on this node, to see whether it is the cause: "+doubt.Problem)
+	}
+
 	step := o.State.Record.Step
 
 	checksEnded := (step == nodeops.StepTry || step == nodeops.StepVerify) && next.Record.Step != step

@@ -328,13 +328,7 @@ func (o *operation) uncordon(ctx context.Context) error {
 // hasNodeChanges reports whether the cached Node has changes that an operation made. It is false if the read fails, because the next
 // poll checks again.
 func (o *operation) hasNodeChanges(ctx context.Context) bool {
-	cached, err := o.ClusterCache.GetReader(ctx, o.key)
-	if err != nil {
-		return false
-	}
-
-	node := &corev1.Node{}
-	err = cached.Get(ctx, client.ObjectKey{Name: o.nodeName(o.machine)}, node)
+	node, err := o.cachedNode(ctx)
 
 	return err == nil && node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
 }

@@ -48,6 +48,8 @@ func (o *operation) observe(ctx context.Context) error {
 	o.observeManifests(ctx)
 
 	if !o.State.Running() {
+		o.observeStart(ctx)
+
 		return nil
 	}
 

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -51,9 +50,6 @@ type follower struct {
 	// last is the latest progress, which has been the same since changed.
 	last    progress
 	changed time.Time
-
-	// sawRecovery is true if the last operation ran during a failure, which is therefore no leftover of an earlier run.
-	sawRecovery bool
 
 	// podsAwaited is since when only the system pods have been missing.
 	podsAwaited time.Time
@@ -169,7 +165,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 
 	// Before the first plan, the statuses are those of the previous run.
 	if s.plan.Reason != "" || s.deleting() {
-		f.show(s.lastConfigChange().Add(f.WatchPeriod))
+		f.show(f.watchEnds(s))
 	}
 
 	if err := f.writeCredentials(reading); err != nil {
@@ -180,19 +176,9 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 }
 
 func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool, err error) {
-	watchEnds := s.lastConfigChange().Add(f.WatchPeriod)
-	blockers, period := f.last.blockers(), blockedPeriod
-
-	failed := s.plan.Reason == controlplanev1.OperationFailedReason
-
-	switch {
-	case len(s.lease) > 0:
-		period, f.sawRecovery = stuckPeriod, failed
-	case failed && f.sawRecovery:
-		period = stepDelay
-	}
-
-	isBlocked := f.board.blockedFor(period, time.Now())
+	watchEnds := f.watchEnds(s)
+	blockers := f.last.blockers()
+	isBlocked := f.board.blockedFor(s.blockedPeriod(), time.Now())
 
 	switch {
 	case (f.complete || isBlocked) && time.Now().Before(watchEnds):

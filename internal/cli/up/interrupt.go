@@ -83,7 +83,7 @@ func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time
 		return "Talos undoes this change, unless it was confirmed just now: " + record.Work.Summary
 	case record.Step == nodeops.StepUndo:
 		return "Talos undoes this change: " + record.Work.Summary
-	case !trial.Reversible(), record.Step == nodeops.StepRecover, record.Step == nodeops.StepRetest:
+	case !trial.Reversible(), record.Step == nodeops.StepRecover, record.Step == nodeops.StepRetest, record.Step == nodeops.StepCompare:
 		return ""
 	case failedRollouts[trial.Rollout]:
 		return "this change has failed, and stays in effect: " + trial.Summary
@@ -110,7 +110,7 @@ func imageLeft(state *nodeops.State) string {
 
 func cordonLeft(record *nodeops.Record) string {
 	switch record.Step { //nolint:exhaustive // The others come between the cordon and the uncordon.
-	case nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepAfterHook, nodeops.StepRetest:
+	case nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepAfterHook, nodeops.StepRetest, nodeops.StepCompare:
 		return ""
 	}
 

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
@@ -379,21 +378,4 @@ func (s snapshot) onlyPlanExplainsWait() bool {
 	planComplete := s.plan.Reason == controlplanev1.PlanUpToDateReason
 
 	return noNodes || nodesUpToDate && !planComplete
-}
-
-// lastConfigChange returns when a node last got a change that can still be taken back.
-func (s snapshot) lastConfigChange() time.Time {
-	var last time.Time
-
-	for i := range s.machines {
-		state, _ := nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
-		trial := state.History.Trial
-		canBeTakenBack := !trial.Final && !trial.TakenBack
-
-		if canBeTakenBack && trial.Time.After(last) {
-			last = trial.Time
-		}
-	}
-
-	return last
 }

@@ -51,6 +51,9 @@ type Options struct {
 	// Timeout ends a run without progress. WatchPeriod is how long a config change can be taken back.
 	Timeout, WatchPeriod time.Duration
 
+	// WatchAll is true if the user has set WatchPeriod, which then applies to every change.
+	WatchAll bool
+
 	Flags   local.ManagerFlags
 	Inspect Inspector
 
@@ -331,7 +334,9 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 	debug.FreeOSMemory()
 
 	flags := r.Flags
-	flags.ControlPlane = append([]string{"--operation-watch-period=" + r.WatchPeriod.String()}, flags.ControlPlane...)
+	if r.WatchAll {
+		flags.ControlPlane = append([]string{"--operation-watch-period=" + r.WatchPeriod.String()}, flags.ControlPlane...)
+	}
 
 	if err := r.server.StartManagers(ctx, flags); err != nil {
 		return err

@@ -125,11 +125,12 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	effect := stage.Effect()
 
 	work := a.configWork(stage, config)
-	work.Probes = health.ProbesFor(stage, a.Input.Machine.ControlPlane)
+	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
+	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
 	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
 
-	if a.Input.Machine.ControlPlane {
-		work.Elected = health.ElectedFor(stage)
+	if health.RiskOf(a.changes, a.Input.Machine.ControlPlane).Placement {
+		a.Placement = configchange.DiffPlacement(a.active, desired)
 	}
 
 	// A revert may skip the preconditions. A Kubernetes upgrade must keep its order, and a reinstall must drain the node.

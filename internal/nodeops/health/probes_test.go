@@ -33,7 +33,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 		"a legacy mirror":               {change("Config", "machine", "registries", "mirrors", "*"), false, []string{health.ProbeImagePull}},
 		"a worker's firewall":           {change("NetworkRuleConfig"), false, []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
 	} {
-		check.EqualIn(t, name, c.want, health.ProbesFor(configchange.Changes{c.change}, c.controlPlane))
+		check.EqualIn(t, name, c.want, health.RiskOf(configchange.Changes{c.change}, c.controlPlane).Probes)
 	}
 }
 
@@ -52,6 +52,6 @@ func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
 		"KubeAdmissionControlConfig":  {"kube-controller-manager"},
 		"KubeletConfig":               nil,
 	} {
-		check.EqualIn(t, kind, want, health.ElectedFor(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}))
+		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, true).Elected)
 	}
 }

@@ -27,7 +27,7 @@ const nodeTolerances = 3
 func NeedsControlPlane(c *nodeops.Cluster) bool {
 	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
 		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
-		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.Watch
+		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.WatchPeriod(&m.State.History.Trial)
 		changing := m.Leased || due || watched
 		mayGoBack := due && m.Work().GoesBack()
 

@@ -4,13 +4,11 @@ package rolloutwatch
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // RolloutGap is how long a rollout can pause and still continue as one unit.
@@ -88,6 +86,9 @@ type watcher struct {
 	// watched holds the rollouts within the watch period.
 	watched map[string]bool
 
+	// doubts holds the symptoms that a Machine is to test, by its name.
+	doubts map[string]string
+
 	// revertFailed is when a revert that began on a healthy cluster was last worked on, if it has failed.
 	revertFailed time.Time
 }
@@ -95,7 +96,7 @@ type watcher struct {
 // Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
 // period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
-	w := &watcher{Cluster: &cluster, watched: map[string]bool{}}
+	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, doubts: map[string]string{}}
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
 	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
@@ -113,6 +114,7 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	if !w.Insisted {
 		w.inheritFailures()
 		w.evaluate()
+		w.weighDoubts()
 	}
 
 	for i := range w.Machines {
@@ -160,7 +162,8 @@ func (w *watcher) index(m *nodeops.Machine) {
 	w.Repairing = w.Repairing || trial.Repaired && confirmed
 
 	inProgress := changing(m) && !m.State.Record.Stuck
-	watchEnded := age >= w.Timing.Watch && !inProgress
+	period := w.Timing.WatchPeriod(trial)
+	watchEnded := period == 0 || age >= period && !inProgress
 
 	if watchEnded || trial.Final {
 		return
@@ -230,11 +233,13 @@ func (w *watcher) evaluate() {
 			continue
 		}
 
-		if record := &m.State.Record; changing(m) && record.Stuck && record.Step == nodeops.StepReboot {
+		trial := &m.State.History.Trial
+
+		if lostInReboot(m) && !trial.MayBeReclaimed() {
 			w.failRollout(m, "the node did not return from its reboot")
 		}
 
-		if w.watched[m.State.History.Trial.Rollout] {
+		if w.watched[trial.Rollout] && w.Timing.WatchPeriod(trial) > 0 {
 			members = append(members, m)
 		}
 	}
@@ -250,11 +255,15 @@ func (w *watcher) evaluate() {
 		switch blamed := machineToBlame(key, members); {
 		case blamed == nil:
 		case symptom.Lasting:
-			w.failRollout(blamed, symptom.Problem)
+			w.blame(blamed, key, members)
 		case w.Suspect == "":
 			w.Suspect = symptom.Problem
 		}
 	}
+}
+
+func lostInReboot(m *nodeops.Machine) bool {
+	return changing(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
 // machineToBlame returns the Machine whose change may have caused a symptom, or nil.
@@ -279,10 +288,9 @@ func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
 	}
 
 	trial := &m.State.History.Trial
-	message := fmt.Sprintf(nodeops.HarmFormat, trial.Summary, cause)
 
 	w.BlamedMachine = m.Name
-	w.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: trial.Goal, Message: prose.Shorten(message), Check: health.CheckTalos}
+	w.Failure = trial.Failure(cause)
 
 	if m.State.Failure.Goal == trial.Goal {
 		w.Failure = m.State.Failure
@@ -296,7 +304,8 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	_, failing := w.Symptoms[SymptomKey{symptomNode, m.Name}]
 
 	return Orders{
-		TakeBack: onTrial(m) && trial.Reversible() && w.FailedRollouts[trial.Rollout],
+		TakeBack: onTrial(m) && w.TakesBack(trial),
+		Doubt:    w.doubts[m.Name],
 		Urgent:   m.Assessment.Work.GoesBack() && w.urgent(m),
 		Failing:  failing,
 	}
@@ -350,6 +359,13 @@ func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	return apiServerDown && postponed && w.revertFailed.IsZero()
 }
 
+// TakesBack reports whether a trial's rollout has failed, or the trial has a doubt that only a take-back can test.
+func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
+	inDoubt := trial.Doubt.Phase == nodeops.DoubtTakingBack && !v.Insisted
+
+	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || inDoubt)
+}
+
 // IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
 func (v Verdict) IsFinal(work *nodeops.Work) bool {
 	return work.TakesBack() || work.Reverts() && v.Repairing
@@ -363,13 +379,16 @@ func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work)
 
 	final := work.Urgent() || v.IsFinal(work)
 
-	return !final && !v.Insisted && work.Purpose != nodeops.PurposeRotateCA && work.Purpose != nodeops.PurposeInstallerImage
+	return !final && !work.Contained && !v.Insisted && work.Purpose != nodeops.PurposeRotateCA && work.Purpose != nodeops.PurposeInstallerImage
 }
 
 // Orders are what Watch has decided for one Machine.
 type Orders struct {
-	// TakeBack is true if the node has a change whose rollout has failed.
+	// TakeBack is true if the node has a change whose rollout has failed, or that is in doubt.
 	TakeBack bool
+
+	// Doubt is a symptom of the node that it is to test by taking its change back.
+	Doubt string
 
 	// Urgent is true if the Machine's work goes back, and the node or the cluster is too unhealthy for the ordinary steps.
 	Urgent bool

@@ -246,10 +246,15 @@ func inOrder(a, b queued) int {
 	return cmp.Or(
 		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
 		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
-		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
+		cmp.Compare(a.Assessment.Component, b.Assessment.Component), trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
 		a.postponedUntil.Compare(b.postponedUntil), trueFirst(b.HoldsVIP, a.HoldsVIP),
 		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
 	)
+}
+
+// awaitsSecondAttempt reports whether the Machine is about to decide a doubt, which should precede the change on any other.
+func (m queued) awaitsSecondAttempt() bool {
+	return m.State.History.Trial.Doubt.Phase == nodeops.DoubtUndone
 }
 
 func trueFirst(a, b bool) int {

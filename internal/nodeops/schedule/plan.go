@@ -274,7 +274,8 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan 
 // WithHealth adds to the summary what the rows do not show: how far a failed change has been taken back, unhealthy nodes, and a dead
 // endpoint.
 func (p Plan) WithHealth(c *Input) Plan {
-	p.TakingBack = slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
+	p.TakingBack = len(c.Verdict.FailedRollouts) > 0 &&
+		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 
 	var aftermath []string
 

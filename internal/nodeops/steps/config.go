@@ -28,10 +28,13 @@ func (o *Operation) applied() bool {
 	return o.runsWork() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
 }
 
-// tryTimeout leaves time for a restart if the change may cause one. On a control-plane node, a network change can too.
+// tryTimeout leaves time for a restart if the change may cause one. On a control-plane node, a network change can too. A second attempt
+// leaves a slow application the time to show that it starts with the change.
 func (o *Operation) tryTimeout() time.Duration {
 	work := &o.State.Record.Work
-	if work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane {
+	restartsNothing := work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane
+
+	if restartsNothing && !o.secondAttempt() {
 		return o.Timing.TryTimeout
 	}
 
@@ -116,7 +119,7 @@ func (o *Operation) try() Decision {
 
 	s, longEnough := o.stayedHealthy()
 	if longEnough {
-		return Decision{s, Confirm{}}
+		return o.confirmWithWorkloads(s)
 	}
 
 	return store(s)
@@ -152,7 +155,7 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 	case o.Verdict.Insisted, mayBeOldCrash && !problem.Probe:
 		return store(s)
 	case causedByChange && problem.Severity == health.Crashing, probeFails:
-		return store(o.harmed(s, cause).At(nodeops.StepUndo, o.Now))
+		return store(o.suspect(s, cause).At(nodeops.StepUndo, o.Now))
 	default:
 		return store(s)
 	}
@@ -203,7 +206,7 @@ const maxUnconfirmed = 3
 // gets only a kept config again, because a new one may have taken a self-hosted manager down with it.
 func (o *Operation) unconfirmed(string) nodeops.State {
 	if cause := o.harm(); cause.Problem != "" {
-		return o.harmed(o.State, cause).At(nodeops.StepUndo, o.Now)
+		return o.suspect(o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
 	// Work that is never reversed has its own delay between attempts, and no limit.
@@ -245,8 +248,14 @@ func (o *Operation) harm() nodeops.Harm {
 // undo applies the persistent config only if that is what the node ran before.
 func (o *Operation) undo() Decision {
 	previous := o.State.Record.Before.ConfigHash
+	trial := &o.State.History.Trial
+
+	// Talos has undone the change by now. Ending the operation lets Cluster API replace the Machine.
+	reclaimed := trial.Interruptible && trial.Doubt.Untested() && o.elapsed() > o.Timing.TryTimeout
 
 	switch {
+	case o.Unreachable != "" && reclaimed:
+		return store(o.compared(""))
 	case o.Unreachable != "":
 		return o.wait("waiting for Talos to undo the change: %s", o.Unreachable)
 	case !o.runsWork() || nodeops.Hash(o.Node.Active) == previous || o.applied():

@@ -39,7 +39,7 @@ func (o *Operation) failInService(s nodeops.State, harm nodeops.Harm) nodeops.St
 	case nodeops.KindReboot:
 		s = s.WithFailure("since the reboot, %s; %s", harm.Problem, remedy)
 	case nodeops.KindConfig:
-		s = o.harmed(s, harm)
+		s = o.suspect(s, harm)
 	}
 
 	return s.End()
@@ -77,6 +77,8 @@ func (o *Operation) conclude(s nodeops.State) nodeops.State {
 	switch {
 	case o.mustRetest(s):
 		return o.startRetest(s)
+	case o.mustTestDoubt(s):
+		return o.startCompare(s)
 	case !s.Record.Passed:
 		return s.End()
 	case s.Record.Canary.Wanted():
@@ -127,7 +129,7 @@ func (o *Operation) abort() nodeops.State {
 		}
 
 		return s.End()
-	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest:
+	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare:
 		return s.End()
 	case nodeops.StepInstall:
 		return o.abandon(o.installed(s, false)) // the installer may still arm the next boot

@@ -53,6 +53,12 @@ type Operation struct {
 	Unassessed string
 	Assessment nodeops.Assessment
 
+	// Interruptible is true for a worker that its provider may reclaim. Stranded names the node's workloads that the pending labels and
+	// taints leave without any Node, and PlacementUnknown is why that could not be read. All are set only if StartsChange holds.
+	Interruptible    bool
+	Stranded         []string
+	PlacementUnknown string
+
 	// The remaining fields are filled according to the step's Reads.
 
 	Disruption safety.Disruption
@@ -123,7 +129,7 @@ func (o *Operation) Reads() Reads {
 		return reads &^ ReadsStorage
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
 		return reads &^ ReadsOutages // they may need the node back in service
-	case record.Step == nodeops.StepApply && !o.canTakeBack():
+	case record.Step == nodeops.StepApply && !o.checksWorkloads():
 		return reads &^ ReadsWorkloads
 	case record.Step == nodeops.StepRetest && !record.Canary.Wanted():
 		return reads &^ ReadsCanary
@@ -274,6 +280,8 @@ func (o *Operation) current() nodeops.State {
 		s.History.Upgraded = ""
 	}
 
+	s = o.withCurrentDoubt(s)
+
 	if o.Assessment.TakenBack {
 		s = o.takenBack(s)
 	}
@@ -309,9 +317,10 @@ func (o *Operation) idle() Decision {
 	}
 
 	o.State = o.start(s, work)
+	o.State = o.checkPlacement()
 
 	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
-	checksWorkloads := !o.Proven && o.canTakeBack()
+	checksWorkloads := o.checksWorkloads() && (!o.Proven || o.secondAttempt())
 	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !checksWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
 

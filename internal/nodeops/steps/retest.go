@@ -72,7 +72,9 @@ func (o *Operation) retest() Decision {
 	case withdrawn, canaryDisabled, o.mustYieldToRevert():
 		return store(s.End())
 	case problem != "":
-		return o.wait("%s", problem)
+		s.Record.Workloads = o.Outages.Workloads() // in a busy cluster, they are seldom all available at once
+
+		return store(s.WithMessage("%s", problem))
 	case o.Health.Skipped() != "":
 		return store(retested(s, "the check could not be repeated: "+o.Health.Skipped()))
 	case s.Record.Canary.Wanted():

@@ -110,7 +110,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 	trial := nodeops.Trial{
 		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
 		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
-		Final: work.Urgent() || o.Verdict.IsFinal(&work),
+		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible,
 	}
 
 	last := o.State.History.Trial
@@ -123,6 +123,12 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		trial.Inputs = last.Inputs
 		trial.Repaired = last.Repaired
 		trial.Manifests = last.Manifests
+		trial.Contained = trial.Contained && last.Contained
+	}
+
+	if continuesDoubt(&last, &work, laterStage) {
+		trial.Doubt = last.Doubt
+		trial.Doubt.Phase = nodeops.DoubtRepeated
 	}
 
 	trial.Manifests = o.manifestTrial(work, trial.Manifests)
@@ -130,11 +136,18 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 	return &trial
 }
 
+// continuesDoubt reports whether work is the first or a later stage of the second attempt at a trial.
+func continuesDoubt(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
+	if last.Doubt.Phase == nodeops.DoubtUndone {
+		return last.Goal == work.Goal
+	}
+
+	return last.Doubt.Phase == nodeops.DoubtRepeated && laterStage
+}
+
 // TakesBack reports whether the node's change is to be taken back. The orders can be older than the state.
 func (o *Operation) TakesBack() bool {
-	trial := &o.State.History.Trial
-
-	return trial.Reversible() && o.Verdict.FailedRollouts[trial.Rollout] && o.Orders.TakeBack
+	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
 }
 
 // Keeps reports whether the active config becomes the last good one, which must be stored before the decision's action.
@@ -169,7 +182,7 @@ func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.Stat
 
 	s.Failure.Check = cmp.Or(harm.Check, health.CheckTalos)
 
-	if outage, found := o.Outages.Blamed(); found && harm.Check == health.CheckWorkloads {
+	if outage, found := o.symptoms().Worst(); found && harm.Check == health.CheckWorkloads {
 		s.Failure.Workload = outage.Workload
 	}
 

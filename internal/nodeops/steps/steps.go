@@ -174,7 +174,7 @@ var All = []Rules{{
 	Step: nodeops.StepUndo, run: (*Operation).undo,
 	Purpose:  "Put the previous config back, or wait until Talos has.",
 	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
-	Next: []nodeops.Step{nodeops.StepRecover},
+	Next: []nodeops.Step{nodeops.StepRecover, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRevert, run: (*Operation).revert,
 	Purpose:    "Revert to an earlier config through the Talos API alone, unless the cluster depends on the node.",
@@ -198,31 +198,31 @@ var All = []Rules{{
 	Purpose:  "Restore the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: recovery, Overdue: notRecovered,
-	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
 	Reads:    ReadsWorkloads,
 	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRestore, run: (*Operation).restore,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepAfterHook, run: (*Operation).afterRebootHook,
 	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
 	Reads:    ReadsHooks,
 	Deadline: hookDeadline, Overdue: hookStuck,
-	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepHeal, run: (*Operation).heal,
 	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
 		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
-	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCanaryAfter, run: (*Operation).canaryAfter,
 	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
@@ -234,6 +234,12 @@ var All = []Rules{{
 	Purpose:  "Wait until the [workloads](how-to/probes.md#workloads) that the operation has affected are as available as before.",
 	Reads:    ReadsOutages,
 	Deadline: workloadsDeadline, Overdue: workloadsLost,
+	Next: []nodeops.Step{nodeops.StepEnd},
+}, {
+	Step: nodeops.StepCompare, run: (*Operation).compare,
+	Purpose:  "Once a config change that is [in doubt](how-to/take-back.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
+	Reads:    ReadsOutages,
+	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", (*Operation).compared},
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRetest, run: (*Operation).retest,
@@ -361,7 +367,7 @@ var (
 		return notBooted.apply(o, cause)
 	}}
 
-	undone = Consequence{"The change is undone, and the rollout stops", (*Operation).unconfirmed}
+	undone = Consequence{"The change is undone. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}
 
 	rolledBackOrStuck = Consequence{
 		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",

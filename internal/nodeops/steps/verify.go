@@ -58,8 +58,13 @@ func (o *Operation) problem() health.Check {
 
 // healthyPeriod is how long the node must pass its checks without a restart.
 func (o *Operation) healthyPeriod() time.Duration {
+	// The first node of a pool has other workloads than the node that has proved the change.
+	proven := o.Proven && !o.State.Record.Canary.Wanted()
+
 	switch work := &o.State.Record.Work; {
-	case work.Light() && o.Proven:
+	case o.secondAttempt():
+		return o.Timing.Stability // the symptom may take longer to show than it did the first time
+	case work.Light() && (work.Contained || proven):
 		return 0
 	case work.Urgent() && o.State.Record.Step == nodeops.StepTry:
 		return o.Timing.Settle
@@ -105,7 +110,8 @@ func (o *Operation) stayedHealthy() (nodeops.State, bool) {
 func (o *Operation) passed(s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
-	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked
+	unexplained := o.secondAttempt() && len(s.Record.Trial.Doubt.Unexplained) > 0
+	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked && !unexplained
 
 	if !s.Record.Cordons() {
 		s.Record.Workloads = o.Outages.Workloads()
@@ -187,7 +193,7 @@ func (o *Operation) notReady(cause string) nodeops.State {
 	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
 		return o.goBack(o.State)
 	case o.canTakeBack() && !o.superseded():
-		return o.harmed(o.State, nodeops.HarmOf(o.problem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
+		return o.suspect(o.State, nodeops.HarmOf(o.problem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
 	case o.mayBeRepaired():
 		return o.fail("the node did not become ready: %s", problem)
 	default:

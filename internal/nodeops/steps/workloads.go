@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -15,15 +17,46 @@ var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
 	workloadsLost = Consequence{
-		"If the operation explains an outage, the rollout stops, and a config change is taken back. Otherwise the plan names the workloads",
+		"If the operation explains an outage, the rollout stops, or a config change is first [tested](how-to/take-back.md#when-only-an-application-fails). " +
+			"Otherwise the plan names the workloads",
 		(*Operation).giveUpOnWorkloads,
 	}
 )
 
-// workloadsCheck fails if the operation explains an outage. A pod that is starting gets as much time as the node's own services.
+// checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
+func (o *Operation) checksWorkloads() bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
+
+// workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod
+// can start. Otherwise it is awaited once the node has passed, so that busy applications cannot keep a node from ever being healthy.
 func (o *Operation) workloadsCheck() health.Check {
+	return checkOf(slices.DeleteFunc(o.symptoms(), func(outage nodeops.Outage) bool {
+		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
+
+		return !stalledInTry && !outage.Conclusive()
+	}))
+}
+
+// confirmWithWorkloads confirms the change on a node that has stayed healthy, once each workload has been available with it.
+func (o *Operation) confirmWithWorkloads(s nodeops.State) Decision {
+	symptoms := o.symptoms()
+
+	switch {
+	case len(symptoms) == 0:
+		return Decision{s, Confirm{}}
+	case o.superseded():
+		return store(s.At(nodeops.StepUndo, o.Now))
+	}
+
+	s.Record.Workloads = o.Outages.Workloads()
+	s.Record.Harm = nodeops.HarmOf(checkOf(symptoms))
+
+	return store(s.WithMessage("%s", s.Record.Harm.Problem))
+}
+
+// checkOf fails for the worst outage. A pod that is starting gets as much time as the node's own services.
+func checkOf(outages nodeops.Outages) health.Check {
 	check := health.Check{Name: health.CheckWorkloads}
-	if outage, found := o.Outages.Blamed(); found {
+	if outage, found := outages.Worst(); found {
 		check.Problem, check.Probe = outage.String(), outage.Stalled
 	}
 
@@ -44,6 +77,7 @@ func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
 func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload) nodeops.State {
 	s.Record.Workloads = workloads
 	s.Record.Before.WorkloadsUnknown = o.WorkloadsUnknown
+	s = o.withSuspects(s)
 
 	if o.WorkloadsUnknown {
 		return s.WithWarning("the node's workloads are not checked", "failed to read them before the change")
@@ -52,14 +86,7 @@ func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload)
 	return s
 }
 
-func namesOf(outages nodeops.Outages) string {
-	names := make([]string, len(outages))
-	for i, outage := range outages {
-		names[i] = outage.Workload.String()
-	}
-
-	return prose.Names(names)
-}
+func namesOf(outages nodeops.Outages) string { return prose.Names(outages.Names()) }
 
 // awaitWorkloads ends the operation, by way of StepWorkloads if any workload may be unavailable.
 func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
@@ -91,9 +118,7 @@ func (o *Operation) workloads() Decision {
 
 // mayRepairWorkloads reports whether the user has withdrawn a change that explains an outage.
 func (o *Operation) mayRepairWorkloads() bool {
-	_, blamed := o.Outages.Blamed()
-
-	return blamed && o.superseded()
+	return len(o.symptoms()) > 0 && o.superseded()
 }
 
 // giveUpOnWorkloads lets the rollout continue if a workload fails for its own reasons. Its PodDisruptionBudget protects it from the next drain.
@@ -101,11 +126,17 @@ func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
 	s := o.State
 	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
 
-	if check := o.workloadsCheck(); check.Problem != "" && !neverStopped {
+	if check := checkOf(o.symptoms()); check.Problem != "" && !neverStopped {
 		return o.failInService(s, nodeops.HarmOf(check))
 	}
 
 	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unread }) {
+		s.Record.Verified = false
+	}
+
+	// No attempt is left to test these, so the next node does.
+	if doubt := &s.History.Trial.Doubt; o.secondAttempt() {
+		doubt.Unexplained = sets.List(sets.New(doubt.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false
 	}
 

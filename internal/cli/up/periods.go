@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"slices"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+)
+
+// stoppedPeriod replaces blockedPeriod for a failure of a node that this run has assessed. The manager clears an outdated one at once.
+const stoppedPeriod = 2 * time.Second
+
+// blockedPeriod returns how long a blocker must last to end the run.
+func (s snapshot) blockedPeriod() time.Duration {
+	stopped := slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
+		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version != ""
+	})
+
+	switch {
+	case len(s.lease) > 0:
+		return stuckPeriod
+	case stopped:
+		return stoppedPeriod
+	default:
+		return blockedPeriod
+	}
+}
+
+// watchEnds returns until when the manager can take a change back.
+func (o Options) watchEnds(s snapshot) time.Time {
+	timing := nodeops.Timing{Watch: o.WatchPeriod, WatchAll: o.WatchAll}
+
+	var last time.Time
+
+	for i := range s.machines {
+		state, _ := nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
+		trial := &state.History.Trial
+
+		if ends := trial.Time.Add(timing.WatchPeriod(trial)); trial.Reversible() && ends.After(last) {
+			last = ends
+		}
+	}
+
+	return last
+}
