@@ -203,6 +203,35 @@ func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 	}
 }
 
+func TestRollingUpdateThatBeganEarlierIsNotBlamed(t *testing.T) {
+	for strategy, blamed := range map[appsv1.DaemonSetUpdateStrategyType]bool{"RollingUpdate": false, "OnDelete": true} {
+		g, w := NewWithT(t), newWorkloads()
+		w.proxy.Spec.UpdateStrategy.Type, w.proxy.Status.UpdatedNumberScheduled = strategy, 3
+
+		before, err := w.availability().OnNode(t.Context())
+		g.Expect(err).NotTo(HaveOccurred())
+
+		w.pods["proxy"].DeletionTimestamp = &metav1.Time{Time: w.now}
+		g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+	}
+}
+
+func TestPendingPodOfAnotherNodeIsNotBlamed(t *testing.T) {
+	for created, blamed := range map[time.Duration]bool{time.Minute: false, -time.Minute: true} {
+		g, w := NewWithT(t), newWorkloads()
+
+		before, err := w.availability().OnNode(t.Context())
+		g.Expect(err).NotTo(HaveOccurred())
+
+		other := w.add("web-2", "ReplicaSet", "web-5d")
+		other.Labels, other.Spec.NodeName, other.CreationTimestamp.Time = w.pods["web"].Labels, "w2", w.now.Add(created)
+		w.unschedulable("web")
+		w.web.Status.AvailableReplicas--
+
+		g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+	}
+}
+
 func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
 	g, w := NewWithT(t), newWorkloads()
 

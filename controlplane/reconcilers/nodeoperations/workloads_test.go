@@ -74,6 +74,7 @@ var workloadStories = map[string]bubble.Story{
 		c.TakesBack(func() { c.Patch("harm", "w", reserved) }, agentIsDown)
 
 		c.Retry()
+		c.RunTo("w1", nodeops.StepCompare)
 		c.RunTo("w1", nodeops.StepUndo)
 		staysFull = true
 		c.Stops("The previous config is back, but at the last check " + agentIsDown)

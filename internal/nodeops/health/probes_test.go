@@ -37,6 +37,23 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	}
 }
 
+func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
+	label := configchange.Change{Kind: "KubeNodeConfig", Path: []string{"labels", "a"}, Effect: configchange.Immediate}
+	taint := configchange.Change{Kind: "Config", Path: []string{"machine", "nodeTaints", "a"}, Effect: configchange.Restart}
+	document := func(kind string) configchange.Change {
+		return configchange.Change{Kind: kind, Effect: configchange.Immediate}
+	}
+	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, true) }
+
+	check.Equal(t, health.Risk{}, riskOf())
+	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label, taint))
+	check.Equal(t, health.Risk{Contained: true}, riskOf(document("KmsgLogConfig")))
+	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
+
+	unknown := riskOf(document("FutureConfig"))
+	check.Equal(t, []any{false, true, 18, 2}, []any{unknown.Contained, unknown.Placement, len(unknown.Probes), len(unknown.Elected)})
+}
+
 func TestNodePressureFailsAChangeAtOnce(t *testing.T) {
 	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionFalse}}}}
 	check.EqualIn(t, "calm", health.Check{}, health.Pressure(node))

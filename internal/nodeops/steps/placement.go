@@ -10,7 +10,7 @@ import (
 
 // StartsChange reports whether the next decision may start a config change that is checked. It needs Interruptible and Stranded.
 func (o *Operation) StartsChange() bool {
-	granted := o.Granted != "" && o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
+	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	return granted && !o.State.Running() && o.trialOf(o.Assessment.Work) != nil
 }

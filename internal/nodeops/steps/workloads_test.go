@@ -13,19 +13,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops/steps"
 )
 
-var web = nodeops.Workload{Kind: "Deployment", Namespace: "shop", Name: "web", Available: 2}
+var cni = nodeops.Workload{Kind: "DaemonSet", Namespace: "kube-system", Name: "cni", Available: 2}
 
-const webIsDown = "Deployment shop/web is no longer available: it fails"
+const cniIsDown = "DaemonSet kube-system/cni is no longer available: it fails"
 
 // losing returns a node whose workload has an outage for some time, from the first step that reads outages on.
 func losing(work nodeops.Work, outage nodeops.Outage, lasts time.Duration) *canaryNode {
 	var began time.Time
 
-	outage.Workload, outage.Cause = web, "it fails"
+	outage.Workload, outage.Cause = cni, "it fails"
 
 	n := newCanaryNode(work, "")
 	n.before = func(n *canaryNode) {
-		n.Workloads, n.Outages = []nodeops.Workload{web}, nil
+		n.Workloads, n.Outages = []nodeops.Workload{cni}, nil
 
 		if !n.Reads().Has(steps.ReadsOutages) || len(n.State.Record.Workloads) == 0 {
 			return
@@ -44,7 +44,7 @@ func losing(work nodeops.Work, outage nodeops.Outage, lasts time.Duration) *cana
 }
 
 func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
-	const notBack = "workloads did not become available again: Deployment shop/web"
+	const notBack = "workloads did not become available again: DaemonSet kube-system/cni"
 
 	elsewhere, starting, stalled := nodeops.Outage{}, nodeops.Outage{Blamed: true}, nodeops.Outage{Blamed: true, Stalled: true}
 	light := kubeletChange
@@ -58,16 +58,15 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		failure, warning string
 	}{
 		"a pod is slow after the kubelet's restart": {work: kubeletChange, outage: starting, lasts: time.Minute, confirmed: true},
-		"a pod never becomes ready":                 {work: kubeletChange, outage: starting, lasts: time.Hour, failure: "failed to change it: " + webIsDown},
-		"no pod can start":                          {work: kubeletChange, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + webIsDown},
-		"a change that restarts nothing":            {work: light, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + webIsDown},
-		"a workload fails elsewhere":                {work: kubeletChange, outage: elsewhere, lasts: time.Hour, confirmed: true, warning: notBack},
-		"a workload cannot be read":                 {work: upgrade, outage: nodeops.UnreadOutage(web), lasts: time.Hour, warning: notBack},
+		"a pod never becomes ready":                 {work: kubeletChange, outage: starting, lasts: time.Hour, failure: "failed to change it: " + cniIsDown},
+		"no pod can start":                          {work: kubeletChange, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + cniIsDown},
+		"a change that restarts nothing":            {work: light, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + cniIsDown},
+		"a workload cannot be read":                 {work: upgrade, outage: nodeops.UnreadOutage(cni), lasts: time.Hour, warning: notBack},
 		"a drained workload is slow":                {work: upgrade, outage: stalled, lasts: 4 * time.Minute},
 		"a drained workload fails elsewhere":        {work: upgrade, outage: elsewhere, lasts: time.Hour, warning: notBack},
 		"a workload does not return to the node": {
 			work: upgrade, outage: starting, lasts: time.Hour,
-			failure: "since the upgrade to Talos v1.14.1, " + webIsDown + "; cordon the Node if its workloads are affected",
+			failure: "since the upgrade to Talos v1.14.1, " + cniIsDown + "; cordon the Node if its workloads are affected",
 		},
 	} {
 		g, n := NewWithT(t), losing(test.work, test.outage, test.lasts)
@@ -89,7 +88,7 @@ func TestChangeIsUndoneOnlyOnceItsFailedCheckPassesAgain(t *testing.T) {
 		want  nodeops.Retest
 	}{
 		"it passes later": {2 * time.Minute, nodeops.Retest{Passed: true}},
-		"it never does":   {time.Hour, nodeops.Retest{Problem: webIsDown}},
+		"it never does":   {time.Hour, nodeops.Retest{Problem: cniIsDown}},
 	} {
 		g, n := NewWithT(t), losing(kubeletChange, nodeops.Outage{Blamed: true, Stalled: true}, test.lasts)
 		n.run(g)

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package setup
+
+import (
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestExplicitWatchPeriodAppliesToEveryChange(t *testing.T) {
+	for flag, want := range map[string]bool{"--operation-retry-delay=5m": false, "--operation-watch-period=5m": true} {
+		timing, set := nodeops.DefaultTiming(), &pflag.FlagSet{}
+		addTimingFlags(set, &timing)
+
+		check.NoError(t, set.Parse([]string{flag}))
+		check.EqualIn(t, flag, want, timing.WatchAll)
+	}
+}

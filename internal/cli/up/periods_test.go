@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"testing"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestStoppedRolloutEndsTheRunOnceItsNodeIsAssessed(t *testing.T) {
+	var s snapshot
+
+	s.plan.Nodes = []schedule.Row{{Blocker: nodeops.Blocker{Reason: controlplanev1.OperationFailedReason}}}
+	check.Equal(t, blockedPeriod, s.blockedPeriod())
+
+	s.plan.Nodes[0].Current.Version = "v1.14.1"
+	check.Equal(t, stoppedPeriod, s.blockedPeriod())
+
+	s.lease = map[string]disruption.Entry{"w1": {}}
+	check.Equal(t, stuckPeriod, s.blockedPeriod())
+}
+
+func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
+	trial := nodeops.Trial{Rollout: "label", Contained: true, Time: nodeops.Stamp(time.Now())}
+	s := snapshot{machines: make([]clusterv1.Machine, 1)}
+	s.machines[0].Annotations = map[string]string{}
+	check.NoError(t, nodeops.State{History: nodeops.History{Trial: trial}}.Store(s.machines[0].Annotations))
+
+	check.Equal(t, trial.Time, Options{WatchPeriod: time.Minute}.watchEnds(s))
+	check.Equal(t, trial.Time.Add(time.Minute), Options{WatchPeriod: time.Minute, WatchAll: true}.watchEnds(s))
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package changes_test
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// harm is what a change does to each node that runs it.
+type harm string
+
+const (
+	noHarm          harm = "nothing"
+	podNotReady     harm = "a pod is not ready"
+	podDoesNotFit   harm = "a pod does not fit"
+	podNeverReturns harm = "a pod fails, and an undo does not repair it"
+	nodeNotReady    harm = "the node is not ready, up to two minutes later"
+)
+
+func workFor(impact nodeops.Impact, effect configchange.Effect, kind string, path ...string) nodeops.Work {
+	risk := health.RiskOf(configchange.Changes{{Kind: kind, Path: path, Effect: effect}}, false)
+
+	return nodeops.Work{
+		Kind: nodeops.KindConfig, Goal: "new", Key: "new", Signature: "new", Summary: "change " + kind, ConfigHash: nodeops.Hash([]byte("new")),
+		Change: nodeops.Change{Revision: "1", Paths: kind}, Impact: impact, Contained: risk.Contained,
+	}
+}
+
+// A story costs seconds, so this test runs the decisions and the check of workloads on a model, without the reconciler.
+func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
+	t.Parallel()
+
+	var (
+		label   = workFor(nodeops.ImpactLight, configchange.Immediate, "KubeNodeConfig", "labels", "rack")
+		sysctl  = workFor(nodeops.ImpactLight, configchange.Immediate, "SysctlConfig")
+		link    = workFor(nodeops.ImpactNetwork, configchange.Try, "LinkConfig")
+		kubelet = workFor(nodeops.ImpactRestart, configchange.Restart, "KubeletConfig")
+
+		harmless, doubted, stopped int
+	)
+
+	for seed := range tier.Pick[uint64](800, 8000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		work, effect := bubble.Pick(random, label, sysctl, sysctl, link, kubelet, kubelet), noHarm
+
+		if !work.Contained && random.IntN(4) == 0 {
+			effect = bubble.Pick(random, podNotReady, podDoesNotFit, podNeverReturns, nodeNotReady)
+		}
+
+		c := newNoisyCluster(t, random, work, effect)
+		if !c.run(2 * time.Hour) {
+			t.Fatalf("seed %d: the rollout never ends", seed)
+		}
+
+		failure, changed := c.result()
+
+		switch {
+		case effect != noHarm && (failure == "" || changed > 0):
+			t.Errorf("seed %d: %s: %s, but %d nodes keep the change", seed, work.Summary, effect, changed)
+		case effect != noHarm:
+			continue
+		case failure != "":
+			t.Logf("seed %d: stopped without harm: %s", seed, failure)
+
+			stopped++
+		case changed != len(c.nodes):
+			t.Errorf("seed %d: only %d nodes have the change", seed, changed)
+		case c.doubted:
+			doubted++
+		}
+
+		harmless++
+	}
+
+	t.Logf("Of %d harmless changes, %d stayed after a doubt, and %d were stopped", harmless, doubted, stopped)
+
+	if stopped*100 > harmless {
+		t.Error("more than 1 in 100 harmless changes is stopped")
+	}
+
+	if doubted*10 < harmless {
+		t.Error("the noise is too weak to test anything")
+	}
+}
