@@ -42,6 +42,9 @@ type Machine struct {
 	// Unavailable is true if the Node is missing, not ready or about to be deleted.
 	Unavailable bool
 
+	// Interruptible is true if the provider may reclaim the node at any time.
+	Interruptible bool
+
 	// NodeDown is true if the Node is known not to be ready.
 	NodeDown bool
 

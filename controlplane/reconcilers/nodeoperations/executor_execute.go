@@ -34,6 +34,13 @@ func (o *operation) execute(ctx context.Context, decision steps.Decision) error 
 	case nil:
 		wasRunning := o.State.Running()
 
+		// The CLI compares with the kept config to name the patch of a rejected change.
+		if len(o.Stranded) > 0 {
+			if err := o.keep(ctx); err != nil {
+				return err
+			}
+		}
+
 		if err := o.save(ctx, decision.State); err != nil {
 			return err
 		}

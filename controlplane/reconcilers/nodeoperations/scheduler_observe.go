@@ -160,6 +160,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.
 
 	if node != nil {
 		m.NodeDown = !health.NodeReady(node)
+		_, m.Interruptible = node.Labels[clusterv1.InterruptibleLabel]
 		m.Unhealthy = cmp.Or(m.Unhealthy, health.NodeProblem(node))
 	}
 }

@@ -50,7 +50,13 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
 
+	// A manifest can harm other nodes, but seldom takes their Talos API down.
+	otherReclaimed := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
+		return other.Name == key.Machine && other.Interruptible && !reachable(&other)
+	})
+
 	switch {
+	case otherReclaimed:
 	case !mayBeReclaimed, w.mostWorkersFail(members):
 		w.failRollout(m, problem)
 	case reachable(m):

@@ -55,6 +55,10 @@ func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
 	label, spot := trials(func(t *nodeops.Trial) { t.Contained = true }), trials(func(t *nodeops.Trial) { t.Interruptible = true })
 	responds := func(c *nodeops.Cluster) { c.Machines[0].Assessment.Current.Version = "v1.14.1" }
 	healthy := func(c *nodeops.Cluster) { responds(c); c.Machines[0].Unhealthy = "" }
+	manifest := func(c *nodeops.Cluster) {
+		c.Machines[0].Interruptible, c.Machines[0].State = true, nodeops.State{}
+		c.Machines[1].State.History.Trial.Manifests.Since = now
+	}
 	insists := func(c *nodeops.Cluster) { c.Insist, c.Revision = "1", "1" }
 
 	for name, test := range map[string]struct {
@@ -71,6 +75,8 @@ func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
 		"most nodes are lost":             {[]edit{spot, func(c *nodeops.Cluster) { c.Machines[1].Unhealthy = "gone" }}, result{blamed: "w1"}},
 		"the node still responds":         {[]edit{spot, responds}, result{holds: true, doubts: true}},
 		"the node fails again":            {[]edit{spot, doubt(0, nodeops.DoubtRepeated)}, result{blamed: "w1"}},
+		"reclaimed after a manifest":      {[]edit{manifest}, result{}},
+		"not ready after a manifest":      {[]edit{manifest, responds}, result{blamed: "w2"}},
 		"a test runs":                     {[]edit{healthy, doubt(0, nodeops.DoubtUndoing), runs(nodeops.StepCompare, false)}, result{holds: true}},
 		"a test is stuck":                 {[]edit{healthy, doubt(0, nodeops.DoubtUndoing), runs(nodeops.StepUndo, true)}, result{}},
 		"a test is due":                   {[]edit{healthy, doubt(0, nodeops.DoubtTakingBack)}, result{holds: true, back: true}},

@@ -25,5 +25,7 @@ func (o *Operation) checkPlacement() nodeops.State {
 		return s.WithWarning(problem, prose.Names(o.Stranded))
 	}
 
+	s.History.Trial = *s.Record.Trial
+
 	return o.harmed(s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()
 }
