@@ -50,7 +50,8 @@ var doubtStories = map[string]bubble.Story{
 		runDaemonSet(c, func(*talossim.Node) bool { return false })
 		mergeInto(c, &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}, `{"spec": {"template": {"spec": {"nodeSelector": {"edge": "public"}}}}}`)
 
-		c.Patch("label", "w", edgeLabel("pubilc"))
+		c.DeletePatch("label")
+		c.Patch("typo", "w", edgeLabel("publik"))
 		c.Stops(stranded, "insist")
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs("edge: public"))).To(Equal(2))
 

@@ -76,6 +76,9 @@ type noisyCluster struct {
 	edits   map[string]int64
 	verdict rolloutwatch.Verdict
 	doubted bool
+
+	// failure is why the rollout first stopped.
+	failure string
 }
 
 func newNoisyCluster(t *testing.T, random *rand.Rand, work nodeops.Work, effect harm) *noisyCluster {
@@ -106,23 +109,25 @@ func (c *noisyCluster) run(limit time.Duration) bool {
 	lastBusy := c.now
 
 	for end := c.now.Add(limit); c.now.Before(end); c.now = c.now.Add(modelTick) {
-		// A MachineHealthCheck deletes a reclaimed Machine, unless an operation suspends that.
-		c.nodes = slices.DeleteFunc(c.nodes, func(n *noisyNode) bool {
-			return c.past(n.reclaimAt) && c.now.Sub(n.reclaimAt) > 5*time.Minute && !n.State.Running() && !n.State.Failed()
-		})
+		c.nodes = slices.DeleteFunc(c.nodes, func(n *noisyNode) bool { return n.Deleting })
 
 		for _, n := range c.nodes {
 			c.disturb(n)
 			c.operate(n)
 
-			if n.Leased || c.verdict.Watching {
+			// A MachineHealthCheck deletes a reclaimed Machine. An operation suspends that, and asks the user to once it is stuck.
+			deletable := !n.State.Running() || n.State.Record.Stuck
+			n.Deleting = c.past(n.reclaimAt) && c.now.Sub(n.reclaimAt) > 5*time.Minute && deletable
+			c.failure = cmp.Or(c.failure, n.State.Failure.Message)
+
+			if n.Leased || c.verdict.Watching || !n.reclaimAt.IsZero() {
 				lastBusy = c.now
 			}
 		}
 
 		c.schedule()
 
-		if c.now.Sub(lastBusy) > 6*time.Minute {
+		if c.now.Sub(lastBusy) > time.Minute {
 			return true
 		}
 	}
@@ -130,17 +135,9 @@ func (c *noisyCluster) run(limit time.Duration) bool {
 	return false
 }
 
-// result returns why the rollout has stopped, and how many of the nodes that still exist have the change.
-func (c *noisyCluster) result() (failure string, changed int) {
-	for _, n := range c.nodes {
-		failure = cmp.Or(failure, n.State.Failure.Message)
-
-		if n.active == "new" && !c.past(n.reclaimAt) {
-			changed++
-		}
-	}
-
-	return failure, changed
+// changed counts the nodes that run the change.
+func (c *noisyCluster) changed() int {
+	return len(slices.DeleteFunc(slices.Clone(c.nodes), func(n *noisyNode) bool { return n.active == "old" }))
 }
 
 func (c *noisyCluster) disturb(n *noisyNode) {

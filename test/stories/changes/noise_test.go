@@ -60,7 +60,7 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 			t.Fatalf("seed %d: the rollout never ends", seed)
 		}
 
-		failure, changed := c.result()
+		failure, changed := c.failure, c.changed()
 
 		switch {
 		case effect != noHarm && (failure == "" || changed > 0):
