@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
@@ -50,8 +51,9 @@ var doubtStories = map[string]bubble.Story{
 		runDaemonSet(c, func(*talossim.Node) bool { return false })
 		mergeInto(c, &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}, `{"spec": {"template": {"spec": {"nodeSelector": {"edge": "public"}}}}}`)
 
-		c.DeletePatch("label")
-		c.Patch("typo", "w", edgeLabel("publik"))
+		bubble.Edit(c, "label", &bootstrapv1.TalosConfigPatch{}, func(patch *bootstrapv1.TalosConfigPatch) {
+			patch.Spec = c.NewPatch("label", "w", edgeLabel("publik")).Spec
+		})
 		c.Stops(stranded, "insist")
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs("edge: public"))).To(Equal(2))
 
