@@ -50,13 +50,16 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
 
-	// A manifest can harm other nodes, but seldom takes their Talos API down.
-	otherReclaimed := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
-		return other.Name == key.Machine && other.Interruptible && !reachable(&other)
+	// A manifest can harm other nodes, but seldom takes their Talos API down. A new node may only be slow to start.
+	otherExcused := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
+		reclaimed := other.Interruptible && !reachable(&other)
+		added := other.Created.After(m.State.History.Trial.Manifests.Since)
+
+		return other.Name == key.Machine && (reclaimed || added)
 	})
 
 	switch {
-	case otherReclaimed:
+	case otherExcused:
 	case !mayBeReclaimed, w.mostWorkersFail(members):
 		w.failRollout(m, problem)
 	case reachable(m):
