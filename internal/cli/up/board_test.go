@@ -172,6 +172,7 @@ func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
 	f.board.update(f.last, time.Now().Add(-stepDelay))
 	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse(), "the failure may be from an earlier run")
 
+	s.plan.Nodes[worker].Reason, s.plan.Nodes[worker].Current.Version = s.plan.Reason, "v1.14.1"
 	s.lease["on-worker"] = disruption.Entry{}
 	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse())
 

@@ -30,7 +30,8 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 	}
 
 	set := sideOf(objects).Findings.Set()
-	for _, each := range set.All() {
+	for ref := range objects {
+		each := set.Object(ref)
 		each.File, each.Line = "lab/"+each.Name+".yaml", 3
 	}
 
