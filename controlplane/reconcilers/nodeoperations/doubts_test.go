@@ -73,9 +73,18 @@ var doubtStories = map[string]bubble.Story{
 		fails = false
 	}),
 	"application-follows-a-change-with-a-reboot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		runDaemonSet(c, bubble.Stores(bubble.EnvironmentMark))
+		reconcile := runDaemonSet(c, bubble.Stores(bubble.EnvironmentMark))
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
-		c.TakesBack(func() { c.Patch("harm", "w", bubble.Environment) }, agentIsDown)
+		c.TakesBack(func() {
+			c.Patch("harm", "w", bubble.Environment)
+
+			// Each reboot and the rest of its operation can fit between two ticks.
+			for range 3 {
+				c.RunTo("w1", nodeops.StepReboot)
+				c.RunTo("w1", nodeops.StepRestore)
+				reconcile()
+			}
+		}, agentIsDown)
 		c.Expect(c.Node("w2").Boots()).To(Equal(1))
 		c.DeletePatch("harm")
 	}),
