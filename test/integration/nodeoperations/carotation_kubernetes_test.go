@@ -221,7 +221,8 @@ func (r *kubernetesRotation) revoked() {
 
 	for _, name := range r.controlPlanes {
 		r.leaked.Host = "https://" + net.JoinHostPort(r.Node(name).Address(), "6443")
-		r.Expect(kubernetes.NewForConfigOrDie(r.leaked).CoreV1().Nodes().List(r.Ctx, metav1.ListOptions{})).Error().To(HaveOccurred(), name)
+		_, err := kubernetes.NewForConfigOrDie(r.leaked).CoreV1().Nodes().List(r.Ctx, metav1.ListOptions{})
+		r.Expect(err).To(HaveOccurred(), name)
 	}
 
 	for _, name := range r.all() {
