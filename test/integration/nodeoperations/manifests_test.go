@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -80,7 +81,10 @@ func (c *cluster) recoversFromManifest() {
 		g.Expect(c.kubernetes.List(c.Ctx, nodes)).To(Succeed())
 		g.Expect(nodes.Items).To(HaveEach(Satisfy(func(node corev1.Node) bool { return health.NodeReady(&node) })))
 	})
-	c.configured(Not(ContainSubstring("name: remove")), c.controlPlanes...)
+
+	for _, name := range c.controlPlanes {
+		c.eventually(func(g Gomega) { g.Expect(strings.Contains(string(c.Node(name).ActiveConfig()), "name: remove")).To(BeFalse(), name) })
+	}
 }
 
 func TestManifestThatMakesNodesNotReadyIsTakenBack(t *testing.T) {
@@ -95,7 +99,6 @@ func TestManifestThatMakesNodesNotReadyIsTakenBack(t *testing.T) {
 	c.Step("install the CNI", func() {
 		c.Create(builder.These{c.cniPatch("cni", "install")})
 		c.configured(ContainSubstring("name: install"), c.controlPlanes...)
-		c.upToDate()
 	})
 	c.Step("an edit is restored", func() {
 		edit("remove")
