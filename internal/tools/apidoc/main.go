@@ -30,7 +30,7 @@ All kinds are namespaced. A required field is required only if its parent is set
 // links replace the fields of objects that are documented elsewhere, by field name.
 var links = map[string]string{
 	"documents":       "[Talos document](reference/README.md)",
-	"conditions":      "[Condition](troubleshooting.md)",
+	"conditions":      "[Condition](reasons.md)",
 	"talosConfigSpec": "[TalosConfig spec](#talosconfig)",
 }
 

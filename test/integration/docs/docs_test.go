@@ -33,7 +33,7 @@ func page(t *testing.T, name string) string {
 	return string(content)
 }
 
-// Every condition reason in the code must be in the table in docs/troubleshooting.md.
+// Every condition reason in the code must be in the table in docs/reasons.md.
 func TestEveryConditionReasonIsDocumented(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports},
 		"github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", "github.com/maesh-dev/ichor/api/controlplane/v1alpha1",
@@ -42,7 +42,7 @@ func TestEveryConditionReasonIsDocumented(t *testing.T) {
 		t.Fatal(err, loaded)
 	}
 
-	text := page(t, "troubleshooting.md")
+	text := page(t, "reasons.md")
 
 	for _, group := range loaded {
 		if len(group.Errors) > 0 {
@@ -60,8 +60,8 @@ func TestEveryConditionReasonIsDocumented(t *testing.T) {
 			found++
 
 			reason := constant.StringVal(value.Val())
-			if !regexp.MustCompile(`(?m)^\|[^|\n]*\b` + regexp.QuoteMeta(reason) + `\b[^|\n]*\|[^|\n]+\|$`).MatchString(text) {
-				t.Errorf("docs/troubleshooting.md: no row of the table has the reason %s (%s): say what to do", reason, name)
+			if !regexp.MustCompile(`(?m)^\|[^|\n]*\b` + regexp.QuoteMeta(reason) + `\b[^|\n]*\|[^|\n]+\|[^|\n]+\|$`).MatchString(text) {
+				t.Errorf("docs/reasons.md: no row of the table has the reason %s (%s): say what it means and what to do", reason, name)
 			}
 		}
 
