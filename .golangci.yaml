@@ -89,91 +89,21 @@ linters:
         # Pure packages use an allowlist, so that each new dependency is deliberate. Their tests are exempt.
         pure:
           list-mode: strict
-          files:
-            - "${base-path}/internal/etcd/**"
-            - "${base-path}/internal/holder/**"
-            - "${base-path}/internal/hosts/**"
-            - "${base-path}/internal/rollout/**"
-            - "${base-path}/internal/schematic/**"
-            - "${base-path}/internal/cli/scaffold/**"
-            - "${base-path}/internal/nodeops/**"
-            - "${base-path}/internal/text/suggest/**"
-            - "${base-path}/internal/text/yamlsyntax/**"
-            - "${base-path}/internal/targeting/**"
-            - "${base-path}/internal/text/prose/**"
-            - "${base-path}/internal/validation/**"
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/blang/semver/v4
-            - github.com/google/cel-go
-            - github.com/maesh-dev/ichor/api
-            - github.com/maesh-dev/ichor/internal/configchange
-            - github.com/maesh-dev/ichor/internal/etcd
-            - github.com/maesh-dev/ichor/internal/expression
-            - github.com/maesh-dev/ichor/internal/hosts
-            - github.com/maesh-dev/ichor/internal/machineconfig
-            - github.com/maesh-dev/ichor/internal/nodeops
-            - github.com/maesh-dev/ichor/internal/text/prose
-            - github.com/maesh-dev/ichor/internal/rollout
-            - github.com/maesh-dev/ichor/internal/schematic
-            - github.com/maesh-dev/ichor/internal/secrets
-            - github.com/maesh-dev/ichor/internal/storage
-            - github.com/maesh-dev/ichor/internal/targeting
-            - github.com/maesh-dev/ichor/internal/version
-            - github.com/robfig/cron/v3
-            - go.yaml.in/yaml
-            - k8s.io/api/
-            - k8s.io/apimachinery
-            - sigs.k8s.io/cluster-api/api
-            - sigs.k8s.io/yaml
-          deny:
-            - {pkg: "context$", desc: "a pure package waits for nothing"}
-            - {pkg: "crypto/rand$", desc: "randomness is an input of a pure package"}
-            - {pkg: "k8s.io/apimachinery/pkg/util/wait", desc: "a pure package waits for nothing"}
-            - {pkg: "log$", desc: "a pure package returns what it has to say"}
-            - {pkg: "log/slog", desc: "a pure package returns what it has to say"}
-            - {pkg: "math/rand/v2$", desc: "randomness is an input of a pure package"}
-            - {pkg: "net/http", desc: "a pure package does no input or output"}
-            - {pkg: "os$", desc: "a pure package does no input or output"}
-            - {pkg: "os/exec", desc: "a pure package does no input or output"}
-            - {pkg: "os/signal", desc: "a pure package does no input or output"}
-            - {pkg: "path/filepath", desc: "a pure package does no input or output"}
-            - {pkg: "testing$", desc: "for tests only"}
-
-        # The allowlist for pure packages that use Talos config types.
-        pure-with-machinery:
-          list-mode: strict
-          files:
-            - "${base-path}/internal/cli/convert/**"
-            - "${base-path}/internal/configchange/**"
-            - "${base-path}/internal/expression/**"
-            - "${base-path}/internal/machineconfig/**"
-            - "${base-path}/internal/storage/**"
-            - "${base-path}/internal/version/**"
-            - "!$test"
+          files: ["${base-path}/internal/core/**", "!$test"]
           allow:
             - $gostd
             - github.com/blang/semver/v4
             - github.com/evanphx/json-patch/v5
             - github.com/google/cel-go
             - github.com/google/go-containerregistry/pkg/name
-            - github.com/maesh-dev/ichor/api
-            - github.com/maesh-dev/ichor/internal/expression
-            - github.com/maesh-dev/ichor/internal/machineconfig
-            - github.com/maesh-dev/ichor/internal/text/prose
-            - github.com/maesh-dev/ichor/internal/schematic
-            - github.com/maesh-dev/ichor/internal/secrets
-            - github.com/maesh-dev/ichor/internal/storage
-            - github.com/maesh-dev/ichor/internal/text/suggest
-            - github.com/maesh-dev/ichor/internal/text/yamlsyntax
-            - github.com/maesh-dev/ichor/internal/targeting
-            - github.com/maesh-dev/ichor/internal/version
             - github.com/hashicorp/go-multierror
+            - github.com/maesh-dev/ichor/api
+            - github.com/maesh-dev/ichor/internal/core
             - github.com/pelletier/go-toml/v2
+            - github.com/robfig/cron/v3
             - github.com/siderolabs/
-            - golang.org/x/net/http/httpguts
             - go.yaml.in/yaml
+            - golang.org/x/net/http/httpguts
             - k8s.io/api/
             - k8s.io/apimachinery
             - k8s.io/apiserver/pkg/apis
@@ -195,10 +125,9 @@ linters:
             - sigs.k8s.io/yaml
           deny:
             - {pkg: "context$", desc: "a pure package waits for nothing"}
-            - {pkg: "crypto/rand$", desc: "randomness is an input of a pure package"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/api", desc: "only internal/talos speaks to a node"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/client", desc: "only internal/talos speaks to a node"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/resources", desc: "only internal/talos reads a node's state"}
+            - {pkg: "github.com/siderolabs/talos/pkg/machinery/api", desc: "only internal/adapter/talos speaks to a node"}
+            - {pkg: "github.com/siderolabs/talos/pkg/machinery/client$", desc: "only internal/adapter/talos speaks to a node"}
+            - {pkg: "github.com/siderolabs/talos/pkg/machinery/resources", desc: "only internal/adapter/talos reads a node's state"}
             - {pkg: "k8s.io/apimachinery/pkg/util/wait", desc: "a pure package waits for nothing"}
             - {pkg: "log$", desc: "a pure package returns what it has to say"}
             - {pkg: "log/slog", desc: "a pure package returns what it has to say"}
@@ -210,56 +139,44 @@ linters:
             - {pkg: "path/filepath", desc: "a pure package does no input or output"}
             - {pkg: "testing$", desc: "for tests only"}
 
-        # The clock and random source are injected. crypto/rand is allowed as the value to inject.
-        secrets:
-          list-mode: strict
-          files: ["${base-path}/internal/secrets/**", "!$test"]
-          allow:
-            - $gostd
-            - github.com/blang/semver/v4
-            - github.com/google/cel-go
-            - github.com/maesh-dev/ichor/api
-            - github.com/maesh-dev/ichor/internal/machineconfig
-            - github.com/maesh-dev/ichor/internal/secrets
-            - github.com/maesh-dev/ichor/internal/storage
-            - github.com/maesh-dev/ichor/internal/targeting
-            - github.com/maesh-dev/ichor/internal/version
-            - github.com/hashicorp/go-multierror
-            - github.com/siderolabs/
-            - go.yaml.in/yaml
-            - k8s.io/api/
-            - k8s.io/apimachinery
-            - k8s.io/client-go/util/cert
-            - k8s.io/kubelet/pkg/apis
-            - sigs.k8s.io/cluster-api/api
-            - sigs.k8s.io/yaml
+        # Package secrets names crypto/rand as the source to inject, and writes talosconfigs.
+        pure-except-secrets:
+          list-mode: lax
+          files: ["${base-path}/internal/core/**", "!${base-path}/internal/core/secrets/**", "!$test"]
           deny:
-            - {pkg: "context$", desc: "secrets are made from what is handed in"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/api", desc: "only internal/talos speaks to a node"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/client$", desc: "only internal/talos speaks to a node"}
-            - {pkg: "github.com/siderolabs/talos/pkg/machinery/resources", desc: "only internal/talos reads a node's state"}
-            - {pkg: "log$", desc: "secrets are never logged"}
-            - {pkg: "log/slog", desc: "secrets are never logged"}
-            - {pkg: "math/rand/v2$", desc: "not for key material"}
-            - {pkg: "net/http", desc: "secrets are made from what is handed in"}
-            - {pkg: "os$", desc: "secrets are made from what is handed in"}
+            - {pkg: "crypto/rand$", desc: "randomness is an input of a pure package"}
+            - {pkg: "github.com/siderolabs/talos/pkg/machinery/client/", desc: "only internal/adapter/talos speaks to a node"}
+
+        pure-without-machinery:
+          list-mode: lax
+          files:
+            - "${base-path}/internal/core/**"
+            - "!${base-path}/internal/core/configchange/**"
+            - "!${base-path}/internal/core/convert/**"
+            - "!${base-path}/internal/core/expression/**"
+            - "!${base-path}/internal/core/machineconfig/**"
+            - "!${base-path}/internal/core/secrets/**"
+            - "!${base-path}/internal/core/storage/**"
+            - "!${base-path}/internal/core/version/**"
+            - "!$test"
+          deny:
+            - {pkg: "github.com/siderolabs/", desc: "only the packages that work on machine configs use Talos' types"}
 
         adapters:
           list-mode: lax
-          files:
-            - "${base-path}/internal/controller/clustersecrets/**"
-            - "${base-path}/internal/controller/inputs/**"
-            - "${base-path}/internal/imagefactory/**"
-            - "${base-path}/internal/longhornapi/**"
-            - "${base-path}/internal/disruption/**"
-            - "${base-path}/internal/snapshot/**"
-            - "${base-path}/internal/talos/**"
-            - "${base-path}/internal/workload/**"
+          files: ["${base-path}/internal/adapter/**", "!$test"]
+          deny:
+            - {pkg: "github.com/maesh-dev/ichor/internal/controller", desc: "imports run one way"}
+
+        below-entry-points:
+          list-mode: lax
+          files: ["${base-path}/internal/adapter/**", "${base-path}/internal/controller/**"]
           deny:
             - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/infrastructure", desc: "an adapter does not know its callers"}
+            - {pkg: "github.com/maesh-dev/ichor/internal/cli", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
 
         bootstrap:
@@ -483,7 +400,7 @@ linters:
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
       - path: _test\.go$
         linters: [kubeapilinter, funlen, gocyclo, unparam]
-      - path-except: ^internal/(cli/convert|cli/scaffold|configchange|etcd|hosts|machineconfig|nodeops|text/prose|rollout|schematic|secrets|storage|targeting|version)/
+      - path-except: ^internal/core/
         linters: [forbidigo]
         text: "pure:"
       # Comments on grouped constants and getters need not start with the name.
@@ -496,7 +413,7 @@ linters:
       - path: ^internal/codegen/tables/
         linters: [funlen]
       # Talos is gradually deprecating its legacy document, which older config contracts still use.
-      - path: ^internal/(cli/sidero|codegen|machineconfig|storage|version)/
+      - path: ^internal/(cli/sidero|codegen|core/(machineconfig|storage|version))/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/config/types/v1alpha1"
       # The simulator also serves the deprecated APIs of older Talos versions.

@@ -29,8 +29,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // Metric and label names follow Prometheus conventions, and no label identifies a single machine.

@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // managerName is the manager's name in user agents, events and leases.

@@ -14,7 +14,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
 // slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package webhooks implements the bootstrap provider's validating webhooks and their update rules; internal/validation has
+// Package webhooks implements the bootstrap provider's validating webhooks and their update rules; internal/core/validation has
 // the single-object checks. There is no defaulting, so the topology controller's dry runs compare what users wrote.
 package webhooks

@@ -11,7 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/webhook"
-	"github.com/maesh-dev/ichor/internal/targeting"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
 // crossObjectChecks implements the checks that read other objects from the manager's cache.

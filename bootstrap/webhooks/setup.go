@@ -9,7 +9,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/webhook"
-	"github.com/maesh-dev/ichor/internal/validation"
+	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
 // failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time of the

@@ -12,10 +12,10 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/validation"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
+	"github.com/maesh-dev/ichor/internal/core/validation"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // workerTaints rejects node taints that the workers of a targeted cluster cannot set. It skips paused clusters, because clusterctl move

@@ -16,8 +16,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 
 	"github.com/maesh-dev/ichor/internal/cli"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	ichorversion "github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	ichorversion "github.com/maesh-dev/ichor/internal/core/version"
 )
 
 func TestConvertOutputForExistingMachineConfigsMatchesGoldenFiles(t *testing.T) {

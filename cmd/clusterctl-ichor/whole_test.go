@@ -19,8 +19,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/cli"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	ichorversion "github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	ichorversion "github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // userChanges returns Talos patches that set, append, replace and delete values.
@@ -141,6 +141,6 @@ func TestCompleteMachineConfigSurvivesConvertAndRender(t *testing.T) {
 func TestConvertRejectsACompleteConfigWithAdditionalAcceptedCAs(t *testing.T) {
 	t.Parallel()
 
-	got := run("", "convert", "-f", "../../internal/machineconfig/testdata/golden/v1.14/worker-all-settings.yaml")
+	got := run("", "convert", "-f", "../../internal/core/machineconfig/testdata/golden/v1.14/worker-all-settings.yaml")
 	NewWithT(t).Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*/machine/acceptedCAs.*KubeAPIServerCAConfig: differs.*acceptedCAsSecretRef`))
 }

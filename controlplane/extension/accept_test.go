@@ -16,9 +16,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 // situation is a Cluster with one worker that is being upgraded to Kubernetes 1.36.

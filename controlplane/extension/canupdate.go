@@ -13,7 +13,7 @@ import (
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // CanUpdateMachine returns patches for the changes that can be made in place. Cluster API replaces the Machine if others remain.
@@ -69,7 +69,7 @@ func patches(spec, version string, current, desired *bootstrapv1.TalosConfigSpec
 
 	machine, err = set(spec+"/version", version)
 
-	if err == nil && !equality.Semantic.DeepEqual(current, desired) && rollout.ConfigChangesInPlace(current, desired) {
+	if err == nil && !equality.Semantic.DeepEqual(current, desired) && controlplane.ConfigChangesInPlace(current, desired) {
 		config, err = set(spec, desired)
 	}
 

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/disruption"
 )
 
 // cached returns the per-kind cache options. Only cluster-level Secrets, including the workload kubeconfig, are cached with

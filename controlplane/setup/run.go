@@ -27,13 +27,13 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
 	"github.com/maesh-dev/ichor/controlplane/webhooks"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
-	"github.com/maesh-dev/ichor/internal/longhornapi"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
-	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
 // managerName is the manager's name in user agents, events and leases.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {

@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // changeOfControlPlane rejects only version changes that Kubernetes does not support. The rollout reports changes that
@@ -28,7 +28,7 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 		return nil, nil
 	}
 
-	versions := rollout.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before), Stepwise: stepwise}
+	versions := controlplane.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before), Stepwise: stepwise}
 
 	switch warning, err := versions.CheckChange(wanted); {
 	case err != nil:
@@ -73,7 +73,7 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 // served reports whether the object shows that an API server has ever responded. An invalid bootstrap record counts as true.
 func served(object *controlplanev1.TalosControlPlane) bool {
 	value, set := object.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := rollout.ParseBootstrapMark(value, set)
+	mark := controlplane.ParseBootstrapMark(value, set)
 
 	return mark.Record.Done || mark.Problem != "" || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)
 }

@@ -12,8 +12,8 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/utils/clock"
 
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {

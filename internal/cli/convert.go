@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/patches"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 func newConvertCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli/folder"
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
 )
 
 func newInitCommand(streams genericiooptions.IOStreams) *cobra.Command {

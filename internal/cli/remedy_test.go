@@ -39,7 +39,7 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 
 	var named []string
 
-	for _, pattern := range []string{"../*/*.go", "../nodeops/*/*.go", "up/*.go"} {
+	for _, pattern := range []string{"*.go", "../*/*/*.go", "../*/*/*/*.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			source, err := os.ReadFile(file)

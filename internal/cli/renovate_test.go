@@ -10,8 +10,8 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
-	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
 )
 
 // renovateFinds returns what the preset extracts from a file. Renovate uses RE2, as Go does, and searches each match of the first

@@ -12,7 +12,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/up"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 func newUpCommand(version string, streams genericiooptions.IOStreams) *cobra.Command {

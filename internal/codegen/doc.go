@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command codegen generates the typed Talos documents in api/machineconfig/v1alpha1, the version tables in internal/version, and the API
+// Command codegen generates the typed Talos documents in api/machineconfig/v1alpha1, the version tables in internal/core/version, and the API
 // reference in docs/reference from the source of Talos machinery. Run it from anywhere in the repository:
 //
 //	go run ./internal/codegen

@@ -31,7 +31,7 @@ func main() {
 // Output directories, relative to the repository root.
 var (
 	documentsDir = filepath.Join("api", "machineconfig", "v1alpha1")
-	versionDir   = filepath.Join("internal", "version")
+	versionDir   = filepath.Join("internal", "core", "version")
 	referenceDir = filepath.Join("docs", "reference")
 )
 

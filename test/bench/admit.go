@@ -7,8 +7,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 // measureAdmit times schedule.Admit for a cluster in which every worker needs an upgrade.

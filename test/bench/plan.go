@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
 const (
@@ -29,8 +29,8 @@ const (
 
 // measurePlan times rollout.Plan for a control plane in which every Machine is outdated.
 func measurePlan(_ context.Context, s sizes) ([]result, error) {
-	took, growth, err := timeDecision("plan", s, planSnapshot, func(snapshot rollout.Snapshot) error {
-		if decision := rollout.Plan(snapshot); decision.Reason != controlplanev1.PlanRollingOutReason {
+	took, growth, err := timeDecision("plan", s, planSnapshot, func(snapshot controlplane.Snapshot) error {
+		if decision := controlplane.Plan(snapshot); decision.Reason != controlplanev1.PlanRollingOutReason {
 			return fmt.Errorf("the decision is %s: %s", decision.Reason, decision.Message)
 		}
 
@@ -65,24 +65,24 @@ func timeDecision[T any](name string, s sizes, cluster func(machines int) T, dec
 	return took, growth, nil
 }
 
-func planSnapshot(machines int) rollout.Snapshot {
+func planSnapshot(machines int) controlplane.Snapshot {
 	members := make([]etcd.Member, 0, planMembers)
 	for i := range planMembers {
 		members = append(members, etcd.Member{ID: etcd.MemberID(i + 1), Name: planName(i), PeerURLs: []string{"https://" + planAddress(i) + ":2380"}})
 	}
 
 	replicas := int32(machines)
-	record := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: planName(0), Done: true}}
-	snapshot := rollout.Snapshot{
+	record := controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: planName(0), Done: true}}
+	snapshot := controlplane.Snapshot{
 		Now:     time.Now(),
-		Cluster: &rollout.Cluster{Name: "plan", InfrastructureProvisioned: true, Endpoint: true, FailureDomains: []string{"a", "b", "c"}},
-		ControlPlane: rollout.ControlPlane{
+		Cluster: &controlplane.Cluster{Name: "plan", InfrastructureProvisioned: true, Endpoint: true, FailureDomains: []string{"a", "b", "c"}},
+		ControlPlane: controlplane.ControlPlane{
 			Name: "plan", Initialized: true, Bootstrap: record, BundleBootstrap: record,
 			Spec: controlplanev1.TalosControlPlaneSpec{Replicas: &replicas, Version: "v1.36.1", Rollout: controlplanev1.RolloutSpec{
 				Strategy: controlplanev1.RolloutStrategy{Type: controlplanev1.RollingUpdateRollout},
 			}},
 		},
-		Nodes: rollout.Nodes{Known: true},
+		Nodes: controlplane.Nodes{Known: true},
 	}
 
 	for i := range machines {
@@ -92,11 +92,11 @@ func planSnapshot(machines int) rollout.Snapshot {
 	return snapshot
 }
 
-func planMachine(i int, members []etcd.Member) rollout.Machine {
-	machine := rollout.Machine{
+func planMachine(i int, members []etcd.Member) controlplane.Machine {
+	machine := controlplane.Machine{
 		Name: planName(i), NodeName: planName(i), Created: time.Unix(int64(i), 0), Ours: true, Hook: true,
 		FailureDomain: string(rune('a' + i%3)), Version: "v1.35.4", Addresses: []string{planAddress(i)}, HadAddress: true, AddressRecorded: true,
-		Differences: []rollout.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}},
+		Differences: []controlplane.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}},
 		Etcd:        etcd.View{Answered: true, Data: etcd.DataAbsent},
 	}
 

@@ -19,8 +19,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // The max constants limit the cost of rendering a machine config, as multiples of the cost with Talos machinery alone. The other constants

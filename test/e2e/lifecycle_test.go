@@ -24,7 +24,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 )
 

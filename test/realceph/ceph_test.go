@@ -19,7 +19,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
 // inactive matches the states of a placement group that lacks OSDs. Peering, which follows every change for a moment, is not among them.

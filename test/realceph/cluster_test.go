@@ -20,8 +20,8 @@ import (
 	. "github.com/onsi/gomega"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 

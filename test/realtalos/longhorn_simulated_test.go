@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
@@ -43,7 +43,7 @@ func TestLonghornStepsPassOnTheSimulator(t *testing.T) {
 		r.addresses = append(r.addresses, simulated.machines[name].Address())
 	}
 
-	// CI has the other steps in the tests of internal/storage, the stories of reboots and the suite evacuation.
+	// CI has the other steps in the tests of internal/core/storage, the stories of reboots and the suite evacuation.
 	inCI := []string{createStep, "longhorn-reinstall", "longhorn-managers-down", "longhorn-no-space"}
 
 	r.all(slices.DeleteFunc(slices.Clone(longhornSteps), func(s step) bool { return !tier.Long() && !slices.Contains(inCI, s.name) }))

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs;talosconfigs,verbs=list;watch

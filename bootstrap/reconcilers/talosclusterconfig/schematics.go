@@ -10,9 +10,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
-	"github.com/maesh-dev/ichor/internal/imagefactory"
-	"github.com/maesh-dev/ichor/internal/schematic"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/imagefactory"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // registerSchematics sets the SchematicsRegistered condition, and returns false if registration must be retried. The factory is

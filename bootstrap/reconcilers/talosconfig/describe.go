@@ -15,8 +15,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // describe returns the data Secret's annotations: contract, hash, inputs and optional fingerprint. Input names equal to

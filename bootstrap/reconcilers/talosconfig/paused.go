@@ -14,7 +14,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/pausing"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // ensurePaused maintains the Paused condition and reports whether to stop. Normally the condition is only set in memory and

@@ -13,7 +13,7 @@ import (
 
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
 // contentChanged accepts spec and label changes, and ignores status updates.

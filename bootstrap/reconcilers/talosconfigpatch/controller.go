@@ -22,10 +22,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches;talosconfigs;talosclusterconfigs;talosstorages,verbs=list;watch

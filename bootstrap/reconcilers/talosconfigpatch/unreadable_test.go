@@ -16,7 +16,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // unreadable is a live reader that is forbidden to read Secrets. It counts the attempts.

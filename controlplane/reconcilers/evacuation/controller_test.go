@@ -27,8 +27,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/management"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 func watchedBy(filter string) metav1.ObjectMeta {
@@ -191,7 +191,7 @@ func TestHooksStayUntilProtectionEnds(t *testing.T) {
 // A move drops the status of the Cluster, but not the control plane's record.
 func TestBootstrapRecordShowsThatAClusterWasInitialized(t *testing.T) {
 	for record, want := range map[string]bool{
-		rollout.BootstrapRecord{Machine: "cp"}.Marshal(): false, rollout.BootstrapRecord{Machine: "cp", Done: true}.Marshal(): true, "damaged": true,
+		controlplane.BootstrapRecord{Machine: "cp"}.Marshal(): false, controlplane.BootstrapRecord{Machine: "cp", Done: true}.Marshal(): true, "damaged": true,
 	} {
 		tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
 		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(want), record)

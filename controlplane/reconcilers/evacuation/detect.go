@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhornapi"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 )
 
 func detectsLonghorn(tcp *controlplanev1.TalosControlPlane) bool {

@@ -18,12 +18,12 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodelookup"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/checks"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
 // observation sorts the Machines of a Cluster, except paused ones. They share memory with the cache and must not be modified.
@@ -139,7 +139,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 // everInitialized also reads the bootstrap record, which survives a move or restore. An invalid record counts as initialized.
 func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
 	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := rollout.ParseBootstrapMark(value, set)
+	mark := controlplane.ParseBootstrapMark(value, set)
 
 	return mark.Record.Done || mark.Problem != "" || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }

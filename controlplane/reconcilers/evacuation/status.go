@@ -18,8 +18,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // maxEventNote keeps a message within the API server's limit of 1 KiB for an event.

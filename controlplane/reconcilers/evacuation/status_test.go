@@ -7,7 +7,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
 func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {

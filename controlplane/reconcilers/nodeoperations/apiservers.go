@@ -11,11 +11,11 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
 // readControlPlane reads etcd, and queries the API server of each control-plane node.
@@ -27,7 +27,7 @@ func (s *scope) readControlPlane(ctx context.Context, into *safetyReading, machi
 	for i := range machines {
 		if m := &machines[i]; util.IsControlPlaneMachine(m) {
 			// The TalosControlPlane reconciler reports an invalid annotation.
-			recorded, _ := rollout.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
+			recorded, _ := controlplane.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
 			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: into.controlPlanes[m.Name].Etcd})
 		}
 	}

@@ -6,6 +6,6 @@
 //   - The scheduler, keyed by Cluster, collects the assessments, grants and releases lease entries, and publishes the plan.
 //
 // They share only a cache in memory. The lease and the Machines' annotations are the durable state, and both are written by
-// compare-and-swap, so a manager may be killed at any point or run twice. The packages in internal/nodeops make
+// compare-and-swap, so a manager may be killed at any point or run twice. The packages in internal/core/nodeops make
 // all decisions.
 package nodeoperations

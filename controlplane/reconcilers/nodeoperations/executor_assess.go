@@ -16,17 +16,17 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/values"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/assess"
-	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const (
@@ -222,7 +222,7 @@ func (o *operation) resolve(ctx context.Context, subject *assess.Subject) error 
 
 // updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
 func (o *operation) updatesInPlace() bool {
-	return metav1.IsControlledBy(o.machine, o.tcp) && rollout.UpdatesInPlace(o.controlPlaneSpec(), o.machine, o.config, o.Clock.Now())
+	return metav1.IsControlledBy(o.machine, o.tcp) && controlplane.UpdatesInPlace(o.controlPlaneSpec(), o.machine, o.config, o.Clock.Now())
 }
 
 // controlPlaneSpec returns the spec that a control-plane Machine is to follow now.

@@ -8,9 +8,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
 // observeHooks reads the Jobs of the record's hooks. Until the record has hooks, it checks the templates of the settings.

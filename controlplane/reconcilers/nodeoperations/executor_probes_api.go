@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
 // endpointSamples is how many connections a load balancer gets to pick the changed node.

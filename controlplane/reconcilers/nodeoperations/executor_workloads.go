@@ -8,10 +8,10 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
 // workloadsTimeout limits the requests for all workloads of a node.

@@ -20,8 +20,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )

@@ -15,15 +15,15 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/version"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // clusterView is what the scheduler reads from caches.
@@ -211,7 +211,7 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 }
 
 func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
-	replaces := rollout.StrategyOf(&s.tcp.Spec) == controlplanev1.RollingUpdateRollout
+	replaces := controlplane.StrategyOf(&s.tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
 
 	for i := range machines {

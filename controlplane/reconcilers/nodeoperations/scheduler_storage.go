@@ -10,9 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/internal/storage/checks"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // storageWarningIntervals is the number of health intervals between two searches for unprotected data. Each lists all PersistentVolumes.

@@ -13,10 +13,10 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
-	"github.com/maesh-dev/ichor/internal/nodelookup"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // A Machine without a Node still gets config changes, because its config may be why it has not joined.
@@ -34,7 +34,7 @@ func (s *scope) nodeName(machine *clusterv1.Machine) string {
 // neverServed reports whether no API server of the cluster has ever responded. The annotations survive a move.
 func (s *scope) neverServed(machines []clusterv1.Machine) bool {
 	record, recorded := s.tcp.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := rollout.ParseBootstrapMark(record, recorded)
+	mark := controlplane.ParseBootstrapMark(record, recorded)
 
 	mayBeBootstrapped := mark.Record.Done || mark.Problem != ""
 	initialized := ptr.Deref(s.tcp.Status.Initialization.ControlPlaneInitialized, false)
@@ -53,7 +53,7 @@ func (o *operation) findAddresses(ctx context.Context) {
 		return
 	}
 
-	addresses, err := infrastructure.Addresses(ctx, o.Client, o.APIReader, o.machine)
+	addresses, err := inframachine.Addresses(ctx, o.Client, o.APIReader, o.machine)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the infrastructure machine", "err", err)
 

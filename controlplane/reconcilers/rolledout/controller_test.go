@@ -18,10 +18,10 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
@@ -71,7 +71,7 @@ func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
 			publish := func(planned, reported string) {
 				revision, _, err := r.Inputs.Revision(ctx, "team")
 				plan := schedule.Plan{Summary: schedule.Summary{Reason: planned, Settings: revision}}
-				conditions.Set(tcp, rollout.RolledOut(reported, ""))
+				conditions.Set(tcp, controlplane.RolledOut(reported, ""))
 				g.Expect(errors.Join(err, disruption.WritePlan(ctx, c, cluster, plan), c.Update(ctx, tcp))).To(Succeed())
 			}
 

@@ -12,12 +12,12 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // progress is how far one Cluster is with the current settings.
@@ -78,7 +78,7 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, plan schedule.Summary, revision string) string {
 	reason := controlplanev1.RolloutInProgressReason
 	if plan.Settings == revision {
-		reason = rollout.RolledOut(plan.Reason, "").Reason
+		reason = controlplane.RolledOut(plan.Reason, "").Reason
 	}
 
 	if reason != controlplanev1.RolledOutReason && conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) && !annotations.IsPaused(cluster, tcp) {
@@ -108,5 +108,5 @@ func conditionOf(s setting, clusters map[string]progress) metav1.Condition {
 		}
 	}
 
-	return rollout.RolledOut(controlplanev1.PlanUpToDateReason, "")
+	return controlplane.RolledOut(controlplanev1.PlanUpToDateReason, "")
 }

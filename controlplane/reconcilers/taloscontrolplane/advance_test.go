@@ -14,8 +14,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -56,7 +56,7 @@ type startingPlane struct {
 	created time.Time
 
 	// deleting marks the last Machine as being deleted.
-	deleting *rollout.Machine
+	deleting *controlplane.Machine
 }
 
 func newStartingPlane() *startingPlane {
@@ -89,19 +89,19 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 		}
 
 		seen.machines = append(seen.machines, &machine{object: object, stored: object})
-		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{Name: name, Ours: true, Created: w.created})
+		seen.snapshot.Machines = append(seen.snapshot.Machines, controlplane.Machine{Name: name, Ours: true, Created: w.created})
 	}
 
 	if w.deleting != nil {
 		last := &seen.snapshot.Machines[2]
-		last.Deletion, last.Hook, last.ShutdownCalled = &rollout.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
+		last.Deletion, last.Hook, last.ShutdownCalled = &controlplane.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
 	}
 
 	if w.r.isProbeDue(seen) || w.r.startingNodeChanged(ctx, seen) {
 		w.r.observeNodes(ctx, seen)
 	}
 
-	w.clock.Step(w.r.requeueDelay(seen, rollout.Decision{Action: rollout.Wait{}, RetryAfter: pollPeriod}))
+	w.clock.Step(w.r.requeueDelay(seen, controlplane.Decision{Action: controlplane.Wait{}, RetryAfter: pollPeriod}))
 
 	return seen.fresh
 }
@@ -150,12 +150,12 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
-		deleting rollout.Machine
+		deleting controlplane.Machine
 		frequent bool
 	}{
-		"hook removed":  {rollout.Machine{}, true},
-		"hook held":     {rollout.Machine{Hook: true}, false},
-		"shutting down": {rollout.Machine{Hook: true, ShutdownCalled: time.Unix(1, 0)}, true},
+		"hook removed":  {controlplane.Machine{}, true},
+		"hook held":     {controlplane.Machine{Hook: true}, false},
+		"shutting down": {controlplane.Machine{Hook: true, ShutdownCalled: time.Unix(1, 0)}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,10 +19,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -45,8 +45,8 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 		name := fmt.Sprintf("more-%d", i)
 		object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: clusterv1.MachineSpec{ProviderID: "sim:///" + name, Version: "v1.36.1"}}
 		seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
-		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{
-			Name: name, Ours: true, Differences: []rollout.Difference{{Message: name + long}, {Message: long}}, Etcd: etcd.View{Answered: true, Problem: long},
+		seen.snapshot.Machines = append(seen.snapshot.Machines, controlplane.Machine{
+			Name: name, Ours: true, Differences: []controlplane.Difference{{Message: name + long}, {Message: long}}, Etcd: etcd.View{Answered: true, Problem: long},
 		})
 	}
 
@@ -68,7 +68,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	(&Reconciler{}).evaluateHealth(seen)
 
 	for _, m := range seen.machines {
-		remediation(m.object, &rollout.RemediationNote{Machine: m.object.Name, Reason: "X", Message: long})(m.object)
+		remediation(m.object, &controlplane.RemediationNote{Machine: m.object.Name, Reason: "X", Message: long})(m.object)
 
 		sum := 0
 
@@ -88,7 +88,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	}
 
 	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(long)}
-	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
+	(&Reconciler{}).setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
 
 	if message := seen.controlPlane.Status.Plan.Message; message == "" || int64(utf8.RuneCountInString(message)) > *planLimit {
 		t.Errorf("plan: %d characters, want at most %d", utf8.RuneCountInString(message), *planLimit)

@@ -12,15 +12,15 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node changes
 // none.
-func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decision rollout.Decision) {
+func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
 	tcp, machines := seen.controlPlane, seen.own()
-	members := rollout.EtcdOf(seen.snapshot)
+	members := controlplane.EtcdOf(seen.snapshot)
 
 	for _, condition := range []metav1.Condition{
 		initializedCondition(seen, decision),
@@ -56,7 +56,7 @@ func setCondition(of conditions.Setter, condition metav1.Condition, most int) {
 	conditions.Set(of, condition)
 }
 
-func initializedCondition(seen *observation, decision rollout.Decision) metav1.Condition {
+func initializedCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
 	if seen.initialized() {
 		return trueCondition(controlplanev1.InitializedCondition, controlplanev1.InitializedReason, "")
 	}
@@ -88,7 +88,7 @@ func certificatesCondition(seen *observation) metav1.Condition {
 // kubeconfigReasons lists the CertificatesAvailable reasons that reflect a kubeconfig check.
 var kubeconfigReasons = []string{controlplanev1.KubeconfigNotAvailableReason, controlplanev1.CertificatesAvailableReason}
 
-func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision) metav1.Condition {
+func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision controlplane.Decision) metav1.Condition {
 	if tcp.DeletionTimestamp.IsZero() {
 		return falseCondition(controlplanev1.DeletingCondition, controlplanev1.NotDeletingReason, "")
 	}

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
@@ -60,7 +60,7 @@ func (o *observation) desiredReplicas() int {
 	return int(ptr.Deref(o.controlPlane.Spec.Replicas, 1))
 }
 
-func scalingUpCondition(seen *observation, decision rollout.Decision) metav1.Condition {
+func scalingUpCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
 	have, want := len(seen.own()), seen.desiredReplicas()
 
 	if have >= want {
@@ -75,7 +75,7 @@ func scalingUpCondition(seen *observation, decision rollout.Decision) metav1.Con
 	return trueCondition(controlplanev1.ScalingUpCondition, controlplanev1.ScalingUpReason, scaling("up", have, want, decision, seen.missing))
 }
 
-func scalingDownCondition(seen *observation, decision rollout.Decision) metav1.Condition {
+func scalingDownCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
 	have, want := len(seen.own()), seen.desiredReplicas()
 	if have <= want {
 		return falseCondition(controlplanev1.ScalingDownCondition, controlplanev1.NotScalingDownReason, "")
@@ -85,7 +85,7 @@ func scalingDownCondition(seen *observation, decision rollout.Decision) metav1.C
 }
 
 // scaling builds the progress message, including any blocker from the plan.
-func scaling(direction string, have, want int, decision rollout.Decision, missing string) string {
+func scaling(direction string, have, want int, decision controlplane.Decision, missing string) string {
 	message := fmt.Sprintf("Scaling %s from %d to %d replicas", direction, have, want)
 
 	var blocks []string
@@ -94,7 +94,7 @@ func scaling(direction string, have, want int, decision rollout.Decision, missin
 		blocks = append(blocks, "* "+missing)
 	}
 
-	if _, waits := decision.Action.(rollout.Wait); waits {
+	if _, waits := decision.Action.(controlplane.Wait); waits {
 		blocks = append(blocks, "* "+decision.Message)
 	}
 
@@ -105,7 +105,7 @@ func scaling(direction string, have, want int, decision rollout.Decision, missin
 	return message + " is blocked because:\n" + strings.Join(blocks, "\n")
 }
 
-func remediatingCondition(machines []*clusterv1.Machine, decision rollout.Decision) metav1.Condition {
+func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.Decision) metav1.Condition {
 	var waiting, unhealthy []string
 
 	for _, machine := range machines {

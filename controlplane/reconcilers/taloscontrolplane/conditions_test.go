@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -26,8 +26,8 @@ import (
 func healthyPlane() *observation {
 	seen := &observation{controlPlane: planeWith(nil), clusterName: "prod", bundle: &corev1.Secret{}}
 	seen.controlPlane.Spec.Replicas = new(int32(3))
-	seen.snapshot = rollout.Snapshot{
-		Now: time.Unix(1000, 0), Cluster: &rollout.Cluster{Name: "prod"}, ControlPlane: rollout.ControlPlane{Initialized: true, Spec: seen.controlPlane.Spec},
+	seen.snapshot = controlplane.Snapshot{
+		Now: time.Unix(1000, 0), Cluster: &controlplane.Cluster{Name: "prod"}, ControlPlane: controlplane.ControlPlane{Initialized: true, Spec: seen.controlPlane.Spec},
 	}
 
 	var members []etcd.Member
@@ -48,7 +48,7 @@ func healthyPlane() *observation {
 		conditions.Set(object, trueCondition(controlplanev1.MachineUpToDateCondition, controlplanev1.MachineUpToDateReason, ""))
 
 		seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
-		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{
+		seen.snapshot.Machines = append(seen.snapshot.Machines, controlplane.Machine{
 			Name: name, Ours: true, NodeName: name, Addresses: []string{fmt.Sprintf("10.0.0.%d", i)}, RecordedMembers: []etcd.MemberID{etcd.MemberID(i)},
 			Etcd: etcd.View{Answered: true, Data: etcd.DataPresent, Self: etcd.MemberID(i), Leader: 1, Applied: 10, Members: members},
 		})
@@ -199,7 +199,7 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seen := healthyPlane()
 			test.change(seen)
-			(&Reconciler{}).setConditions(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Message: "it waits"})
+			(&Reconciler{}).setConditions(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Message: "it waits"})
 
 			got := conditions.Get(seen.controlPlane, test.condition)
 			if text := inWords(*got); !strings.HasPrefix(text, test.want) || strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue {
@@ -230,7 +230,7 @@ func uninitialized(seen *observation) {
 //
 // contract: status.initialization.controlPlaneInitialized is restored after a move, and is never unset.
 func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
-	done := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp-1", Done: true}}
+	done := controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: "cp-1", Done: true}}
 
 	tests := map[string]struct {
 		change func(*observation)
@@ -243,11 +243,11 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 		"a Machine with a Node":           {func(seen *observation) { seen.snapshot.Machines[1].NodeName = "cp-2" }, true},
 		"released Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
-			m.NodeName, m.Hook, m.Deletion = "cp-2", false, &rollout.Deletion{}
+			m.NodeName, m.Hook, m.Deletion = "cp-2", false, &controlplane.Deletion{}
 		}, false},
 		"deleting Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
-			m.NodeName, m.Hook, m.Deletion = "cp-2", true, &rollout.Deletion{}
+			m.NodeName, m.Hook, m.Deletion = "cp-2", true, &controlplane.Deletion{}
 		}, true},
 		"its own status, or the Cluster's": {func(seen *observation) { seen.snapshot.ControlPlane.Initialized = true }, true},
 		"previous status": {func(seen *observation) {
@@ -268,7 +268,7 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 			uninitialized(seen)
 			test.change(seen)
 
-			(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}}, nil)
+			(&Reconciler{}).setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}}, nil)
 
 			if got := seen.controlPlane.Status.Initialization.ControlPlaneInitialized; (got != nil) != test.want || got != nil && !*got {
 				t.Errorf("initialized: %v", got)
@@ -282,7 +282,7 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	seen := healthyPlane()
 	seen.machines, seen.snapshot.Machines = nil, nil
 
-	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: "it waits"}, nil)
+	(&Reconciler{}).setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: "it waits"}, nil)
 
 	status := seen.controlPlane.Status
 	for name, count := range map[string]*int32{
@@ -321,7 +321,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 	}
 
 	seen := healthyPlane()
-	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
+	(&Reconciler{}).setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
 
 	for _, each := range []string{"a is refused", "c is refused"} {
 		check.Contains(t, seen.controlPlane.Status.Plan.Message, each)
@@ -334,7 +334,7 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 
 	tests := map[string]struct {
 		machine     *clusterv1.Machine
-		differences []rollout.Difference
+		differences []controlplane.Difference
 		want        string
 	}{
 		"matches the spec":             {kubelet("v1.36.1"), nil, "True UpToDate: "},
@@ -342,7 +342,7 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 		"a kubelet of another version": {kubelet("v1.36.0"), nil, "False Updating: * Kubelet has version v1.36.0, v1.36.1 required"},
 		"differs from the spec": {
 			kubelet("v1.36.1"),
-			[]rollout.Difference{{Message: "Version v1.36.1, v1.36.2 required"}, {Message: "Install.disk differs"}},
+			[]controlplane.Difference{{Message: "Version v1.36.1, v1.36.2 required"}, {Message: "Install.disk differs"}},
 			"False NotUpToDate: * Version v1.36.1, v1.36.2 required\n* Install.disk differs",
 		},
 	}
@@ -372,7 +372,7 @@ func TestRolledOutCoversTheControlPlaneAndAllNodes(t *testing.T) {
 		seen := healthyPlane()
 		seen.operations.Reason = test.nodes
 
-		setPlan(seen.controlPlane, reportNodeOperations(seen, rollout.Decision{Action: rollout.Wait{}, Reason: test.own}), "", seen.snapshot.Now)
+		setPlan(seen.controlPlane, reportNodeOperations(seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: test.own}), "", seen.snapshot.Now)
 		check.EqualIn(t, name, test.want, rolledOutCondition(seen.controlPlane).Reason)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {

@@ -22,11 +22,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // RBAC permissions. Those for infrastructure kinds are aggregated from the roles that providers grant to Cluster API's
@@ -202,29 +202,29 @@ func stepError(action, report error) error {
 }
 
 // decide calls the planner. An action based on cached node state is planned again after a fresh probe.
-func (r *Reconciler) decide(ctx context.Context, seen *observation) rollout.Decision {
+func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane.Decision {
 	if seen.invalid != nil && !seen.snapshot.ControlPlane.Deleting {
-		return rollout.Decision{
-			Action: rollout.Wait{}, Reason: controlplanev1.PlanRecordInvalidReason,
+		return controlplane.Decision{
+			Action: controlplane.Wait{}, Reason: controlplanev1.PlanRecordInvalidReason,
 			Message: seen.invalid.Error() + ". Correct it, or remove it",
 		}
 	}
 
-	decision := rollout.Plan(seen.snapshot)
+	decision := controlplane.Plan(seen.snapshot)
 
 	if acts(decision.Action) && !seen.fresh {
 		r.inspect(ctx, seen, true)
 
-		decision = rollout.Plan(seen.snapshot)
+		decision = controlplane.Plan(seen.snapshot)
 	}
 
 	return r.checkStorage(ctx, seen, decision)
 }
 
 // acts reports whether an action changes something.
-func acts(action rollout.Action) bool {
-	_, rests := action.(rollout.Rest)
-	_, waits := action.(rollout.Wait)
+func acts(action controlplane.Action) bool {
+	_, rests := action.(controlplane.Rest)
+	_, waits := action.(controlplane.Wait)
 
 	return !rests && !waits
 }

@@ -12,7 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 const (
@@ -41,7 +41,7 @@ func annotationsFor(tcp *controlplanev1.TalosControlPlane) map[string]string {
 }
 
 // newMachine builds a Machine without its references.
-func newMachine(tcp *controlplanev1.TalosControlPlane, cluster, name string, action rollout.CreateMachine) *clusterv1.Machine {
+func newMachine(tcp *controlplanev1.TalosControlPlane, cluster, name string, action controlplane.CreateMachine) *clusterv1.Machine {
 	machine := machineFor(tcp, cluster, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: tcp.Namespace}})
 	machine.Spec.Version = tcp.Spec.Version
 	machine.Spec.FailureDomain = action.FailureDomain

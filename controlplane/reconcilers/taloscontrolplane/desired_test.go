@@ -12,7 +12,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -38,9 +38,9 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 			{ConditionType: "example.com/checked"}, {ConditionType: controlplanev1.MachineTalosHealthyCondition},
 		}
 	})
-	record := &rollout.RemediationRecord{Machine: "cp-old", Timestamp: time.Unix(1, 0).UTC()}
+	record := &controlplane.RemediationRecord{Machine: "cp-old", Timestamp: time.Unix(1, 0).UTC()}
 
-	created := newMachine(tcp, "prod", "cp-1", rollout.CreateMachine{FailureDomain: "rack-1", Remediation: record})
+	created := newMachine(tcp, "prod", "cp-1", controlplane.CreateMachine{FailureDomain: "rack-1", Remediation: record})
 
 	if owner := metav1.GetControllerOf(created); owner == nil || owner.UID != "plane" {
 		t.Errorf("the control plane does not control it: %v", created.OwnerReferences)
@@ -109,7 +109,7 @@ func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T)
 
 func TestPlanTimestampChangesOnlyWithItsActionOrReason(t *testing.T) {
 	tcp, begin := planeWith(nil), time.Unix(1000, 0).UTC()
-	wait := rollout.Decision{Action: rollout.Wait{}, Reason: "A", Message: "one"}
+	wait := controlplane.Decision{Action: controlplane.Wait{}, Reason: "A", Message: "one"}
 
 	setPlan(tcp, wait, "", begin)
 

@@ -12,8 +12,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // observeLease marks the Machines whose lease entry another controller is using.
@@ -44,8 +44,8 @@ func (m *machine) hasStorageHook() bool {
 }
 
 // acquireLease takes the Deletion entry that an action needs. It returns a conflict if the lease changed since the plan was made.
-func (r *Reconciler) acquireLease(ctx context.Context, seen *observation, action rollout.Action) error {
-	name := rollout.Disrupts(seen.snapshot, action)
+func (r *Reconciler) acquireLease(ctx context.Context, seen *observation, action controlplane.Action) error {
+	name := controlplane.Disrupts(seen.snapshot, action)
 	if name == "" || seen.lease == nil {
 		return nil
 	}
@@ -99,8 +99,8 @@ func (r *Reconciler) releaseUnusedEntry(ctx context.Context, seen *observation) 
 
 // checkStorage plans again with the storage verdict if a rollout or scale-down would delete a Machine. Reading Longhorn is too expensive
 // for every reconcile.
-func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decision rollout.Decision) rollout.Decision {
-	action, deletes := decision.Action.(rollout.DeleteMachine)
+func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decision controlplane.Decision) controlplane.Decision {
+	action, deletes := decision.Action.(controlplane.DeleteMachine)
 	if !deletes || decision.Reason == controlplanev1.PlanRemediatingReason {
 		return decision
 	}
@@ -111,5 +111,5 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 		}
 	}
 
-	return rollout.Plan(seen.snapshot)
+	return controlplane.Plan(seen.snapshot)
 }

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -57,7 +57,7 @@ func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 				change(&node)
 
 				seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
-				seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{Name: object.Name, Ours: true})
+				seen.snapshot.Machines = append(seen.snapshot.Machines, controlplane.Machine{Name: object.Name, Ours: true})
 				seen.plane.views[object.UID] = view{node: node}
 			}
 

@@ -9,8 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Event reasons of a TalosControlPlane, in addition to the plan reasons.
@@ -24,12 +24,12 @@ const (
 const actionKubeconfig = "KeepKubeconfig"
 
 // recordAction emits one event per action, except for bookkeeping.
-func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, fault error) {
+func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, fault error) {
 	if _, waits := errors.AsType[*notYetError](fault); waits || apierrors.IsConflict(fault) {
 		return
 	}
 
-	name := rollout.Name(decision.Action)
+	name := controlplane.Name(decision.Action)
 	countAction(name, fault)
 
 	machine, news := eventSubject(decision.Action)
@@ -49,33 +49,33 @@ func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, 
 }
 
 // eventSubject returns the Machine that an action concerns, if any, and whether it warrants an event.
-func eventSubject(action rollout.Action) (machine string, news bool) {
+func eventSubject(action controlplane.Action) (machine string, news bool) {
 	switch action := action.(type) {
-	case rollout.Rest, rollout.Wait, rollout.RecordBootstrap, rollout.RecordRemediation, rollout.ClearRemediation:
+	case controlplane.Rest, controlplane.Wait, controlplane.RecordBootstrap, controlplane.RecordRemediation, controlplane.ClearRemediation:
 		return "", false
-	case rollout.RecordAddress:
+	case controlplane.RecordAddress:
 		return action.Machine, false
-	case rollout.RecordMember:
+	case controlplane.RecordMember:
 		return action.Machine, false
-	case rollout.AdoptMachine:
+	case controlplane.AdoptMachine:
 		return action.Machine, true
-	case rollout.AddHook:
+	case controlplane.AddHook:
 		return action.Machine, true
-	case rollout.Bootstrap:
+	case controlplane.Bootstrap:
 		return action.Machine, true
-	case rollout.DeleteMachine:
+	case controlplane.DeleteMachine:
 		return action.Machine, true
-	case rollout.ForwardLeadership:
+	case controlplane.ForwardLeadership:
 		return action.Machine, true
-	case rollout.LeaveEtcd:
+	case controlplane.LeaveEtcd:
 		return action.Machine, true
-	case rollout.RemoveEtcdMember:
+	case controlplane.RemoveEtcdMember:
 		return action.Machine, true
-	case rollout.ShutDownNode:
+	case controlplane.ShutDownNode:
 		return action.Machine, true
-	case rollout.ReleaseHook:
+	case controlplane.ReleaseHook:
 		return action.Machine, true
-	case rollout.RecordAdoption, rollout.RecordServing, rollout.CreateMachine, rollout.ReleaseHooks, rollout.DeleteMachines, rollout.ReleaseControlPlane:
+	case controlplane.RecordAdoption, controlplane.RecordServing, controlplane.CreateMachine, controlplane.ReleaseHooks, controlplane.DeleteMachines, controlplane.ReleaseControlPlane:
 		return "", true
 	}
 

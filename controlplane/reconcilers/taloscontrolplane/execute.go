@@ -12,12 +12,12 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
 // is needed to detect the first API server.
-func (r *Reconciler) execute(ctx context.Context, seen *observation, decision rollout.Decision) error {
+func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	if !acts(decision.Action) {
 		return r.settle(ctx, seen)
 	}
@@ -26,7 +26,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 		return &notYetError{errors.New("another manager holds the cluster")}
 	}
 
-	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", rollout.Name(decision.Action), "reason", decision.Reason)
+	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", controlplane.Name(decision.Action), "reason", decision.Reason)
 
 	err := r.acquireLease(ctx, seen, decision.Action)
 	if err == nil {
@@ -47,9 +47,9 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 
 // hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion of a Cluster
 // waits only for its pause.
-func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action rollout.Action) bool {
+func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
-	case rollout.CreateMachine, rollout.DeleteMachine, rollout.ForwardLeadership, rollout.LeaveEtcd, rollout.RemoveEtcdMember, rollout.ShutDownNode:
+	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode:
 		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster)
 	default:
 		return false
@@ -73,49 +73,49 @@ func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 }
 
 //nolint:gocyclo // One case for each action.
-func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollout.Decision) error {
+func (r *Reconciler) act(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	switch action := decision.Action.(type) {
-	case rollout.Rest, rollout.Wait:
+	case controlplane.Rest, controlplane.Wait:
 		return nil
-	case rollout.AdoptMachine:
+	case controlplane.AdoptMachine:
 		return r.adopt(ctx, seen, action.Machine)
-	case rollout.AddHook:
+	case controlplane.AddHook:
 		return r.setHook(ctx, seen, action.Machine, true)
-	case rollout.RecordAddress:
+	case controlplane.RecordAddress:
 		return r.annotateMachine(ctx, seen, action.Machine, controlplanev1.HadAddressAnnotation, new(""))
-	case rollout.RecordMember:
+	case controlplane.RecordMember:
 		return r.recordMember(ctx, seen, action)
-	case rollout.RecordBootstrap:
+	case controlplane.RecordBootstrap:
 		return r.recordBootstrap(ctx, seen, action.Record)
-	case rollout.RecordAdoption:
+	case controlplane.RecordAdoption:
 		return r.annotate(ctx, seen, controlplanev1.AdoptedAnnotation, "true")
-	case rollout.RecordServing:
+	case controlplane.RecordServing:
 		return r.annotate(ctx, seen, controlplanev1.ServedElsewhereAnnotation, seen.cluster.Spec.ControlPlaneEndpoint.String())
-	case rollout.Bootstrap:
+	case controlplane.Bootstrap:
 		return r.bootstrap(ctx, seen, action.Machine)
-	case rollout.CreateMachine:
+	case controlplane.CreateMachine:
 		return r.createMachine(ctx, seen, action)
-	case rollout.DeleteMachine:
+	case controlplane.DeleteMachine:
 		return r.deleteMachine(ctx, seen, action.Machine)
-	case rollout.RecordRemediation:
+	case controlplane.RecordRemediation:
 		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, action.Record.Marshal())
-	case rollout.ClearRemediation:
+	case controlplane.ClearRemediation:
 		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, "")
-	case rollout.ForwardLeadership:
+	case controlplane.ForwardLeadership:
 		return r.forwardLeadership(ctx, seen, action)
-	case rollout.LeaveEtcd:
+	case controlplane.LeaveEtcd:
 		return r.leaveEtcd(ctx, seen, action)
-	case rollout.RemoveEtcdMember:
+	case controlplane.RemoveEtcdMember:
 		return seen.nodes.RemoveEtcdMember(ctx, action.Through, action.Member)
-	case rollout.ShutDownNode:
+	case controlplane.ShutDownNode:
 		return r.shutDownNode(ctx, seen, action.Machine)
-	case rollout.ReleaseHook:
+	case controlplane.ReleaseHook:
 		return r.setHook(ctx, seen, action.Machine, false)
-	case rollout.ReleaseHooks:
+	case controlplane.ReleaseHooks:
 		return forEachMachine(action.Machines, func(name string) error { return r.setHook(ctx, seen, name, false) })
-	case rollout.DeleteMachines:
+	case controlplane.DeleteMachines:
 		return forEachMachine(action.Machines, func(name string) error { return r.deleteMachine(ctx, seen, name) })
-	case rollout.ReleaseControlPlane:
+	case controlplane.ReleaseControlPlane:
 		return r.release(ctx, seen)
 	}
 

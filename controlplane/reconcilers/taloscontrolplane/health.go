@@ -14,10 +14,10 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // machineConditions are the Machine conditions that this controller owns.
@@ -52,7 +52,7 @@ func (r *Reconciler) evaluateHealth(seen *observation) {
 		return
 	}
 
-	members := rollout.EtcdOf(seen.snapshot)
+	members := controlplane.EtcdOf(seen.snapshot)
 	disconnectedSince := seen.disconnectedFor()
 	ready := seen.readyNodes()
 
@@ -238,7 +238,7 @@ func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 const stuckMemberAdvice = "If this persists, check the etcd logs on the node (talosctl logs etcd), or delete the Machine to replace it"
 
 // upToDate builds the UpToDate condition, with one difference per line as Cluster API expects.
-func upToDate(machine *clusterv1.Machine, differences []rollout.Difference) metav1.Condition {
+func upToDate(machine *clusterv1.Machine, differences []controlplane.Difference) metav1.Condition {
 	condition := controlplanev1.MachineUpToDateCondition
 
 	if len(differences) > 0 {

@@ -17,9 +17,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -295,7 +295,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
 		r.evaluateHealth(&observation{
 			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: connection, disconnected: disconnected,
-			snapshot: rollout.Snapshot{Now: begin.Add(after), Machines: []rollout.Machine{{Name: "cp-1", Ours: true}}},
+			snapshot: controlplane.Snapshot{Now: begin.Add(after), Machines: []controlplane.Machine{{Name: "cp-1", Ours: true}}},
 		})
 
 		return inWords(*conditions.Get(m.object, controlplanev1.MachineTalosHealthyCondition))

@@ -12,13 +12,13 @@ import (
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// nodes is the part of internal/talos that the reconciler uses.
+// nodes is the part of internal/adapter/talos that the reconciler uses.
 type nodes interface {
 	Observe(ctx context.Context, names ...string) map[string]talos.Node
 	Bootstrap(ctx context.Context, machine string) error
@@ -45,15 +45,15 @@ func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
 		}
 	}
 
-	seen.plane.trackOrphans(rollout.Orphans(seen.snapshot), seen.snapshot.Now)
+	seen.plane.trackOrphans(controlplane.Orphans(seen.snapshot), seen.snapshot.Now)
 	seen.snapshot.Orphans = seen.plane.orphans
 
-	if seen.cluster != nil && rollout.NeedsNodes(seen.snapshot) {
+	if seen.cluster != nil && controlplane.NeedsNodes(seen.snapshot) {
 		seen.snapshot.Nodes = r.workloadNodes(ctx, seen)
 	}
 
 	r.detectInitialization(ctx, seen)
-	seen.snapshot.ControlPlane.Serving = seen.fresh && rollout.Begins(seen.snapshot) && r.endpointIsServed(ctx, seen)
+	seen.snapshot.ControlPlane.Serving = seen.fresh && controlplane.Begins(seen.snapshot) && r.endpointIsServed(ctx, seen)
 	r.evaluateHealth(seen)
 }
 
@@ -79,7 +79,7 @@ func (r *Reconciler) isProbeDue(seen *observation) bool {
 }
 
 // probeKey identifies the parameters of a probe.
-func probeKey(m *rollout.Machine) string {
+func probeKey(m *controlplane.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
 
@@ -114,15 +114,15 @@ func (r *Reconciler) observeNodes(ctx context.Context, seen *observation) {
 }
 
 // workloadNodes are the Nodes of the cluster, read only when a decision may depend on them.
-func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) rollout.Nodes {
+func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) controlplane.Nodes {
 	nodes, err := workload.Nodes(ctx, r.ClusterCache, seen.plane.cluster)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("Failed to list workload cluster Nodes", "err", err.Error())
 
-		return rollout.Nodes{}
+		return controlplane.Nodes{}
 	}
 
-	return rollout.Nodes{Known: true, Items: nodes}
+	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
 // detectInitialization checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
@@ -138,7 +138,7 @@ func (r *Reconciler) detectInitialization(ctx context.Context, seen *observation
 		return
 	}
 
-	if !slices.ContainsFunc(s.Machines, func(m rollout.Machine) bool { return m.Etcd.Self != 0 }) {
+	if !slices.ContainsFunc(s.Machines, func(m controlplane.Machine) bool { return m.Etcd.Self != 0 }) {
 		return
 	}
 
@@ -188,5 +188,5 @@ func (o *observation) initialized() bool {
 		return true
 	}
 
-	return slices.ContainsFunc(o.snapshot.Machines, func(m rollout.Machine) bool { return m.ShowsAPIServer() })
+	return slices.ContainsFunc(o.snapshot.Machines, func(m controlplane.Machine) bool { return m.ShowsAPIServer() })
 }

@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // A Cluster reuses the name of one that was just deleted. The old secrets bundle, not yet garbage collected, records that etcd was
@@ -39,7 +39,7 @@ func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 			leftover, err := secrets.BundleSecret(earlier, bundle, version.Newest())
 			f.Expect(err).NotTo(HaveOccurred())
 
-			record := rollout.BootstrapRecord{Machine: "cp-old", Done: true}
+			record := controlplane.BootstrapRecord{Machine: "cp-old", Done: true}
 			metav1.SetMetaDataAnnotation(&leftover.ObjectMeta, controlplanev1.BootstrapAnnotation, record.Marshal())
 			f.create(leftover)
 			f.settle()

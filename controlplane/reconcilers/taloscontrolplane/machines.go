@@ -22,7 +22,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 var (
@@ -31,7 +31,7 @@ var (
 )
 
 // createMachine creates the infrastructure machine, TalosConfig and Machine under one name, and cleans up on failure.
-func (r *Reconciler) createMachine(ctx context.Context, seen *observation, action rollout.CreateMachine) error {
+func (r *Reconciler) createMachine(ctx context.Context, seen *observation, action controlplane.CreateMachine) error {
 	if err := r.activate(ctx, seen); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *Reconciler) createMachine(ctx context.Context, seen *observation, actio
 	return nil
 }
 
-func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action rollout.CreateMachine, name string) error {
+func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action controlplane.CreateMachine, name string) error {
 	tcp := seen.controlPlane
 
 	infrastructure, err := r.newInfrastructure(ctx, seen, name)
@@ -132,8 +132,8 @@ const maxNames = 5
 // freeName generates an unused name, because an apply would modify an existing object.
 func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, error) {
 	for range maxNames {
-		name, err := rollout.MachineName(seen.controlPlane.Spec.MachineNaming.Template, rollout.Naming{
-			Cluster: seen.clusterName, ControlPlane: seen.controlPlane.Name, Random: rand.String(rollout.RandomLength),
+		name, err := controlplane.MachineName(seen.controlPlane.Spec.MachineNaming.Template, controlplane.Naming{
+			Cluster: seen.clusterName, ControlPlane: seen.controlPlane.Name, Random: rand.String(controlplane.RandomLength),
 		})
 		if err != nil {
 			return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template: %w", seen.controlPlane.Name, err)
@@ -266,18 +266,18 @@ func (r *Reconciler) setHook(ctx context.Context, seen *observation, name string
 	return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, nil)
 }
 
-func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action rollout.RecordMember) error {
+func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action controlplane.RecordMember) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err
 	}
 
-	recorded, err := rollout.ParseMembers(m.stored.Annotations[controlplanev1.EtcdMembersAnnotation])
+	recorded, err := controlplane.ParseMembers(m.stored.Annotations[controlplanev1.EtcdMembersAnnotation])
 	if err != nil {
 		return fmt.Errorf("machine %s: %w", action.Machine, err)
 	}
 
-	members := rollout.FormatMembers(recorded, action.Member)
+	members := controlplane.FormatMembers(recorded, action.Member)
 	if len(recorded) == 0 {
 		return r.annotateMachine(ctx, seen, action.Machine, controlplanev1.EtcdMembersAnnotation, &members)
 	}

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -39,7 +39,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 	rejected := apierrors.NewForbidden(kind, "cp-1", errors.New("no"))
 	timeout := apierrors.NewTimeoutError("it took too long", 1)
 	proxy := apierrors.NewGenericServerResponse(http.StatusBadGateway, "patch", kind, "cp-1", "", 0, true)
-	ours := newMachine(planeWith(nil), "prod", "cp-1", rollout.CreateMachine{})
+	ours := newMachine(planeWith(nil), "prod", "cp-1", controlplane.CreateMachine{})
 	foreign := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"}}
 
 	tests := map[string]struct {

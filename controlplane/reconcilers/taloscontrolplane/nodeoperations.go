@@ -12,12 +12,12 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so that
@@ -76,7 +76,7 @@ func (r *Reconciler) joinProblem(ctx context.Context, seen *observation) string 
 
 // reportNodeOperations sets the NodeOperations condition and status.nodes. It returns the decision that status.plan shows: that of the
 // scheduler, unless the control plane has something more urgent to report.
-func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.Decision {
+func reportNodeOperations(seen *observation, decision controlplane.Decision) controlplane.Decision {
 	tcp, summary := seen.controlPlane, seen.operations
 	condition := metav1.Condition{
 		Type: controlplanev1.NodeOperationsCondition, Status: metav1.ConditionFalse,
@@ -99,13 +99,13 @@ func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.
 
 	idle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
 	expected := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
-		slices.ContainsFunc(seen.snapshot.Machines, func(m rollout.Machine) bool { return m.Operation != "" })
+		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 
 	if condition.Status != metav1.ConditionFalse || !idle && !expected {
 		return decision
 	}
 
-	return rollout.Decision{Action: rollout.Wait{}, Reason: condition.Reason, Message: condition.Message}
+	return controlplane.Decision{Action: controlplane.Wait{}, Reason: condition.Reason, Message: condition.Message}
 }
 
 // rolledOutCondition follows status.plan, which omits unknown nodes, and a failed operation while the control plane is busy.
@@ -114,8 +114,8 @@ func rolledOutCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition 
 	failed := nodes.Reason == controlplanev1.OperationFailedReason || nodes.Reason == controlplanev1.OperationStuckReason
 
 	if failed || plan.Reason == controlplanev1.PlanUpToDateReason {
-		return rollout.RolledOut(nodes.Reason, nodes.Message)
+		return controlplane.RolledOut(nodes.Reason, nodes.Message)
 	}
 
-	return rollout.RolledOut(plan.Reason, plan.Message)
+	return controlplane.RolledOut(plan.Reason, plan.Message)
 }

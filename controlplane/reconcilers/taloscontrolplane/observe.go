@@ -24,14 +24,14 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // observation is the state that one reconcile reads before planning.
@@ -93,7 +93,7 @@ type observation struct {
 	path upgradepath.Path
 
 	plane    *plane
-	snapshot rollout.Snapshot
+	snapshot controlplane.Snapshot
 }
 
 // machine is a control-plane Machine and its related objects.
@@ -158,7 +158,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 		return nil, err
 	}
 
-	seen.snapshot = rollout.Snapshot{Now: r.Clock.Now(), Cluster: clusterOf(cluster), ControlPlane: seen.controlPlaneOf(), Workers: workers}
+	seen.snapshot = controlplane.Snapshot{Now: r.Clock.Now(), Cluster: clusterOf(cluster), ControlPlane: seen.controlPlaneOf(), Workers: workers}
 	r.observePath(ctx, seen)
 	seen.readMachines()
 	seen.snapshot.LoseEtcd(tcp.Annotations[controlplanev1.EtcdLostAnnotation])
@@ -221,7 +221,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 		}
 
 		if m.infrastructure != nil && len(m.object.Status.Addresses) == 0 {
-			if m.object.Status.Addresses, err = infrastructure.Addresses(ctx, r.Client, r.APIReader, m.object); err != nil {
+			if m.object.Status.Addresses, err = inframachine.Addresses(ctx, r.Client, r.APIReader, m.object); err != nil {
 				return err
 			}
 
@@ -287,12 +287,12 @@ func (r *Reconciler) workers(ctx context.Context, seen *observation) ([]string, 
 }
 
 // clusterOf converts the Cluster for the planner.
-func clusterOf(cluster *clusterv1.Cluster) *rollout.Cluster {
+func clusterOf(cluster *clusterv1.Cluster) *controlplane.Cluster {
 	if cluster == nil {
 		return nil
 	}
 
-	out := &rollout.Cluster{
+	out := &controlplane.Cluster{
 		Name: cluster.Name, Deleting: !cluster.DeletionTimestamp.IsZero(), Paused: ptr.Deref(cluster.Spec.Paused, false),
 		InfrastructureProvisioned: ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false),
 		Endpoint:                  cluster.Spec.ControlPlaneEndpoint.IsValid(),
@@ -314,20 +314,20 @@ func clusterOf(cluster *clusterv1.Cluster) *rollout.Cluster {
 }
 
 // controlPlaneOf converts the TalosControlPlane and the state of its secrets for the planner.
-func (o *observation) controlPlaneOf() rollout.ControlPlane {
+func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 	tcp := o.controlPlane
 	record, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
 
-	out := rollout.ControlPlane{
+	out := controlplane.ControlPlane{
 		Name: tcp.Name, Paused: annotations.HasPaused(tcp), Deleting: !tcp.DeletionTimestamp.IsZero(), Spec: tcp.Spec,
 		Orphaning:   controllerutil.ContainsFinalizer(tcp, metav1.FinalizerOrphanDependents),
 		Initialized: ptr.Deref(tcp.Status.Initialization.ControlPlaneInitialized, false),
-		Bootstrap:   rollout.ParseBootstrapMark(record, set),
+		Bootstrap:   controlplane.ParseBootstrapMark(record, set),
 
 		TemplateProblem: o.missing,
 		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
-		HeldForRestore:  rollout.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
+		HeldForRestore:  controlplane.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
 	}
 
 	if o.cluster != nil {
@@ -341,7 +341,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 	// Ignore leftovers of an earlier Cluster with this name, which would mark this one initialized without etcd.
 	if o.bundle != nil && (o.secretsErr == nil || !o.secretsErr.Leftover) {
 		record, set := o.bundle.Annotations[controlplanev1.BootstrapAnnotation]
-		out.BundleBootstrap = rollout.ParseBootstrapMark(record, set)
+		out.BundleBootstrap = controlplane.ParseBootstrapMark(record, set)
 	}
 
 	if o.secretsErr != nil {
@@ -350,7 +350,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 
 	if value, ok := tcp.Annotations[controlplanev1.RemediationInProgressAnnotation]; ok {
 		var err error
-		if out.Remediation, err = rollout.ParseRemediationRecord(value); err != nil {
+		if out.Remediation, err = controlplane.ParseRemediationRecord(value); err != nil {
 			o.invalid = fmt.Errorf("annotation %s of TalosControlPlane %s: %w", controlplanev1.RemediationInProgressAnnotation, tcp.Name, err)
 		}
 	}
@@ -366,12 +366,12 @@ func (o *observation) readMachines() {
 	}
 
 	for _, m := range o.machines {
-		stored := rollout.Stored{Machine: m.object, Config: m.config, Contract: contract}
+		stored := controlplane.Stored{Machine: m.object, Config: m.config, Contract: contract}
 		if m.infrastructure != nil {
 			stored.InfrastructureAnnotations = m.infrastructure.Annotations
 		}
 
-		out, err := rollout.MachineOf(o.path.ControlPlaneSpec(&o.controlPlane.Spec, m.object.Spec.Version), o.controlPlane.UID, stored, o.snapshot.Now)
+		out, err := controlplane.MachineOf(o.path.ControlPlaneSpec(&o.controlPlane.Spec, m.object.Spec.Version), o.controlPlane.UID, stored, o.snapshot.Now)
 		if err != nil {
 			o.invalid = errors.Join(o.invalid, err)
 		}

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -81,7 +81,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 			check.NoError(l.t, l.store.Create(l.t.Context(), created))
 
 			l.seen.machines = []*machine{{object: created.DeepCopy(), stored: created.DeepCopy()}}
-			l.seen.snapshot.Machines = []rollout.Machine{{Name: created.Name, Ours: true}}
+			l.seen.snapshot.Machines = []controlplane.Machine{{Name: created.Name, Ours: true}}
 
 			l.orphan(created, l.seen.controlPlane.DeepCopy())
 

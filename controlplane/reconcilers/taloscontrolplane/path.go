@@ -10,8 +10,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 )
 
 // observePath derives the upgrade path, which limits the Kubernetes version that Machines are compared with and created with.

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache. It
@@ -26,8 +26,8 @@ func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluste
 
 	before := tcp.DeepCopy()
 	tcp.Status.ObservedGeneration = tcp.Generation
-	setPlan(tcp, rollout.Plan(rollout.Snapshot{
-		Cluster: clusterOf(cluster), ControlPlane: rollout.ControlPlane{Name: tcp.Name, Paused: annotations.HasPaused(tcp)},
+	setPlan(tcp, controlplane.Plan(controlplane.Snapshot{
+		Cluster: clusterOf(cluster), ControlPlane: controlplane.ControlPlane{Name: tcp.Name, Paused: annotations.HasPaused(tcp)},
 	}), "", r.Clock.Now())
 
 	if equality.Semantic.DeepEqual(before.Status, tcp.Status) {

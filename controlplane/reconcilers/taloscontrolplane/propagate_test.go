@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -135,7 +135,7 @@ func settledPlane(r *Reconciler, n, machines int) *observation {
 			object: stored.DeepCopy(), stored: stored, infrastructure: infrastructure,
 			config: &bootstrapv1.TalosConfig{ObjectMeta: meta("config", name)},
 		})
-		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{Name: name, Ours: true})
+		seen.snapshot.Machines = append(seen.snapshot.Machines, controlplane.Machine{Name: name, Ours: true})
 	}
 
 	return seen

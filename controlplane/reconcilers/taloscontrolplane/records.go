@@ -16,17 +16,17 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/resetguard"
-	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use optimistic
 // locks.
-func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, record rollout.BootstrapRecord) error {
+func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
 	}
@@ -91,7 +91,7 @@ func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine s
 	}
 
 	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := rollout.ParseBootstrapMark(value, set)
+	mark := controlplane.ParseBootstrapMark(value, set)
 
 	if tcp.UID != seen.controlPlane.UID || !tcp.DeletionTimestamp.IsZero() || annotations.HasPaused(tcp) ||
 		mark.Problem != "" || mark.Record.Machine != machine || mark.Record.Done {
@@ -131,7 +131,7 @@ type notYetError struct{ error }
 
 func (e *notYetError) Unwrap() error { return e.error }
 
-func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action rollout.LeaveEtcd) error {
+func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action controlplane.LeaveEtcd) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action ro
 // maxForwards limits leadership transfer attempts. After that, the member leaves while still the leader.
 const maxForwards = 3
 
-func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, action rollout.ForwardLeadership) error {
+func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, action controlplane.ForwardLeadership) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err

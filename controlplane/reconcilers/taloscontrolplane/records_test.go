@@ -17,8 +17,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -106,6 +106,6 @@ func TestStaleWriteDoesNotOverwriteTheEtcdMembersAnnotation(t *testing.T) {
 	seen := &observation{controlPlane: f.controlPlane(), machines: []*machine{{object: m.DeepCopy(), stored: m.DeepCopy()}}}
 
 	record(both)
-	f.Expect(f.r.recordMember(f.ctx, seen, rollout.RecordMember{Machine: m.Name, Member: 12})).To(Satisfy(apierrors.IsConflict))
+	f.Expect(f.r.recordMember(f.ctx, seen, controlplane.RecordMember{Machine: m.Name, Member: 12})).To(Satisfy(apierrors.IsConflict))
 	f.Expect(f.machines()[0].Annotations).To(HaveKeyWithValue(controlplanev1.EtcdMembersAnnotation, both))
 }

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -88,7 +88,7 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 			recorder := events.NewFakeRecorder(2)
 			r := &Reconciler{Recorder: recorder}
 
-			r.recordAction(&observation{controlPlane: planeWith(nil)}, rollout.Decision{Action: rollout.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
+			r.recordAction(&observation{controlPlane: planeWith(nil)}, controlplane.Decision{Action: controlplane.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
 
 			check.Equal(t, test.want, len(recorder.Events))
 		})
@@ -96,7 +96,7 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 }
 
 func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
-	record := rollout.BootstrapRecord{Machine: "cp-1"}
+	record := controlplane.BootstrapRecord{Machine: "cp-1"}
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Annotations = map[string]string{controlplanev1.BootstrapAnnotation: record.Marshal()}
 	})

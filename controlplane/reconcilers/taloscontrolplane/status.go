@@ -24,15 +24,15 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // afterAction is the requeue delay after an action.
 const afterAction = time.Second
 
 // report patches the changed status of the Machines and the control plane, and returns the requeue delay.
-func (r *Reconciler) report(ctx context.Context, seen *observation, decision rollout.Decision, fault error) (ctrl.Result, error) {
+func (r *Reconciler) report(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) (ctrl.Result, error) {
 	if seen.released {
 		return ctrl.Result{}, nil
 	}
@@ -69,8 +69,8 @@ func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlpl
 
 	before := tcp.DeepCopy()
 
-	setPlan(tcp, rollout.Decision{
-		Action: rollout.Wait{}, Reason: controlplanev1.PlanObservationFailedReason,
+	setPlan(tcp, controlplane.Decision{
+		Action: controlplane.Wait{}, Reason: controlplanev1.PlanObservationFailedReason,
 		Message: "Failed to read the control plane's objects from the API server; retrying. See the control-plane controller logs for the error",
 	}, "", r.Clock.Now())
 
@@ -100,8 +100,8 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, tcp *controlplanev
 }
 
 // requeueDelay returns the time until the next reconcile.
-func (r *Reconciler) requeueDelay(seen *observation, decision rollout.Decision) time.Duration {
-	_, rests := decision.Action.(rollout.Rest)
+func (r *Reconciler) requeueDelay(seen *observation, decision controlplane.Decision) time.Duration {
+	_, rests := decision.Action.(controlplane.Rest)
 	seen.plane.settled = rests
 
 	if acts(decision.Action) {
@@ -132,7 +132,7 @@ func (r *Reconciler) requeueDelay(seen *observation, decision rollout.Decision) 
 }
 
 // setStatus fills in the status of the control plane.
-func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision rollout.Decision, fault error) {
+func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
 	machines := seen.own()
@@ -196,9 +196,9 @@ func countTrue(machines []*clusterv1.Machine, condition string) *int32 {
 }
 
 // setPlan stores the decision. Since changes only with the action or reason.
-func setPlan(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision, problem string, now time.Time) {
+func setPlan(tcp *controlplanev1.TalosControlPlane, decision controlplane.Decision, problem string, now time.Time) {
 	plan := controlplanev1.PlanStatus{
-		Action: rollout.Name(decision.Action), Reason: decision.Reason, Message: decision.Message, Since: metav1.NewTime(now.Truncate(time.Second)),
+		Action: controlplane.Name(decision.Action), Reason: decision.Reason, Message: decision.Message, Since: metav1.NewTime(now.Truncate(time.Second)),
 	}
 
 	if problem != "" && !strings.Contains(plan.Message, problem) {

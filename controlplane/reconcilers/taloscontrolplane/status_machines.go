@@ -19,11 +19,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // reportMachines writes the conditions of the Machines.
-func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, decision rollout.Decision) error {
+func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	var errs []error
 
 	for i, m := range seen.machines {
@@ -74,7 +74,7 @@ func ownedConditions(machine *clusterv1.Machine) []metav1.Condition {
 }
 
 // reportRemediation updates the OwnerRemediated condition, which Cluster API's MachineHealthCheck creates and removes.
-func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *rollout.RemediationNote) error {
+func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *controlplane.RemediationNote) error {
 	change := remediation(m.object, note)
 	if change == nil {
 		return nil
@@ -113,7 +113,7 @@ func isOnlyNotFound(err error) bool {
 
 // remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It returns
 // nil for no change.
-func remediation(machine *clusterv1.Machine, note *rollout.RemediationNote) func(*clusterv1.Machine) {
+func remediation(machine *clusterv1.Machine, note *controlplane.RemediationNote) func(*clusterv1.Machine) {
 	asked := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 
 	switch {

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // The fixture counts the writes of the reconciler's client, so the test also shows that no other client is used.
@@ -25,10 +25,10 @@ func TestMachineConditionIsWrittenOnce(t *testing.T) {
 	})
 
 	seen := &observation{controlPlane: f.controlPlane(), machines: []*machine{m}}
-	seen.snapshot.Machines = []rollout.Machine{{Ours: true}}
+	seen.snapshot.Machines = []controlplane.Machine{{Ours: true}}
 
 	writes := f.store.writes
-	f.Expect(f.r.reportMachines(f.ctx, seen, rollout.Decision{})).To(Succeed())
+	f.Expect(f.r.reportMachines(f.ctx, seen, controlplane.Decision{})).To(Succeed())
 	f.Expect(f.store.writes).To(Equal(writes + 1))
 	f.Expect(conditions.GetMessage(&f.machines()[0], controlplanev1.MachineTalosHealthyCondition)).To(Equal("unhealthy"))
 }

@@ -23,7 +23,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
@@ -94,7 +94,7 @@ func (w *sweepEnv) manager(through client.Client, now time.Time) (*Reconciler, *
 	r := &Reconciler{Client: through, APIReader: through, deferrer: &deferralCounter{}}
 	seen := &observation{
 		controlPlane: w.plane, cluster: w.cluster, clusterName: w.cluster.Name, plane: newMemory().of(client.ObjectKeyFromObject(w.plane), w.plane.UID),
-		snapshot: rollout.Snapshot{Now: now},
+		snapshot: controlplane.Snapshot{Now: now},
 	}
 	w.Expect(r.observeMachines(w.ctx, seen)).To(Succeed())
 	w.Expect(r.observeTemplate(w.ctx, seen)).To(Succeed())
@@ -221,7 +221,7 @@ func (w *sweepEnv) checkInterruptedCreation() {
 		for _, after := range []bool{false, true} {
 			d := &killedManager{at: step, after: after}
 			r, seen := w.manager(d.through(w.client), time.Now())
-			err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
+			err := r.createMachine(w.ctx, seen, controlplane.CreateMachine{})
 
 			if !d.dead {
 				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the infrastructure
@@ -382,7 +382,7 @@ func (w *sweepEnv) checkNameCollision() {
 		before := w.resourceVersions()
 		r, seen := w.manager(w.client, time.Now())
 
-		err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
+		err := r.createMachine(w.ctx, seen, controlplane.CreateMachine{})
 		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template generates names that are already in use")), "%T", object)
 		w.Expect(w.resourceVersions()).To(Equal(before), "%T", object)
 		w.clear()
@@ -418,23 +418,23 @@ func (w *sweepEnv) checkOrphaningDeletion() {
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(machine), machine)).To(Succeed())
 	w.Expect(metav1.IsControlledBy(machine, w.plane)).To(BeTrue())
 
-	decide := func() rollout.Decision {
+	decide := func() controlplane.Decision {
 		seen := &observation{controlPlane: plane, cluster: w.cluster}
 
-		return rollout.Plan(rollout.Snapshot{
-			Now: time.Now(), Cluster: clusterOf(w.cluster), ControlPlane: seen.controlPlaneOf(), Machines: []rollout.Machine{{Name: "cp-1", Ours: true, Hook: true}},
+		return controlplane.Plan(controlplane.Snapshot{
+			Now: time.Now(), Cluster: clusterOf(w.cluster), ControlPlane: seen.controlPlaneOf(), Machines: []controlplane.Machine{{Name: "cp-1", Ours: true, Hook: true}},
 		})
 	}
 
-	w.Expect(decide().Action).To(Equal(rollout.Wait{}))
+	w.Expect(decide().Action).To(Equal(controlplane.Wait{}))
 
 	plane.Finalizers = []string{controlplanev1.TalosControlPlaneFinalizer}
-	w.Expect(decide().Action).To(Equal(rollout.ReleaseHooks{Machines: []string{"cp-1"}}), "without the orphan finalizer, the deletion includes the Machines")
+	w.Expect(decide().Action).To(Equal(controlplane.ReleaseHooks{Machines: []string{"cp-1"}}), "without the orphan finalizer, the deletion includes the Machines")
 }
 
 // completeMachine returns a Machine of the control plane that the API server accepts.
 func completeMachine(plane *controlplanev1.TalosControlPlane, name string) *clusterv1.Machine {
-	machine := newMachine(plane, "prod", name, rollout.CreateMachine{})
+	machine := newMachine(plane, "prod", name, controlplane.CreateMachine{})
 	machine.Spec.Bootstrap.DataSecretName = &name
 	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: builder.GenericInfrastructureMachineKind, Name: name,

@@ -13,7 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
 func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
-	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
 // report writes the status if it has changed. A paused host keeps its last observations.

@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 const maxBundles = 256

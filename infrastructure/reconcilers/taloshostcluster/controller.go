@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshostclusters,verbs=list;watch;create

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
 // freeHosts returns the hosts that pass the watch filter and that no TalosHostMachine holds.

@@ -14,10 +14,10 @@ import (
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/values"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/text/suggest"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/suggest"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // fieldOf returns an error's field, or "" for an error about the whole object.

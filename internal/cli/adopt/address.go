@@ -10,8 +10,8 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
 // findAddresses completes the nodes' addresses, and the way to them.

@@ -11,9 +11,9 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/adopt"
-	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/schematic"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
 )
 

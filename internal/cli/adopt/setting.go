@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/convert"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
 // unnamedValues stands for the name of a patch's Secret and ConfigMap until the patch has a name.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
 // valueKeys are the fields of host-specific settings that can take a value of the TalosHost, each with the key of that value.

@@ -14,10 +14,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/text/suggest"
-	"github.com/maesh-dev/ichor/internal/validation"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
+	"github.com/maesh-dev/ichor/internal/core/text/suggest"
+	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
 // checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which also

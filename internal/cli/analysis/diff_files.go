@@ -13,12 +13,12 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/assess"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // fileComparison compares two sets of manifests.
@@ -153,7 +153,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 		r = c.rolloutOf(old, subject, contract)
 	}
 
-	rolledOut := map[rollout.Treatment]string{rollout.Replace: EffectReplaced, rollout.OnDelete: EffectNewMachinesOnly}[r.treatment]
+	rolledOut := map[controlplane.Treatment]string{controlplane.Replace: EffectReplaced, controlplane.OnDelete: EffectNewMachinesOnly}[r.treatment]
 	if rolledOut != "" {
 		contract = c.contractOfNew(subject, before)
 	}
@@ -172,7 +172,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 
 	diff := after.diffFromFiles(subject.Ref, before)
 
-	if r.treatment == rollout.OnDelete && old.Replicas != 0 {
+	if r.treatment == controlplane.OnDelete && old.Replicas != 0 {
 		c.addKeptMachines(&diff, old, subject, before)
 	}
 

@@ -7,8 +7,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // addKubernetesStep adds the verdict on a machine's new Kubernetes version. all are the machines of the new files.
@@ -48,13 +48,13 @@ func checkControlPlaneStep(before, after *inventory.Subject) (warning string, er
 
 	stepwise := HasUpgradePath(after) || chainsUpgrades(after)
 
-	return rollout.RunningVersions{Oldest: running, Newest: running, Served: true, Stepwise: stepwise}.CheckChange(wanted)
+	return controlplane.RunningVersions{Oldest: running, Newest: running, Served: true, Stepwise: stepwise}.CheckChange(wanted)
 }
 
 // checkInPlaceSkew finds a worker whose version keeps the in-place upgrade of its control plane from starting.
 func checkInPlaceSkew(controlPlane *inventory.Subject, all []*inventory.Subject) error {
 	spec := &controlPlane.ControlPlane.Spec
-	if rollout.StrategyOf(spec) != controlplanev1.InPlaceRollout {
+	if controlplane.StrategyOf(spec) != controlplanev1.InPlaceRollout {
 		return nil
 	}
 

@@ -11,14 +11,14 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/assess"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 )
 
 // CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
@@ -113,7 +113,7 @@ func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine
 // followControlPlane gives a Machine the spec that its control plane is about to apply in place.
 func followControlPlane(set *manifest.Set, machine *clusterv1.Machine, subject *inventory.Subject) {
 	for _, tcp := range set.TalosControlPlanes {
-		if metav1.IsControlledBy(machine, tcp) && rollout.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {
+		if metav1.IsControlledBy(machine, tcp) && controlplane.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {
 			subject.TalosConfig.Spec, subject.Machine.KubernetesVersion = tcp.Spec.TalosConfigSpec, tcp.Spec.Version
 		}
 	}

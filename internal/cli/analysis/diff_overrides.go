@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // noteOverriddenEdits names the new values of a patch that never reach the machine, because a later patch has other ones.

@@ -12,13 +12,13 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/assess"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const disksLost = "the data on the local disks is lost"
@@ -79,16 +79,16 @@ func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Fore
 
 // addRollout adds what happens to the Machines of a group.
 func (c *fileComparison) addRollout(diff *MachineDiff, r groupRollout, old, subject *inventory.Subject) {
-	diff.NewTemplate = r.treatment != rollout.UpToDate
+	diff.NewTemplate = r.treatment != controlplane.UpToDate
 	cause := "the new " + strings.Join(r.causes, " and ")
 
 	switch {
-	case r.treatment == rollout.Stuck:
+	case r.treatment == controlplane.Stuck:
 		diff.raise(EffectImpossible)
 	case diff.Effect == EffectImpossible:
-	case r.treatment == rollout.OnDelete:
+	case r.treatment == controlplane.OnDelete:
 		diff.raise(EffectNewMachinesOnly, "no Machine is replaced until you delete it, so only new ones get "+cause)
-	case r.treatment == rollout.Replace:
+	case r.treatment == controlplane.Replace:
 		c.addReplacement(diff, old, min(old.Replicas, subject.Replicas), "for "+cause)
 	case r.surges:
 		c.addReplacement(diff, old, 1, "because maxUnavailable is 0, and updates any others in place")

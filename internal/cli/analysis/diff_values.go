@@ -11,7 +11,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // ExtensionWarning names the MachineDeployments that an upgrade would replace only because the runtime extension does not serve them, or

@@ -17,10 +17,10 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // inPlaceLabel selects the namespaces that the shipped ExtensionConfig serves.
@@ -28,7 +28,7 @@ const inPlaceLabel = "controlplane.ichor.maesh.dev/in-place-updates"
 
 // groupRollout is what an owner does with its Machines after an edit.
 type groupRollout struct {
-	treatment rollout.Treatment
+	treatment controlplane.Treatment
 
 	// causes name what has changed.
 	causes []string
@@ -49,9 +49,9 @@ func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, contract str
 	case kind == inventory.KindTalosControlPlane:
 		r.ofControlPlane(old, subject, contract)
 	case kind == inventory.KindMachineSet || old.Replicas == 0 || subject.Replicas == 0:
-		r.treatment = rollout.OnDelete
+		r.treatment = controlplane.OnDelete
 	case kind == machineconfig.KindMachinePool:
-		r.treatment, r.notes = rollout.Replace, []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
+		r.treatment, r.notes = controlplane.Replace, []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
 	default:
 		c.ofDeployment(&r, old, subject)
 	}
@@ -81,7 +81,7 @@ func isForced(old, subject *inventory.Subject) bool {
 
 // ofControlPlane asks the control plane's planner about a Machine that was created from the earlier spec.
 func (r *groupRollout) ofControlPlane(old, subject *inventory.Subject, contract string) {
-	stored := rollout.Stored{
+	stored := controlplane.Stored{
 		Machine: &clusterv1.Machine{
 			ObjectMeta: metav1.ObjectMeta{CreationTimestamp: old.RolloutAfter}, Spec: clusterv1.MachineSpec{Version: old.ControlPlane.Spec.Version},
 		},
@@ -93,12 +93,12 @@ func (r *groupRollout) ofControlPlane(old, subject *inventory.Subject, contract 
 	}
 
 	spec := &subject.ControlPlane.Spec
-	differences := rollout.Differences(spec, stored, subject.RolloutAfter.Time)
+	differences := controlplane.Differences(spec, stored, subject.RolloutAfter.Time)
 
-	if r.treatment = rollout.TreatmentOf(spec, differences); r.treatment == rollout.Stuck {
-		fixed := slices.DeleteFunc(differences, func(d rollout.Difference) bool { return d.InPlace })
+	if r.treatment = controlplane.TreatmentOf(spec, differences); r.treatment == controlplane.Stuck {
+		fixed := slices.DeleteFunc(differences, func(d controlplane.Difference) bool { return d.InPlace })
 		r.notes = []string{fmt.Sprintf("%s cannot change in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace",
-			prose.Names(xslices.Map(fixed, func(d rollout.Difference) string { return "spec." + d.Field })))}
+			prose.Names(xslices.Map(fixed, func(d controlplane.Difference) string { return "spec." + d.Field })))}
 	}
 }
 
@@ -111,16 +111,16 @@ func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.S
 
 	switch {
 	case strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType:
-		r.treatment = rollout.OnDelete
+		r.treatment = controlplane.OnDelete
 	case !c.extensionAccepts(old, subject):
-		r.treatment = rollout.Replace
+		r.treatment = controlplane.Replace
 	case enablesExtension(c.after.set, owner.Namespace):
-		r.treatment, r.surges = rollout.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
+		r.treatment, r.surges = controlplane.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
 	case assumesExtension:
-		r.treatment = rollout.InPlace
+		r.treatment = controlplane.InPlace
 		r.notes = []string{"the machine template changes, which replaces the Machines unless in-place updates are enabled"}
 	default:
-		r.treatment = rollout.Replace
+		r.treatment = controlplane.Replace
 		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, add Namespace %s with its label %s to the input",
 			owner.Namespace, inPlaceLabel)}
 	}
@@ -145,7 +145,7 @@ func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject) bool 
 	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
 	sameInfrastructure := sameSpec || old.Infrastructure == subject.Infrastructure
 
-	return sameInfrastructure && nodeops.AppliesConfigs(activated, machine) && rollout.ConfigChangesInPlace(&old.TalosConfig.Spec, &subject.TalosConfig.Spec)
+	return sameInfrastructure && nodeops.AppliesConfigs(activated, machine) && controlplane.ConfigChangesInPlace(&old.TalosConfig.Spec, &subject.TalosConfig.Spec)
 }
 
 // sameInfrastructureSpec compares the content of the infrastructure templates, if both are in the input.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // ValidateResult is the output of the validate command.

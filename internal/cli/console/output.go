@@ -11,7 +11,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Format is a value of the -o flag.

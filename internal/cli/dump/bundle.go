@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/maesh-dev/ichor/internal/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 )
 
 // Longhorn's support bundles are written by github.com/rancher/support-bundle-kit, in pkg/manager. Their layout is:

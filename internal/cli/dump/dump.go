@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/maesh-dev/ichor/internal/longhornapi"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 const (

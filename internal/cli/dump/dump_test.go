@@ -18,7 +18,7 @@ import (
 	. "github.com/onsi/gomega"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
 const longhornFolder = "bundle/yamls/namespaced/longhorn-system/longhorn.io/v1beta2/"

@@ -23,13 +23,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/snapshot"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // RestoreOptions are the user's consent to a restore.
@@ -124,7 +124,7 @@ func (r *restoration) begin(ctx context.Context) error {
 		return err
 	}
 
-	held := r.progress() == rollout.RestoreHold(r.checksum)
+	held := r.progress() == controlplane.RestoreHold(r.checksum)
 
 	switch {
 	case len(machines) > 0 && r.progress() == r.checksum:
@@ -280,13 +280,13 @@ func (r *restoration) controlPlaneMachines(ctx context.Context) ([]clusterv1.Mac
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
-func (r *restoration) bootstrapRecord(ctx context.Context) (rollout.BootstrapRecord, error) {
+func (r *restoration) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
 	secret := &corev1.Secret{}
 	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: secrets.BundleName(r.Cluster.Name)}, secret); err != nil {
-		return rollout.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
+		return controlplane.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
 	}
 
 	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], r.ControlPlane.Annotations[controlplanev1.BootstrapAnnotation])
 
-	return rollout.ParseBootstrapMark(value, value != "").Record, nil
+	return controlplane.ParseBootstrapMark(value, value != "").Record, nil
 }

@@ -17,7 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/uninstall"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 // holdTimeout is how long the controller has to report the hold.
@@ -27,7 +27,7 @@ const holdTimeout = 2 * time.Minute
 func (r *restoration) discardControlPlane(ctx context.Context, machines []clusterv1.Machine) error {
 	allDeleted := !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.DeletionTimestamp.IsZero() })
 
-	if resumed := allDeleted && r.progress() == rollout.RestoreHold(r.checksum); !resumed {
+	if resumed := allDeleted && r.progress() == controlplane.RestoreHold(r.checksum); !resumed {
 		if err := r.prepareDiscard(ctx, machines); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 	}
 
 	previous := r.progress()
-	if err := r.setProgress(ctx, rollout.RestoreHold(r.checksum)); err != nil {
+	if err := r.setProgress(ctx, controlplane.RestoreHold(r.checksum)); err != nil {
 		return err
 	}
 
@@ -88,7 +88,7 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 
 // held reports whether the controller respects the hold and could create a Machine.
 func (r *restoration) held(ctx context.Context) (bool, error) {
-	err := r.refresh(ctx, rollout.RestoreHold(r.checksum))
+	err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
 
 	return r.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
 }
@@ -100,7 +100,7 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 		return false, err
 	}
 
-	if err := r.refresh(ctx, rollout.RestoreHold(r.checksum)); err != nil || len(machines) == 0 {
+	if err := r.refresh(ctx, controlplane.RestoreHold(r.checksum)); err != nil || len(machines) == 0 {
 		return true, err
 	}
 

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
 func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
@@ -27,7 +27,7 @@ func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
 	meta := metav1.ObjectMeta{Namespace: "ns", Name: "lab"}
 	machine, tcp := &clusterv1.Machine{ObjectMeta: meta}, &controlplanev1.TalosControlPlane{ObjectMeta: meta}
 	machine.Labels = map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""}
-	tcp.Annotations = map[string]string{controlplanev1.EtcdRestoreAnnotation: rollout.RestoreHold("sum")}
+	tcp.Annotations = map[string]string{controlplanev1.EtcdRestoreAnnotation: controlplane.RestoreHold("sum")}
 
 	deleted := &clusterv1.Machine{}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(machine, tcp).WithInterceptorFuncs(interceptor.Funcs{

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // AdoptOptions configure the adopt command.

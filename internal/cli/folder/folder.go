@@ -9,7 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
 )
 
 // maxClusterNameLength leaves room for the suffixes of the names of hosts and Machines.

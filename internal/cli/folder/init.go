@@ -18,14 +18,14 @@ import (
 	"k8s.io/cli-runtime/pkg/printers"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
 	"github.com/maesh-dev/ichor/internal/cli/statekey"
-	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 var keySources = map[string]bootstrapv1.StorageEncryptionKeySource{

@@ -11,8 +11,8 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/scaffold"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 var diskUses = map[infrastructurev1.DiskUse]string{

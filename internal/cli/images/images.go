@@ -16,8 +16,8 @@ import (
 	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 )
 
 // List accumulates the images of machines, and warnings about what may be missing.

@@ -8,9 +8,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // Renderer renders the configs of a set's machines. It is not safe for concurrent use.

@@ -19,8 +19,8 @@ import (
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"github.com/maesh-dev/ichor/internal/management"
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 )
 
 const (

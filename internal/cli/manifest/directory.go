@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 var (

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/report"
-	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
 )
 
 // Options configure the modernize command.

@@ -17,12 +17,12 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/input"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/modernize"
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
 	"github.com/maesh-dev/ichor/internal/cli/sidero"
+	"github.com/maesh-dev/ichor/internal/core/convert"
 )
 
 const runningClusterWarning = "do not apply or merge the result for a running cluster: that replaces its Machines, and pruning the old " +

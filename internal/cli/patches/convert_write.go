@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // write writes the secrets file, the notes, and then the patch with its ConfigMap.

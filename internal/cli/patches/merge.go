@@ -14,7 +14,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
 // MergeOptions configure the patch command.

@@ -10,7 +10,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
 // encodePartial encodes a possibly incomplete config. It omits the unset legacy fields that Talos always writes (token: ""),

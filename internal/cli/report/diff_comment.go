@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Size limits in bytes. GitHub accepts 65,536 characters, which leaves a pipeline room for its own text. The parts are small enough that the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // maxBackticks limits a run of backticks, because GitHub does not recognize very long code delimiters.

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // PlanOptions configure the plan command.

@@ -12,7 +12,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/gendata"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	ichorversion "github.com/maesh-dev/ichor/internal/version"
+	ichorversion "github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // VersionResult is the output of the version command.

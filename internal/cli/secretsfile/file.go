@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/sops"
 	"github.com/maesh-dev/ichor/internal/cli/statekey"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // File is the secrets file that init and adopt write beside a folder.

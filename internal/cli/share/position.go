@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"github.com/maesh-dev/ichor/internal/cli/local"
-	"github.com/maesh-dev/ichor/internal/holder"
+	"github.com/maesh-dev/ichor/internal/core/holder"
 )
 
 const positionFile = "copy.json"

@@ -15,11 +15,11 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/convert"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // translation is the conversion of one old TalosConfig spec for one contract.

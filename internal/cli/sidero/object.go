@@ -18,9 +18,9 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/maesh-dev/ichor/internal/cli/admission"
-	"github.com/maesh-dev/ichor/internal/cli/convert"
-	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 func (o *object) isControlPlane() bool { return strings.HasPrefix(o.kind(), "TalosControlPlane") }

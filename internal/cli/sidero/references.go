@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 )
 
 func groupOf(ref *yaml.Node) string {

@@ -14,10 +14,10 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/maesh-dev/ichor/internal/cli/convert"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 var (

@@ -18,15 +18,15 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/dump"
 	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/longhornapi"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/checks"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Options configure a check.

@@ -11,12 +11,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodelookup"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // storageColumns is the number of nodes on a page. They fit 1,024 pixels, and a deletion verdict takes time in proportion to all nodes.

@@ -12,9 +12,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 // tone selects the icon and the color of a status. Each has its own shape.

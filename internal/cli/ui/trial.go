@@ -18,11 +18,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/text/prose"
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
-	"github.com/maesh-dev/ichor/internal/validation"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/validation"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // maxGroups limits the distinct outcomes that a preview lists, and maxProblems its errors and warnings.

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 var templateFuncs = template.FuncMap{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/checkout"
 	"github.com/maesh-dev/ichor/internal/cli/local"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.

@@ -17,6 +17,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/input"
@@ -24,8 +26,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
 	"github.com/maesh-dev/ichor/internal/cli/share"
 	"github.com/maesh-dev/ichor/internal/cli/statekey"
-	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // CommandOptions configure the up command. It derives the Options that are not flags.

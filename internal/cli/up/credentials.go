@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/maesh-dev/ichor/internal/cli/local"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // usage returns how to use the cluster's credentials, and when they expire.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/cli/consent"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // interrupted reports what the run leaves behind. It reads that once the managers can no longer change it.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 // stoppedPeriod replaces blockedPeriod for a failure of a node that this run has assessed. The manager clears an outdated one at once.

@@ -10,8 +10,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // blockingReasons are those that up does not wait for, besides those of a stopped rollout.
@@ -66,7 +66,7 @@ func lineFor(step, reason, message string, m *clusterv1.Machine) line {
 
 func activityOf(reason string) activity {
 	switch {
-	case rollout.Stopped(reason), slices.Contains(blockingReasons, reason):
+	case controlplane.Stopped(reason), slices.Contains(blockingReasons, reason):
 		return blocked
 	case slices.Contains(waitingReasons, reason):
 		return waiting

@@ -17,12 +17,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/share"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/management"
-	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Command is the name under which a run holds the lock.

@@ -45,5 +45,5 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 
 	want, err := firstVersions(t).Source("version")
 	check.NoError(t, err)
-	isCurrent(want, "internal/version", "zz_generated.tables.go")
+	isCurrent(want, "internal/core/version", "zz_generated.tables.go")
 }

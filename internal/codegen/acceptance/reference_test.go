@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 	"github.com/maesh-dev/ichor/internal/codegen/reference"
 	"github.com/maesh-dev/ichor/internal/codegen/tables"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 

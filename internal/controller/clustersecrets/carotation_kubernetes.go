@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // followKubernetesCA puts the bundle's CA into <cluster>-ca if a rotation has replaced the one there.

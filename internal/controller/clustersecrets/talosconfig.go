@@ -14,9 +14,9 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos/nodeaddress"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/talos/nodeaddress"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime, on a CA

@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 func (d *keeperFixture) talosconfig() *clientconfig.Config {

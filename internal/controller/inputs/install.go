@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // RenderNew is Observed.RenderNew for the Machines in the cache.

@@ -5,7 +5,7 @@ package inputs
 import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // maxPatchNamespaces bounds the namespaces whose parsed patches are kept.

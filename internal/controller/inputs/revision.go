@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
 // Revision identifies the cached state of all TalosClusterConfigs, TalosStorages and TalosConfigPatches of a namespace, and of the

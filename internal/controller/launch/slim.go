@@ -11,15 +11,15 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 
-	"github.com/maesh-dev/ichor/internal/memory"
+	"github.com/maesh-dev/ichor/internal/controller/intern"
 )
 
 // Slimmer provides cache transforms that shrink per-machine objects: they drop unused fields, trim slice capacity and intern
 // common values. A transform owns its input but may see it twice, so it never modifies an interned value.
-type Slimmer struct{ *memory.Shared }
+type Slimmer struct{ *intern.Shared }
 
 // NewSlimmer returns an empty Slimmer.
-func NewSlimmer() Slimmer { return Slimmer{memory.NewShared()} }
+func NewSlimmer() Slimmer { return Slimmer{intern.NewShared()} }
 
 // strippedValue replaces uncached values. It is non-empty, so that empty values stay recognizable, even after a second
 // transform.

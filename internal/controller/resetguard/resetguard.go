@@ -19,13 +19,13 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhornapi"
-	"github.com/maesh-dev/ichor/internal/nodelookup"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/internal/storage/checks"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
-	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 // Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host reports for its
@@ -116,7 +116,7 @@ func (r *reset) read(ctx context.Context, cached, live client.Reader) (err error
 
 // waived reports whether the user has given up the data of the whole node. An etcd restore checks the volumes itself.
 func (r *reset) waived() bool {
-	restoring := rollout.IsRestoreHold(r.controlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation])
+	restoring := controlplane.IsRestoreHold(r.controlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation])
 	discarded := util.IsControlPlaneMachine(r.machine) && (restoring || !r.controlPlane.DeletionTimestamp.IsZero())
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
 	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone

@@ -13,9 +13,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodelookup"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
@@ -34,7 +34,7 @@ func TestOnlyAnExplicitChoiceWaivesTheGuard(t *testing.T) {
 		off    = `spec: {nodeOperations: {storageSafety: "Off"}}`
 	)
 
-	restoring := "metadata: {annotations: {" + controlplanev1.EtcdRestoreAnnotation + `: "` + rollout.RestoreHold("sum") + `"}}`
+	restoring := "metadata: {annotations: {" + controlplanev1.EtcdRestoreAnnotation + `: "` + controlplane.RestoreHold("sum") + `"}}`
 
 	for name, test := range map[string]struct {
 		machine, controlPlane, storage string

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
-	"github.com/maesh-dev/ichor/internal/validation"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
 // introducedBy returns the errors that an update introduces: new ones and those in changed fields. An error in a document or

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	tablePath = "internal/machineconfig/rules/featuregates.txt"
+	tablePath = "internal/core/machineconfig/rules/featuregates.txt"
 
 	// baseline precedes the oldest supported minor version. It has no column, and only shows what that one removed.
 	baseline = 29

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-const page = `<!-- Generated from internal/nodeops/steps/steps.go by make generate-steps. Do not edit. -->
+const page = `<!-- Generated from internal/core/nodeops/steps/steps.go by make generate-steps. Do not edit. -->
 
 # Steps of a node operation
 

@@ -18,7 +18,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 )
 
 // ProtectMachines adds the reconciler of evacuations to the manager, with api as its client, and waits until all Machines have its hooks.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 

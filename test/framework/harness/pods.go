@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	"github.com/maesh-dev/ichor/test/sim/certmanager"
 	"github.com/maesh-dev/ichor/test/sim/pods"

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/management"
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 

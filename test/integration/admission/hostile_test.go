@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/validation"
+	"github.com/maesh-dev/ichor/internal/core/validation"
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -41,7 +41,7 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 			validator, err := tools.Path(t.Context(), name)
 			check.NoError(t, err)
 
-			configs, err := filepath.Glob(filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", contract.String(), "*.yaml"))
+			configs, err := filepath.Glob(filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", contract.String(), "*.yaml"))
 			check.NoError(t, err)
 
 			if len(configs) < 8 {
@@ -66,7 +66,7 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 func TestOlderMachineryRejectsNewerConfigs(t *testing.T) {
 	t.Parallel()
 
-	newer := filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", version.Newest().String(), "worker-plain.yaml")
+	newer := filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", version.Newest().String(), "worker-plain.yaml")
 
 	for contract, name := range validators {
 		validator, err := tools.Path(t.Context(), name)

@@ -13,8 +13,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -66,7 +66,7 @@ func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 		talos, err := version.ParseTalos(contract + ".0")
 		check.NoError(t, err)
 
-		base, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", contract, "controlplane-plain.yaml"))
+		base, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", contract, "controlplane-plain.yaml"))
 		check.NoError(t, err)
 
 		for title, each := range corpus {

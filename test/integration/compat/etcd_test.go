@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/tools"
 )

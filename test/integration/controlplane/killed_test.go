@@ -16,8 +16,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -215,7 +215,7 @@ func (s *scenario) recorded() {
 
 		for _, object := range []client.Object{bundle, s.ControlPlane()} {
 			value, set := object.GetAnnotations()[controlplanev1.BootstrapAnnotation]
-			g.Expect(rollout.ParseBootstrapMark(value, set).Record.Done).To(BeTrue(), "%T: %s", object, value)
+			g.Expect(controlplane.ParseBootstrapMark(value, set).Record.Done).To(BeTrue(), "%T: %s", object, value)
 		}
 	}).Should(Succeed())
 }

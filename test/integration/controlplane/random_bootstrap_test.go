@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
@@ -86,10 +86,10 @@ func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 	return true
 }
 
-func (s *scenario) bootstrapRecord() rollout.BootstrapRecord {
+func (s *scenario) bootstrapRecord() controlplane.BootstrapRecord {
 	value, set := s.ControlPlane().Annotations[controlplanev1.BootstrapAnnotation]
 
-	return rollout.ParseBootstrapMark(value, set).Record
+	return controlplane.ParseBootstrapMark(value, set).Record
 }
 
 // bootstrapFaults injects random faults while a request of the manager, or its reply, is held.

@@ -21,7 +21,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -83,7 +83,9 @@ func (c *cluster) recoversFromManifest() {
 	})
 
 	for _, name := range c.controlPlanes {
-		c.eventually(func(g Gomega) { g.Expect(strings.Contains(string(c.Node(name).ActiveConfig()), "name: remove")).To(BeFalse(), name) })
+		c.eventually(func(g Gomega) {
+			g.Expect(strings.Contains(string(c.Node(name).ActiveConfig()), "name: remove")).To(BeFalse(), name)
+		})
 	}
 }
 

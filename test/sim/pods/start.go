@@ -24,7 +24,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 )
 
 // The port names that Cluster API providers use, and the flags that set them.

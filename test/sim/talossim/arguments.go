@@ -12,7 +12,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 
-	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // added lists the component arguments whose configured values are appended to Talos' own; all others replace them. Source: Talos 1.14,

@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 

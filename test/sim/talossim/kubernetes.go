@@ -23,7 +23,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/internal/process"
+	"github.com/maesh-dev/ichor/internal/adapter/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/time"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
 )
 
 // resources returns the node's current resources, except the static pods.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 )
 

@@ -162,7 +162,7 @@ func healthReport(p *bubble.ControlPlane) string {
 	return strings.NewReplacer(pairs...).Replace(machines + "TalosControlPlane\n" + controlPlane)
 }
 
-// TestUnresponsiveNodesDoNotDelayTheOthers in internal/talos measures the delay.
+// TestUnresponsiveNodesDoNotDelayTheOthers in internal/adapter/talos measures the delay.
 func TestUnresponsiveNodeDoesNotBlockStatusUpdatesOfOtherMachines(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		odd := addThird(p, faulty(talossim.Faults{BlackHole: true}))

@@ -13,11 +13,11 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
 // Etcd is what the control-plane nodes report about etcd.

@@ -3,7 +3,7 @@
 // Package talossim belongs to the test world, which may import all.
 package talossim
 
-import "github.com/maesh-dev/ichor/internal/storage"
+import "github.com/maesh-dev/ichor/internal/core/storage"
 
 // Name names it.
 const Name = "talossim"

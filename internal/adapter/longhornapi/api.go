@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhornapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+const (
+	pageSize = 500
+
+	// watchDuration is how long the API server keeps one watch open.
+	watchDuration = 5 * time.Minute
+)
+
+// api lists and watches the objects of one Longhorn installation. It decodes each object from the response straight into its trimmed
+// type. Decoding into unstructured objects first would take longer than the API server needs to send them.
+type api struct {
+	lists, watches rest.Interface
+	namespace      string
+}
+
+func newAPI(config *rest.Config, namespace string) (api, error) {
+	config = dynamic.ConfigFor(config)
+	config.QPS = -1 // The pages of a list are sequential.
+	lists, listsErr := rest.UnversionedRESTClientFor(config)
+
+	config.Timeout = watchDuration + time.Minute
+	watches, watchesErr := rest.UnversionedRESTClientFor(config)
+
+	if listsErr != nil || watchesErr != nil {
+		return api{}, errors.New("the kubeconfig cannot be used") // The errors may quote it.
+	}
+
+	return api{lists: lists, watches: watches, namespace: namespace}, nil
+}
+
+func (a api) request(client rest.Interface, k kind) *rest.Request {
+	return client.Get().AbsPath(k.path(a.namespace)).SetHeader("Accept", runtime.ContentTypeJSON).Param("labelSelector", k.labels.String())
+}
+
+// listAll fills objects, and calls listed with the resource version of each list. That is empty for a kind that is not served.
+func (a api) listAll(ctx context.Context, objects *longhorn.Objects, listed func(k kind, resourceVersion string)) error {
+	for _, k := range kinds(objects) {
+		resourceVersion, err := a.list(ctx, k)
+		if absent := k.optional && apierrors.IsNotFound(err); err != nil && !absent {
+			return fmt.Errorf("list %s: %w", k.GroupKind(), err)
+		}
+
+		listed(k, resourceVersion)
+	}
+
+	return nil
+}
+
+// list specifies no resource version, so the API server returns data that is at least as recent as the request.
+func (a api) list(ctx context.Context, k kind) (resourceVersion string, err error) {
+	var page metav1.ListMeta
+
+	for {
+		body, err := a.request(a.lists, k).Param("limit", strconv.Itoa(pageSize)).Param("continue", page.Continue).Stream(ctx)
+		if err != nil {
+			return "", err
+		}
+
+		page, err = decodePage(json.NewDecoder(body), k.items)
+		if err := errors.Join(err, body.Close()); err != nil || page.Continue == "" {
+			return page.ResourceVersion, err
+		}
+	}
+}
+
+// decodePage reads a list while it arrives. A response that ends early is an error.
+func decodePage(decoder *json.Decoder, items collection) (page metav1.ListMeta, err error) {
+	err = eachMember(decoder, func() error {
+		switch key, err := decoder.Token(); {
+		case err != nil:
+			return err
+		case key == "metadata":
+			return decoder.Decode(&page)
+		case key == "items":
+			return eachMember(decoder, func() error {
+				_, err := items.put(decoder.Decode)
+
+				return err
+			})
+		default:
+			return decoder.Decode(&json.RawMessage{})
+		}
+	})
+
+	return page, err
+}
+
+// eachMember calls read for each member of the next JSON object or array.
+func eachMember(decoder *json.Decoder, read func() error) error {
+	if opening, err := decoder.Token(); err != nil || opening == nil {
+		return err
+	}
+
+	for decoder.More() {
+		if err := read(); err != nil {
+			return err
+		}
+	}
+
+	_, err := decoder.Token()
+
+	return err
+}
+
+// event is a change to one object.
+type event struct {
+	name    string
+	deleted bool
+	object  json.RawMessage
+}
+
+// watch handles the changes after a resource version until the API server ends the watch, and returns the version to resume from. An
+// empty version starts with the existing objects.
+func (a api) watch(ctx context.Context, k kind, resourceVersion string, handle func(event) error) (string, error) {
+	body, err := a.request(a.watches, k).Param("watch", "true").Param("resourceVersion", resourceVersion).
+		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(watchDuration.Seconds()))).Stream(ctx)
+	if err != nil {
+		return resourceVersion, err
+	}
+
+	defer body.Close() //nolint:errcheck // Nothing was written.
+
+	for decoder := json.NewDecoder(body); ; {
+		var next metav1.WatchEvent
+		if err := decoder.Decode(&next); errors.Is(err, io.EOF) {
+			return resourceVersion, nil
+		} else if err != nil {
+			return resourceVersion, err
+		}
+
+		// The object of an error event is a Status.
+		var header struct {
+			Metadata struct{ Name, ResourceVersion string }
+			Message  string
+		}
+
+		switch err = json.Unmarshal(next.Object.Raw, &header); {
+		case err != nil, next.Type == string(watch.Bookmark):
+		case next.Type == string(watch.Error):
+			err = errors.New(header.Message)
+		default:
+			err = handle(event{name: header.Metadata.Name, deleted: next.Type == string(watch.Deleted), object: next.Object.Raw})
+		}
+
+		if err != nil {
+			return resourceVersion, err
+		}
+
+		resourceVersion = header.Metadata.ResourceVersion
+	}
+}

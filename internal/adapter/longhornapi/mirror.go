@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhornapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+const (
+	// resumeInterval is the shortest time between two watches of a kind.
+	resumeInterval = time.Second
+
+	// absentInterval is how often an optional kind is retried. Upgrading Longhorn may add it.
+	absentInterval = time.Minute
+)
+
+// mirror keeps the trimmed objects of one cluster up to date. It stops at its first error, whereas an informer would keep serving old
+// objects and make a Longhorn that cannot be read look healthy.
+type mirror struct {
+	api api
+
+	// ctx is done once the mirror has stopped. Its cause is the error.
+	ctx  context.Context
+	stop context.CancelCauseFunc
+
+	idle    time.Duration
+	expiry  *time.Timer
+	changed func()
+
+	// listed is closed after the initial lists. Until then, a kind belongs to its list, and afterwards mu guards it.
+	listed chan struct{}
+
+	mu      sync.Mutex
+	objects longhorn.Objects
+
+	// indexed is nil if the objects have changed since it was built.
+	indexed *longhorn.State
+}
+
+func startMirror(ctx context.Context, a api, idle time.Duration, changed func()) *mirror {
+	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{})}
+	m.objects.Namespace, m.objects.Cached = a.namespace, true
+	m.ctx, m.stop = context.WithCancelCause(ctx)
+	m.expiry = time.AfterFunc(idle, func() { m.stop(errors.New("the cache was idle")) })
+
+	go m.run()
+
+	return m
+}
+
+func (m *mirror) running() bool { return m != nil && m.ctx.Err() == nil }
+
+func (m *mirror) run() {
+	defer m.expiry.Stop()
+
+	if err := m.api.listAll(m.ctx, &m.objects, func(k kind, resourceVersion string) { go m.follow(k, resourceVersion) }); err != nil {
+		m.stop(err)
+
+		return
+	}
+
+	close(m.listed)
+	<-m.ctx.Done()
+	m.changed()
+}
+
+// follow watches one kind until the mirror stops.
+func (m *mirror) follow(k kind, resourceVersion string) {
+	interval := resumeInterval
+	if resourceVersion == "" {
+		interval = absentInterval
+	}
+
+	err := wait.PollUntilContextCancel(m.ctx, interval, resourceVersion != "", func(ctx context.Context) (_ bool, err error) {
+		resourceVersion, err = m.api.watch(ctx, k, resourceVersion, func(e event) error { return m.apply(k, e) })
+		if stillAbsent := resourceVersion == "" && apierrors.IsNotFound(err); stillAbsent {
+			return false, nil
+		}
+
+		return false, err
+	})
+
+	m.stop(fmt.Errorf("watch %s: %w", k.GroupKind(), err))
+}
+
+func (m *mirror) apply(k kind, e event) (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	changed := e.deleted
+	if e.deleted {
+		k.items.remove(e.name)
+	} else {
+		changed, err = k.items.put(func(into any) error { return json.Unmarshal(e.object, into) })
+	}
+
+	if changed {
+		m.indexed = nil
+		m.changed()
+	}
+
+	// Longhorn was uninstalled, and may return in another namespace.
+	if k.GroupVersionKind == nodeKind && len(m.objects.Nodes) == 0 {
+		return errors.New("no Longhorn node is left")
+	}
+
+	return err
+}
+
+// state waits for the initial lists.
+func (m *mirror) state(ctx context.Context) *longhorn.State {
+	m.expiry.Reset(m.idle)
+
+	select {
+	case <-m.listed:
+	case <-m.ctx.Done():
+	case <-ctx.Done():
+	}
+
+	if err := cmp.Or(context.Cause(m.ctx), ctx.Err()); err != nil {
+		return longhorn.Unreadable(err)
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if m.indexed == nil {
+		snapshot := m.objects
+		for _, k := range kinds(&snapshot) {
+			k.items.detach()
+		}
+
+		m.indexed = longhorn.NewState(&snapshot)
+	}
+
+	return m.indexed
+}

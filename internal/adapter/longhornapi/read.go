@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhornapi
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+// Source is a connection to a cluster.
+type Source struct {
+	// Reader must be uncached.
+	Reader client.Reader
+
+	// Config's timeout applies to each page of a list.
+	Config *rest.Config
+}
+
+// Read returns the storage state of the cluster. It includes every change that was stored before the call. Errors become a state whose
+// verdicts are unknown.
+//
+// If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never looks like a cluster without volumes.
+func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
+	a, unavailable := s.open(ctx, namespace)
+	if unavailable != nil {
+		return unavailable
+	}
+
+	objects := &longhorn.Objects{Namespace: a.namespace, ReadAt: time.Now()}
+	if err := a.listAll(ctx, objects, func(kind, string) {}); err != nil {
+		return longhorn.Unreadable(err)
+	}
+
+	return longhorn.NewState(objects)
+}
+
+// open locates Longhorn. If there are no objects to read, it returns the state that explains why.
+func (s Source) open(ctx context.Context, namespace string) (_ api, unavailable *longhorn.State) {
+	found, err := locate(ctx, s.Reader, namespace)
+	if err != nil {
+		return api{}, diagnose(ctx, s.Reader, err)
+	}
+
+	if found == "" {
+		return api{}, confirmAbsence(ctx, s.Reader)
+	}
+
+	a, err := newAPI(s.Config, found)
+	if err != nil {
+		return api{}, longhorn.Unreadable(err)
+	}
+
+	return a, nil
+}
+
+// HasCRDs reports, with one request, whether a cluster has Longhorn's CRDs.
+func HasCRDs(ctx context.Context, reader client.Reader) (bool, error) {
+	_, err := volumeCRD(ctx, reader)
+
+	return err == nil, client.IgnoreNotFound(err)
+}
+
+func volumeCRD(ctx context.Context, reader client.Reader) (*unstructured.Unstructured, error) {
+	crd := newObject(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
+
+	return crd, reader.Get(ctx, client.ObjectKey{Name: "volumes." + groupVersion.Group}, crd)
+}
+
+// locate returns the namespace that has Longhorn nodes, or "" if none has.
+func locate(ctx context.Context, reader client.Reader, preferred string) (string, error) {
+	for _, namespace := range []string{preferred, corev1.NamespaceAll} {
+		nodes := newList(nodeKind)
+		if err := reader.List(ctx, nodes, client.InNamespace(namespace), client.Limit(1)); err != nil {
+			return "", fmt.Errorf("list %s: %w", nodeKind.GroupKind(), err)
+		}
+
+		if len(nodes.Items) > 0 {
+			return nodes.Items[0].GetNamespace(), nil
+		}
+	}
+
+	return "", nil
+}
+
+// diagnose uses the CRD to tell a missing or unsupported Longhorn from one that cannot be read.
+func diagnose(ctx context.Context, reader client.Reader, cause error) *longhorn.State {
+	object, err := volumeCRD(ctx, reader)
+	if apierrors.IsNotFound(err) {
+		return confirmAbsence(ctx, reader)
+	}
+
+	var crd apiextensionsv1.CustomResourceDefinition
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
+		return longhorn.Unreadable(cause)
+	}
+
+	var served []string
+
+	for _, version := range crd.Spec.Versions {
+		if version.Served {
+			served = append(served, version.Name)
+		}
+	}
+
+	if len(served) > 0 && !slices.Contains(served, groupVersion.Version) {
+		return longhorn.UnknownVersion(strings.Join(served, ", "))
+	}
+
+	return longhorn.Unreadable(cause)
+}
+
+// confirmAbsence reports Longhorn as not installed only if no PersistentVolume uses it.
+func confirmAbsence(ctx context.Context, reader client.Reader) *longhorn.State {
+	err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("PersistentVolume"), func(volume *unstructured.Unstructured) error {
+		if driver, _, _ := unstructured.NestedString(volume.Object, "spec", "csi", "driver"); driver == CSIDriver {
+			return fmt.Errorf("PersistentVolume %s uses %s, but Longhorn's CRDs or nodes are missing", volume.GetName(), CSIDriver)
+		}
+
+		return nil
+	})
+	if err != nil && !meta.IsNoMatchError(err) {
+		return longhorn.Unreadable(err)
+	}
+
+	return longhorn.NotInstalled()
+}
+
+func notServed(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
+
+// forEach lists objects one page at a time, so that they are never all in memory.
+func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error) error {
+	for next := ""; ; {
+		page := newList(gvk)
+		if err := reader.List(ctx, page, client.Limit(pageSize), client.Continue(next)); err != nil {
+			return fmt.Errorf("list %s: %w", gvk.GroupKind(), err)
+		}
+
+		for i := range page.Items {
+			if err := visit(&page.Items[i]); err != nil {
+				return err
+			}
+		}
+
+		if next = page.GetContinue(); next == "" {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhornapi_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+const diskPath = "/var/lib/longhorn"
+
+// world is the Longhorn simulator with the delays of a real Longhorn, and without an API server.
+type world struct {
+	*WithT
+	*model.State
+}
+
+func newWorld(t *testing.T, nodes []string, volumes ...*longhornsim.VolumeBuilder) world {
+	w := world{WithT: NewWithT(t)}
+
+	var err error
+
+	w.State, err = longhornsim.Offline(nodes, volumes...)
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Reality.Pace.Attach, w.Reality.Pace.EnginePoll, w.Reality.Pace.EvictionStart = 5*time.Second, 5*time.Second, 20*time.Second
+
+	return w
+}
+
+func (w world) wait(d time.Duration) {
+	w.Expect(w.Settle()).To(BeTrue())
+	w.Now = w.Now.Add(d)
+	w.Expect(w.Settle()).To(BeTrue())
+}
+
+func (w world) read() *longhorn.State { return liveState(w, w.State) }
+
+func (w world) planDeletion(node string, strategy bootstrapv1.StorageStrategy, holders map[string]storage.Holder) storage.Step {
+	request := storage.Request{Node: node, Policy: storage.PolicyOf(nil)}
+	request.Policy.Delete.Strategy = strategy
+
+	return w.read().Cluster().PlanDeletions([]storage.Deletion{{Machine: node, Request: request}}, holders)[0]
+}
+
+func (w world) setManagersMissing(missing bool) {
+	for node := range w.KubeNodes {
+		w.Reality.Faults.ManagerMissing[node] = missing
+	}
+}
+
+func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
+	w := newWorld(t, []string{"a", "b", "c"}, longhornsim.NewVolume("data").On("a", "b").AttachedTo("a"))
+	action := func() storage.StepAction {
+		return w.planDeletion("a", bootstrapv1.StorageStrategyWaitHealthy, nil).Action
+	}
+
+	w.Expect(action()).To(Equal(storage.StepAllowDrain))
+
+	w.setManagersMissing(true)
+	w.Reality.Crash("b", lh.DataEngineV1)
+	w.wait(time.Minute)
+	w.Expect(w.UsableCopies("data")).To(ConsistOf("a"))
+	w.Expect(w.Volumes["data"].Status.Robustness).To(Equal(lh.RobustnessHealthy))
+	w.Expect(action()).To(Equal(storage.StepWait))
+
+	w.KubeNodes["a"].Status.Conditions[0].Status = corev1.ConditionUnknown
+	w.wait(time.Minute)
+	w.Expect(action()).To(Equal(storage.StepWait), "the node is unreachable")
+
+	w.setManagersMissing(false)
+	w.wait(time.Minute)
+	w.Expect(action()).To(Equal(storage.StepWait), "the managers are back, but the engine's status stays frozen")
+}
+
+func TestEvictionOfDetachedVolumesIsNeverWithdrawn(t *testing.T) {
+	w := newWorld(t, []string{"a", "b", "c", "d"},
+		longhornsim.NewVolume("one").On("a"), longhornsim.NewVolume("three").On("a", "b", "c"), longhornsim.NewVolume("new").On("a", "b").NeverUsed())
+	w.Nodes["a"].Spec.AllowScheduling, w.Nodes["a"].Spec.EvictionRequested = false, true
+
+	var step storage.Step
+
+	for range 300 {
+		w.wait(time.Second)
+
+		step = w.planDeletion("a", bootstrapv1.StorageStrategyEvict, map[string]storage.Holder{"a": {Node: "a", Evacuating: true}})
+		if step.Action != storage.StepEvict {
+			break
+		}
+	}
+
+	w.Expect(step).To(HaveField("Action", storage.StepAllowDrain), step.Message)
+	w.Expect(w.Replicas).NotTo(ContainElement(HaveField("Spec.NodeID", "a")))
+}
+
+// recover applies a recovery as longhorn.Recover does. Each write happens only if succeeds returns true.
+func (w world) recover(recovery longhorn.Recovery, succeeds func() bool) {
+	complete := true
+	write := func(change func()) {
+		if succeeds() {
+			change()
+		} else {
+			complete = false
+		}
+	}
+	setRebuilding := func(volumes []longhorn.Volume, value string, annotations map[string]string) {
+		for _, volume := range volumes {
+			write(func() {
+				w.Volumes[volume.Name].Spec.OfflineRebuilding, w.Volumes[volume.Name].Annotations = value, annotations
+			})
+		}
+	}
+
+	setRebuilding(recovery.Rebuild, "enabled", map[string]string{longhorn.RebuildAnnotation: "true"})
+	setRebuilding(recovery.Rebuilt, lh.Ignored, nil)
+
+	for _, replica := range recovery.Replicas {
+		if volume := w.Replicas[replica.Name].Spec.VolumeName; w.Used(volume) {
+			w.Expect(w.UsableCopies(volume)).NotTo(BeEmpty(), "replica %s is its volume's last", replica.Name)
+		}
+
+		write(func() { delete(w.Replicas, replica.Name) })
+	}
+
+	for _, disk := range recovery.Disks {
+		write(func() {
+			status := w.Nodes[disk.Node].Status.DiskStatus[disk.Disk]
+			status.DiskUUID = ""
+			w.Nodes[disk.Node].Status.DiskStatus[disk.Disk] = status
+		})
+	}
+
+	for node, uuids := range recovery.PreviousDisks {
+		if complete {
+			write(func() { w.Nodes[node].Annotations[longhorn.PreviousDisksAnnotation] = uuids })
+		}
+	}
+}
+
+func TestRandomRecoveriesKeepLastReplicasAndRestoreAllOthers(t *testing.T) {
+	for seed := range uint64(15) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random, nodes := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c"}
+			w := newWorld(t, nodes, longhornsim.NewVolume("busy").On(nodes...).AttachedTo("b"), longhornsim.NewVolume("idle").On(nodes...),
+				longhornsim.NewVolume("new").On(nodes...).NeverUsed(), longhornsim.NewVolume("only").On("a"))
+
+			for _, disk := range w.Nodes["a"].Status.DiskStatus {
+				w.Nodes["a"].Annotations = map[string]string{longhorn.PreviousDisksAnnotation: disk.DiskUUID}
+			}
+
+			w.Reality.Crash("a", lh.DataEngineV1)
+
+			if seed%4 > 0 {
+				w.Reality.Wipe("a", diskPath)
+			}
+
+			for round := range 60 {
+				troubled := round < 15
+
+				if round == 25 {
+					w.Expect(w.Replicas).To(ContainElement(HaveField("Spec.VolumeName", "only")))
+					delete(w.Volumes, "only")
+				}
+
+				for _, node := range nodes {
+					w.Reality.Faults.ManagerDown[node] = troubled && random.IntN(4) == 0
+				}
+
+				w.wait(time.Duration(random.IntN(30)) * time.Second)
+				w.recover(w.read().PlanRecovery(), func() bool { return !troubled || random.IntN(2) == 0 })
+			}
+
+			w.Expect(w.read().PlanRecovery().Empty()).To(BeTrue())
+
+			for _, name := range []string{"busy", "idle", "new"} {
+				w.Expect(w.Volumes[name].Spec.OfflineRebuilding).To(Equal(lh.Ignored), name)
+				w.Expect(w.read().Overview().Volumes).To(ContainElement(And(HaveField("Name", name), HaveField("Replicas", HaveLen(3)))))
+			}
+
+			w.Expect(w.UsableCopies("busy")).To(HaveLen(3))
+			w.Expect(w.UsableCopies("idle")).To(HaveLen(3))
+		})
+	}
+}

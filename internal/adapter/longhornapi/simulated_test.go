@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhornapi_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+// liveState converts a model without the completeness checks of a dump.
+func liveState(g Gomega, s *model.State) *longhorn.State {
+	data, err := json.Marshal(map[string]any{
+		"KubernetesNodes": slices.Collect(maps.Values(s.KubeNodes)), "Nodes": slices.Collect(maps.Values(s.Nodes)),
+		"Volumes": slices.Collect(maps.Values(s.Volumes)), "Replicas": slices.Collect(maps.Values(s.Replicas)),
+		"Engines": slices.Collect(maps.Values(s.Engines)), "InstanceManagers": slices.Collect(maps.Values(s.InstanceManagers)),
+		"InstanceManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool {
+			return pod.Labels[model.LabelComponent] != "instance-manager"
+		}),
+		"ManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool { return !model.IsManagerPod(pod) }),
+	})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	var objects longhorn.Objects
+
+	g.Expect(json.Unmarshal(data, &objects)).To(Succeed())
+
+	return longhorn.NewState(&objects)
+}
+
+// The test checks what prevents evicting a node's Longhorn replicas. It builds each state with the Longhorn simulator, so that the objects
+// look like those of a real cluster.
+func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
+	on := func(nodes ...string) *longhornsim.VolumeBuilder { return longhornsim.NewVolume("data").On(nodes...) }
+	unchanged := func(*model.State) {}
+	missingNode := func(s *model.State) { delete(s.KubeNodes, "c") }
+	drainedOwner := func(s *model.State) {
+		s.Volumes["data"].Status.OwnerID = "c"
+		delete(s.InstanceManagers, model.InstanceManagerName("c", lh.DataEngineV1))
+	}
+	noLocalDisk := func(s *model.State) {
+		s.Nodes["c"].Spec.AllowScheduling, s.Volumes["data"].Spec.DataLocality = false, lh.DataLocalityBestEffort
+		s.Settle()
+	}
+	evicted := func(s *model.State) {
+		s.Nodes["a"].Spec.AllowScheduling, s.Nodes["a"].Spec.EvictionRequested = false, true
+		s.Settle()
+		s.Now = s.Now.Add(time.Hour)
+		s.Settle()
+	}
+
+	for name, test := range map[string]struct {
+		volume      *longhornsim.VolumeBuilder
+		change      func(*model.State)
+		waitHealthy bool
+		want        string
+	}{
+		"detached, owner drained":      {on("a"), drainedOwner, false, "^Wait .*uncordon node c"},
+		"attached, owner drained":      {on("a").AttachedTo("b"), drainedOwner, false, "^Evict"},
+		"unscheduled local replica":    {on("a").AttachedTo("c"), noLocalDisk, false, "^Wait .*set dataLocality to disabled"},
+		"never attached":               {on("a").NeverUsed(), unchanged, false, "^Evict"},
+		"never attached, evicted":      {on("a").NeverUsed(), evicted, false, "^AllowDrain .*node a$"},
+		"never attached, cannot start": {on("a", "c").NeverUsed(), missingNode, false, "^AllowDrain skip=false .*never attached"},
+		"never attached, WaitHealthy":  {on("a").NeverUsed(), unchanged, true, "^AllowDrain .*never attached"},
+		"replica on a missing Node":    {on("a", "b", "c"), missingNode, true, "^AllowDrain skip=true"},
+		"failed on a missing Node":     {on("a", "b", "c").FailedOn("c"), missingNode, true, "^AllowDrain skip=false"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s, err := longhornsim.Offline([]string{"a", "b", "c"}, test.volume)
+			g.Expect(err).NotTo(HaveOccurred())
+			test.change(s)
+
+			request := storage.Request{Node: "a", Policy: storage.PolicyOf(nil)}
+			if test.waitHealthy {
+				request.Policy.Delete.Strategy = "WaitHealthy"
+			}
+
+			step := liveState(g, s).Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: request}}, nil)[0]
+			g.Expect(fmt.Sprintf("%s skip=%t %s", step.Action, step.SkipInstanceManagers, step.Message)).To(MatchRegexp(test.want))
+		})
+	}
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package snapshot_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/test/framework/etcdfile"
+)
+
+func TestReadingAnEtcdSnapshotYieldsTheLatestValueOfEachLiveKey(t *testing.T) {
+	file := etcdfile.Write(t, []etcdfile.Change{
+		{Key: "updated", Value: "old"},
+		{Key: "deleted", Value: "old"},
+		{Key: "recreated", Value: "old"},
+		{Key: "unwanted", Value: "old"},
+		{Key: "updated", Value: "new"},
+		{Key: "deleted"},
+		{Key: "recreated"},
+		{Key: "recreated", Value: "new"},
+	}...)
+
+	NewWithT(t).Expect(snapshot.Values(file, func(key string) bool { return key != "unwanted" })).
+		To(Equal(map[string][]byte{"updated": []byte("new"), "recreated": []byte("new")}))
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	stdx509 "crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/role"
+	"k8s.io/utils/clock"
+
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+const (
+	// readerLife is the lifetime of a read-only certificate. Connections are reused for half of it.
+	readerLife = time.Hour
+
+	// adminLife is the lifetime of a privileged certificate. The calls of adminReuse share one, because issuing it costs as much as a
+	// handshake.
+	adminLife  = 10 * time.Minute
+	adminReuse = 10 * time.Second
+)
+
+// Credentials holds what is needed to connect to a cluster's nodes.
+type Credentials struct {
+	// Bundle is the cluster's secrets bundle. Its Talos CA signs client certificates and verifies nodes.
+	Bundle *secrets.Bundle
+
+	// AcceptedCAs are additional PEM-encoded CAs to trust during a CA rotation.
+	AcceptedCAs []byte
+}
+
+// fingerprint identifies the credentials without retaining their secrets.
+func (c Credentials) fingerprint() ([sha256.Size]byte, error) {
+	if c.Bundle == nil || c.Bundle.Certs == nil || c.Bundle.Certs.OS == nil {
+		return [sha256.Size]byte{}, errors.New("secrets bundle: certs.os is missing")
+	}
+
+	hash := sha256.New()
+
+	for _, part := range [][]byte{c.Bundle.Certs.OS.Crt, c.Bundle.Certs.OS.Key, c.AcceptedCAs} {
+		sum := sha256.Sum256(part)
+		hash.Write(sum[:])
+	}
+
+	return [sha256.Size]byte(hash.Sum(nil)), nil
+}
+
+// authority issues a cluster's client certificates.
+type authority struct {
+	cluster string
+	bundle  *secrets.Bundle
+	roots   *stdx509.CertPool
+	clock   clock.PassiveClock
+
+	mu     sync.Mutex
+	issued map[role.Role]issued
+}
+
+// issued is a certificate and the time to stop using it.
+type issued struct {
+	certificate *tls.Certificate
+	until       time.Time
+}
+
+func newAuthority(cluster string, credentials Credentials, clock clock.PassiveClock) (*authority, error) {
+	roots := stdx509.NewCertPool()
+	if !roots.AppendCertsFromPEM(credentials.Bundle.Certs.OS.Crt) {
+		return nil, errors.New("secrets bundle: certs.os.crt is not a PEM certificate")
+	}
+
+	if len(credentials.AcceptedCAs) > 0 && !roots.AppendCertsFromPEM(credentials.AcceptedCAs) {
+		return nil, errors.New("accepted CAs: no PEM certificate found")
+	}
+
+	a := &authority{cluster: cluster, bundle: credentials.Bundle, roots: roots, clock: clock, issued: map[role.Role]issued{}}
+
+	// Fail once here, instead of for each node, if the bundle cannot sign.
+	_, err := a.certificate(role.Reader)
+
+	return a, err
+}
+
+// certificate returns a certificate for a role, which it reuses for a part of its lifetime.
+func (a *authority) certificate(of role.Role) (issued, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if known := a.issued[of]; a.clock.Now().Before(known.until) {
+		return known, nil
+	}
+
+	made, err := a.issue(of)
+	a.issued[of] = made
+
+	return made, err
+}
+
+func (a *authority) issue(of role.Role) (issued, error) {
+	life, reuse := adminLife, adminReuse
+	if of == role.Reader {
+		life, reuse = readerLife, readerLife/2
+	}
+
+	now := a.clock.Now()
+
+	pair, err := secrets.ClientCertificate(a.bundle, a.cluster, role.MakeSet(of), life, now)
+	if err != nil {
+		return issued{}, err
+	}
+
+	certificate, err := tls.X509KeyPair(pair.Crt, pair.Key)
+	if err != nil {
+		// The underlying error may quote the key pair.
+		return issued{}, fmt.Errorf("client certificate for cluster %s: cannot be read back", a.cluster)
+	}
+
+	return issued{certificate: &certificate, until: now.Add(reuse)}, nil
+}
+
+// config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or one of the addresses
+// behind it. A node that is older than its load balancer does not have that name, and could be given it only over this connection.
+func (a *authority) config(own issued, host string, behind []string) *tls.Config {
+	config := &tls.Config{
+		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,
+	}
+
+	if len(behind) > 0 {
+		config.InsecureSkipVerify = true // crypto/tls verifies only one name, so VerifyConnection takes its place
+		config.VerifyConnection = func(state tls.ConnectionState) error { return a.verify(state.PeerCertificates, host, behind) }
+	}
+
+	return config
+}
+
+// verify checks a server's chain as crypto/tls does, which has already rejected an empty one.
+func (a *authority) verify(chain []*stdx509.Certificate, host string, behind []string) error {
+	options := stdx509.VerifyOptions{DNSName: host, Roots: a.roots, Intermediates: stdx509.NewCertPool(), CurrentTime: a.clock.Now()}
+
+	if i := slices.IndexFunc(behind, func(address string) bool { return chain[0].VerifyHostname(address) == nil }); i >= 0 {
+		options.DNSName = behind[i]
+	}
+
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+
+	if _, err := chain[0].Verify(options); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+
+	return nil
+}

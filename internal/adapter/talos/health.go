@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// crashingExits is the number of failed runs in a row after which a service is not expected to recover.
+const crashingExits = 3
+
+// Inspect observes one node. Unlike Observe it keeps no connection, which a large fleet of workers could not afford.
+func (n *Nodes) Inspect(ctx context.Context, machine string) Node {
+	var node Node
+
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.readDetails(ctx, &s.facts.details); err != nil {
+			return err
+		}
+
+		node = s.observe(ctx)
+
+		return nil
+	})
+	if err != nil {
+		return Node{Machine: machine, Err: err}
+	}
+
+	return node
+}
+
+// ServiceError describes the first service that has an error to quote, or returns "".
+func (n Node) ServiceError() string {
+	for _, service := range n.Services {
+		if service.Error != "" {
+			return service.Problem()
+		}
+	}
+
+	return ""
+}
+
+// NotReady is why Talos does not consider the node ready, or empty.
+func (n Node) NotReady() string {
+	if n.Err != nil {
+		return "its Talos API is unreachable"
+	}
+
+	return facts{stage: n.Stage, ready: n.Ready, unmet: n.Unmet}.notReady()
+}
+
+// Checks returns the health of the required services and the control-plane components.
+func (n Node) Checks() health.Checks {
+	if n.Err != nil || len(n.Gaps) > 0 {
+		return health.Checks{{Name: "Talos API", Problem: "failed to read its services and static pods", Severity: health.Unreadable}}
+	}
+
+	var checks health.Checks
+
+	for _, service := range n.Services {
+		if service.Required() {
+			checks = append(checks, service.check())
+		}
+	}
+
+	if n.ControlPlane && len(n.WantedPods) == 0 {
+		return append(checks, health.ChecksWithoutPods(components)...)
+	}
+
+	// Talos has no pod status while the kubelet's certificate is pending. The mirror pods still do.
+	if !n.ControlPlane || n.KubeletCSRPending {
+		return checks
+	}
+
+	for _, component := range components {
+		if _, wanted := n.WantedPods[component]; wanted {
+			checks = append(checks, n.podCheck(component))
+		}
+	}
+
+	return checks
+}
+
+func (s Service) check() health.Check {
+	check := health.Check{Name: s.ID, Problem: s.Problem(), Run: s.run}
+
+	switch {
+	case s.Error != "" && s.exits >= crashingExits:
+		check.Severity = health.Crashing
+	case check.Problem == "" && (!s.Running() || s.ID == health.CheckKubelet && s.Healthy == nil):
+		check.Problem = "service " + s.ID + " has not started"
+	}
+
+	return check
+}
+
+// podCheck gives up early only on the API server, because the other components also crash while they wait for it. It waits for the
+// error, which is gone once the change is undone.
+func (n Node) podCheck(component string) health.Check {
+	check := health.Check{Name: component}
+
+	switch pod, running := n.StaticPod(component); {
+	case !running:
+		check.Problem = component + " is not running"
+	case pod.lastError != "":
+		check.Problem = component + " keeps exiting: " + pod.lastError
+		check.Severity = health.Restarting
+
+		if component == k8s.APIServerID {
+			check.Severity = health.Crashing
+		}
+	case !pod.Ready:
+		check.Problem = component + " is not ready: " + pod.Problem
+	}
+
+	return check
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
+	t.Parallel()
+
+	wanted := map[string]health.StaticPod{"kube-apiserver": {}}
+
+	for name, test := range map[string]struct {
+		node    talos.Node
+		failing []string
+	}{
+		"a worker has none": {talos.Node{}, nil},
+		"a disabled component is not required": {
+			talos.Node{ControlPlane: true, WantedPods: wanted, StaticPods: []talos.StaticPod{{Component: "kube-apiserver", Ready: true}}}, nil,
+		},
+		"a wanted pod must run": {talos.Node{ControlPlane: true, WantedPods: wanted}, []string{"kube-apiserver"}},
+		"a pending kubelet certificate leaves them to the mirror pods": {
+			talos.Node{ControlPlane: true, WantedPods: wanted, KubeletCSRPending: true}, nil,
+		},
+		"all fail before Talos has rendered them": {talos.Node{ControlPlane: true}, []string{
+			"kube-apiserver", "kube-apiserver pod", "kube-controller-manager", "kube-controller-manager pod", "kube-scheduler", "kube-scheduler pod",
+		}},
+	} {
+		var failing []string
+
+		for _, check := range test.node.Checks() {
+			if check.Problem != "" {
+				failing = append(failing, check.Name)
+			}
+		}
+
+		NewWithT(t).Expect(failing).To(Equal(test.failing), name)
+	}
+}
+
+func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+	config := w.config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig: {cpuManagerPolicy: hunter}\n")
+
+	node := w.boot(talossim.NodeOptions{Name: "cp1"}, config)
+	w.nodes = append(w.nodes, node)
+	quoted := func() string { return w.open().Inspect(w.ctx, "cp1").ServiceError() }
+
+	w.Eventually(quoted, waitTimeout).Should(HaveSuffix(`unknown policy: "hunter"`))
+	w.open().Conceal("hunter")
+	w.Expect(quoted()).To(HaveSuffix(`unknown policy: "********"`))
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// logTail is the number of log lines that are searched for a component's error.
+	logTail = 50
+
+	// maxQuoted is the length of a quoted error, in bytes.
+	maxQuoted = 400
+)
+
+// quoteErrors sets the last errors of the failing services and static pods. It needs the node's config to mask its secrets, and
+// quotes nothing without it.
+func (s *session) quoteErrors(ctx context.Context, node *Node) {
+	if !slices.ContainsFunc(node.Services, Service.failing) && !slices.ContainsFunc(node.StaticPods, func(p StaticPod) bool { return p.Crashing }) {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, s.nodes.cluster.timeout/4)
+	defer cancel()
+
+	redact, err := s.redactor(ctx)
+	if err != nil {
+		return
+	}
+
+	quote := func(log string) string {
+		return prose.ShortenTo(prose.InLine(redact(lastError(redact(log)))), maxQuoted)
+	}
+
+	for i, service := range node.Services {
+		if service.failing() {
+			node.Services[i].Error = quote(logOfEvent(service.lastFailure))
+		}
+	}
+
+	for i, pod := range node.StaticPods {
+		if !pod.Crashing {
+			continue
+		}
+
+		if last := quote(s.podLog(ctx, pod)); last != "" {
+			node.StaticPods[i].lastError = last
+			node.StaticPods[i].Problem = "it keeps exiting: " + last
+		}
+	}
+}
+
+func (s *session) redactor(ctx context.Context) (func(string) string, error) {
+	privileged, err := s.nodes.try(ctx, s.m, s.route, admin)
+	if err != nil {
+		return nil, err
+	}
+	defer privileged.close()
+
+	config, _, err := privileged.configs(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	cluster := s.nodes.cluster
+	cluster.mu.Lock()
+	concealed := slices.Collect(maps.Keys(cluster.concealed))
+	cluster.mu.Unlock()
+
+	return merge.Redactor(config, concealed...)
+}
+
+// Conceal masks values in all errors that are quoted from now on. A node's config does not show which values came from Secrets, and a
+// failed container's log outlasts the config that was undone.
+func (n *Nodes) Conceal(values ...string) {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+
+	if n.cluster.concealed == nil {
+		n.cluster.concealed = map[string]bool{}
+	}
+
+	for _, value := range values {
+		n.cluster.concealed[value] = true
+	}
+}
+
+// podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the kubelet may have
+// removed that container. Another one may be running normally, so its log counts only if it ends with an error.
+func (s *session) podLog(ctx context.Context, pod StaticPod) string {
+	id := "kube-system/" + pod.Name + ":" + pod.Component
+
+	if log := s.containerLog(ctx, id+":"+pod.exited); log != "" {
+		return log
+	}
+
+	log := strings.TrimSpace(s.containerLog(ctx, id))
+	if _, isError := parseLogLine(log[strings.LastIndex(log, "\n")+1:]); isError {
+		return log
+	}
+
+	return ""
+}
+
+// containerLog returns what could be read. It leaves the connection alone after an error, because a quote is optional.
+func (s *session) containerLog(ctx context.Context, id string) string {
+	var log strings.Builder
+
+	stream, err := s.conn.machine.Logs(s.outgoing(ctx), &machineapi.LogsRequest{
+		Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI, Id: id, TailLines: logTail,
+	})
+
+	for err == nil {
+		var data *common.Data
+
+		data, err = stream.Recv()
+		log.Write(data.GetBytes())
+	}
+
+	if !errors.Is(err, io.EOF) {
+		return ""
+	}
+
+	return log.String()
+}
+
+// lastLog matches the end of the event with which Talos reports that a service exited. Source: Talos,
+// internal/app/machined/pkg/system/runner/containerd.
+var lastLog = regexp.MustCompile(`\(last log (".*")\)$`)
+
+// logOfEvent returns the log lines that a service event quotes, or else the event.
+func logOfEvent(event string) string {
+	if match := lastLog.FindStringSubmatch(event); match != nil {
+		if log, err := strconv.Unquote(match[1]); err == nil && log != "" {
+			return log
+		}
+	}
+
+	return event
+}
+
+var (
+	// criPrefix starts each line of a container's log, and klogPrefix each line of a Kubernetes component's.
+	criPrefix  = regexp.MustCompile(`^\d{4}-\S+ std(out|err) [FP] ?`)
+	klogPrefix = regexp.MustCompile(`^([IWEF])\d{4} [\d:.]+ +\d+ \S+\] `)
+
+	commandFailed = regexp.MustCompile(`^"command failed" err=(".*")$`)
+)
+
+// lastError returns the last error of a log, or else its last line. It drops times and process IDs, which differ with every restart.
+func lastError(log string) string {
+	var last, lastErr string
+
+	for line := range strings.Lines(log) {
+		text, isError := parseLogLine(line)
+		last = cmp.Or(text, last)
+
+		if isError {
+			lastErr = text
+		}
+	}
+
+	return cmp.Or(lastErr, last)
+}
+
+func parseLogLine(line string) (text string, isError bool) {
+	line = criPrefix.ReplaceAllString(strings.TrimSpace(line), "")
+
+	var structured struct{ Msg, Err string }
+	if json.Unmarshal([]byte(line), &structured) == nil {
+		return cmp.Or(structured.Err, structured.Msg), structured.Err != ""
+	}
+
+	prefix := klogPrefix.FindStringSubmatch(line)
+	if prefix == nil {
+		text, isError = strings.CutPrefix(line, "Error: ")
+
+		return text, isError || strings.HasPrefix(line, "panic: ")
+	}
+
+	text = line[len(prefix[0]):]
+	if match := commandFailed.FindStringSubmatch(text); match != nil {
+		if unquoted, err := strconv.Unquote(match[1]); err == nil {
+			text = unquoted
+		}
+	}
+
+	return text, prefix[1] == "E" || prefix[1] == "F"
+}

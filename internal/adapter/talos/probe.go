@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+	"k8s.io/utils/ptr"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a new
+// connection, and so also proves that the node accepts one.
+func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
+	var node nodeops.Node
+
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
+		node.NodeName = s.facts.nodeName
+
+		var reads errgroup.Group
+
+		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
+		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
+		reads.Go(func() error { return s.readExtensions(ctx, &node) })
+		reads.Go(func() (err error) { node.FailedKeySyncs, err = s.failedKeySyncs(ctx); return err })
+		reads.Go(func() error {
+			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
+				node.SecureBoot, node.UKI = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
+			})
+		})
+
+		return reads.Wait()
+	})
+	if err != nil {
+		return nodeops.Node{}, err
+	}
+
+	return node, nil
+}
+
+func (f facts) goingDown() bool {
+	return f.stage != runtimeres.MachineStageRunning.String() && f.stage != runtimeres.MachineStageBooting.String()
+}
+
+// notReady leaves out Talos' reasons, which may change with every probe.
+func (f facts) notReady() string {
+	var unmet []string
+	for _, condition := range f.unmet {
+		unmet = append(unmet, condition.Name)
+	}
+
+	slices.Sort(unmet)
+
+	switch {
+	case len(unmet) > 0:
+		return "Talos reports unmet conditions: " + strings.Join(slices.Compact(unmet), ", ")
+	case !f.ready || f.stage != runtimeres.MachineStageRunning.String():
+		return "Talos is in stage " + f.stage
+	default:
+		return ""
+	}
+}
+
+// bootID reads the kernel's file on Talos before 1.14, which has no resource for it.
+func (s *session) bootID(ctx context.Context) (string, error) {
+	if s.facts.bootID != "" {
+		return s.facts.bootID, nil
+	}
+
+	return s.readFile(ctx, "/proc/sys/kernel/random/boot_id")
+}
+
+// readFile returns the trimmed content of a file that is not empty.
+func (s *session) readFile(ctx context.Context, path string) (string, error) {
+	var content []byte
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: path})
+		if err != nil {
+			return err
+		}
+
+		for {
+			chunk, err := stream.Recv()
+			if errors.Is(err, io.EOF) && len(content) > 0 {
+				return nil
+			} else if err != nil {
+				return err
+			}
+
+			content = append(content, chunk.GetBytes()...)
+		}
+	})
+
+	return strings.TrimSpace(string(content)), err
+}
+
+// configs returns the node's configs. A node that booted from its disk reports no persistent config.
+func (s *session) configs(ctx context.Context) (active, persistent []byte, err error) {
+	if active, err = s.config(ctx, configres.ActiveID); err != nil {
+		return nil, nil, err
+	}
+
+	if persistent, err = s.config(ctx, configres.PersistentID); errors.Is(err, ErrNotFound) {
+		return active, nil, nil
+	}
+
+	return active, persistent, err
+}
+
+// config returns a config without decoding it.
+func (s *session) config(ctx context.Context, id string) ([]byte, error) {
+	spec := &configapi.MachineConfigSpec{}
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		response, err := cosiapi.NewStateClient(s.conn.grpc).Get(ctx,
+			&cosiapi.GetRequest{Namespace: configres.NamespaceName, Type: configres.MachineConfigType, Id: id})
+		if err != nil {
+			return err
+		}
+
+		return proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec)
+	})
+
+	return spec.GetYamlMarshalled(), err
+}
+
+// failedKeySyncs returns the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
+func (s *session) failedKeySyncs(ctx context.Context) (map[string]int, error) {
+	volumes, err := readAll[*block.VolumeStatus](ctx, s)
+	slots := map[string]int{}
+
+	for _, volume := range volumes {
+		if spec := volume.TypedSpec(); len(spec.EncryptionFailedSyncs) > 0 {
+			slots[volume.Metadata().ID()] = ptr.Deref(spec.EncryptionSlot, 0)
+		}
+	}
+
+	return slots, err
+}
+
+// schematicExtension is the virtual extension that the Image Factory adds. Its version is the schematic's ID.
+const schematicExtension = "schematic"
+
+func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error {
+	extensions, err := readAll[*runtimeres.ExtensionStatus](ctx, s)
+
+	for _, extension := range extensions {
+		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
+			node.Schematic = metadata.Version
+		} else {
+			node.Extensions = append(node.Extensions, metadata.Name)
+		}
+	}
+
+	return err
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"google.golang.org/grpc/codes"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// maxSampleImages limits the registries that a probe contacts.
+const maxSampleImages = 6
+
+// SampleImages returns the smallest pod image of each registry on a node, except for images that Talos itself has pulled.
+func (n *Nodes) SampleImages(ctx context.Context, machine string) (samples []string, err error) {
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		system, err := s.images(ctx, true)
+		if err != nil {
+			return err
+		}
+
+		pods, err := s.images(ctx, false)
+		sampled := map[string]bool{}
+
+		for _, name := range pods {
+			registry, _, _ := strings.Cut(name, "/")
+			if !sampled[registry] && !slices.Contains(system, name) && len(samples) < maxSampleImages {
+				sampled[registry], samples = true, append(samples, name)
+			}
+		}
+
+		return err
+	})
+
+	return samples, err
+}
+
+// images returns the tagged images of a store, smallest first.
+//
+//nolint:staticcheck // It is the only list of Talos 1.12.
+func (s *session) images(ctx context.Context, system bool) ([]string, error) {
+	var images []*machineapi.ImageListResponse
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.ImageList(ctx, &machineapi.ImageListRequest{Namespace: imageStore(system).GetNamespace()})
+
+		for err == nil {
+			var image *machineapi.ImageListResponse
+			if image, err = stream.Recv(); strings.Contains(image.GetName(), "/") && !strings.Contains(image.GetName(), "@") {
+				images = append(images, image)
+			}
+		}
+
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+
+		return err
+	})
+
+	slices.SortFunc(images, func(a, b *machineapi.ImageListResponse) int {
+		return cmp.Or(cmp.Compare(a.GetSize(), b.GetSize()), cmp.Compare(a.GetName(), b.GetName()))
+	})
+
+	names := make([]string, len(images))
+	for i, image := range images {
+		names[i] = image.GetName()
+	}
+
+	return names, err
+}
+
+// PullFailures returns those of SampleImages that a node cannot start to pull before ctx expires, each with the cause.
+func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []string) (failures map[string]string, err error) {
+	failures = map[string]string{}
+
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		results := make([]chan error, len(samples))
+		for i, image := range samples {
+			results[i] = make(chan error, 1)
+
+			go func() { results[i] <- s.startPull(s.outgoing(ctx), image) }()
+		}
+
+		for i, image := range samples {
+			switch err := <-results[i]; {
+			case codeOf(err) == codes.DeadlineExceeded:
+				failures[image] = "no response in time"
+			case err != nil:
+				failures[image] = prose.RootCause(messageOf(err))
+			}
+		}
+
+		return nil
+	})
+
+	return failures, err
+}
+
+// startPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the first layer,
+// when the registry has served the manifest. Source: Talos, internal/app/images and internal/pkg/containers/image.
+func (s *session) startPull(ctx context.Context, image string) error {
+	service, store := machineapi.NewImageServiceClient(s.conn.grpc), imageStore(true)
+
+	// A small image can arrive before its pull is canceled.
+	remove := func() error {
+		_, err := service.Remove(ctx, &machineapi.ImageServiceRemoveRequest{Containerd: store, ImageRef: image})
+
+		return err
+	}
+
+	if codeOf(remove()) == codes.Unimplemented {
+		return s.reachRegistry(ctx, image)
+	}
+
+	pulling, cancel := context.WithCancel(ctx)
+
+	stream, err := service.Pull(pulling, &machineapi.ImageServicePullRequest{Containerd: store, ImageRef: image})
+	if err == nil {
+		_, err = stream.Recv()
+	}
+
+	cancel()
+
+	_ = remove() // Usually there is nothing to remove.
+
+	return err
+}
+
+// reachRegistry requests a digest that no image has. Talos 1.12 cannot remove an image, so a real pull could not be repeated.
+func (s *session) reachRegistry(ctx context.Context, image string) error {
+	absent := image + "@sha256:" + strings.Repeat("0", 64)
+
+	//nolint:staticcheck // It is the only pull of Talos 1.12.
+	_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(true).GetNamespace(), Reference: absent})
+	if codeOf(err) == codes.NotFound {
+		return nil
+	}
+
+	return err
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos_test
+
+import (
+	"net/netip"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/role"
+
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// reconfigure applies the base config with patches to the first node.
+func (w *world) reconfigure(patches ...string) {
+	config := w.config(machine.TypeControlPlane, patches...)
+
+	client, err := w.cluster.Client(w.ctx, w.nodes[0], role.Admin)
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(client.ApplyConfiguration(w.ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})).NotTo(BeNil())
+	w.Expect(client.Close()).To(Succeed())
+}
+
+func document(kind, fields string) string {
+	return "{apiVersion: v1alpha1, kind: " + kind + ", " + fields + "}"
+}
+
+func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+	w.grow(1)
+	w.nodes[0].SetFaults(talossim.Faults{DeadServer: "192.0.2.53"})
+
+	timeServers := func() (health.Check, error) { return w.open().CheckTimeServers(w.ctx, "cp1") }
+	resolver := func() (health.Check, error) { return w.open().CheckResolver(w.ctx, "cp1") }
+	sysctls := func() (health.Check, error) { return w.open().CheckSysctls(w.ctx, "cp1") }
+	kubeletSpec := func() (health.Check, error) { return w.open().CheckKubeletSpec(w.ctx, "cp1", w.nodes[0].Config()) }
+
+	passes := BeZero()
+	fails := func(text string) OmegaMatcher { return HaveField("Problem", ContainSubstring(text)) }
+
+	for _, c := range []struct {
+		patch string
+		probe func() (health.Check, error)
+		want  OmegaMatcher
+	}{
+		{document("TimeSyncConfig", "ntp: {servers: [ntp.typo.invalid, 192.0.2.53]}"), timeServers, fails("no time server responds")},
+		{document("TimeSyncConfig", "ntp: {servers: [ntp.typo.invalid, ntp.example.com]}"), timeServers, passes},
+		{document("TimeSyncConfig", "enabled: false"), timeServers, Equal(health.Skips("time synchronization is disabled"))},
+		{document("ResolverConfig", "nameservers: [{address: 192.0.2.53}]"), resolver, fails("no DNS server responds")},
+		{document("ResolverConfig", "nameservers: [{address: 192.0.2.54}]"), resolver, passes},
+		{`{machine: {sysctls: {kernel/panic: "0"}}}`, sysctls, fails("sysctl kernel.panic is 0")},
+		{`{machine: {sysctls: {vm.swappiness: "0"}}}`, sysctls, passes},
+		{document("KubeNodeConfig", "nodeIP: {validSubnets: [127.0.0.0/8, '!127.0.0.0/8']}"), kubeletSpec, fails("node IP")},
+		{document("KubeNodeConfig", "nodeIP: {validSubnets: [127.0.0.0/8]}"), kubeletSpec, passes},
+		{document("KubeletConfig", "extraArgs: {v: '2'}"), kubeletSpec, passes},
+	} {
+		w.reconfigure(c.patch)
+		w.Expect(c.probe()).To(c.want, c.patch)
+	}
+
+	unbuilt := w.config(machine.TypeControlPlane, document("KubeletConfig", "extraArgs: {v: '3'}"))
+	w.Expect(w.open().CheckKubeletSpec(w.ctx, "cp1", unbuilt)).To(fails("does not pass --v"))
+}
+
+func TestFirewallDecidesBySourceSubnetDestinationPortAndDefaultAction(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+	w.grow(1)
+
+	apid := document("NetworkRuleConfig", "name: apid, portSelector: {ports: [50000], protocol: tcp}, ingress: [{subnet: 127.0.0.0/8}]")
+	etcd := document("NetworkRuleConfig", "name: etcd, portSelector: {ports: [2379-2380], protocol: tcp}, ingress: [{subnet: 10.5.0.0/24, except: 10.5.0.9/32}]")
+
+	for _, action := range []string{"accept", "block"} {
+		w.reconfigure(document("NetworkDefaultActionConfig", "ingress: "+action), apid, etcd)
+
+		firewall, err := w.open().Firewall(w.ctx, "cp1")
+		w.Expect(err).NotTo(HaveOccurred())
+
+		admits := func(source string, port talos.Port) bool { return firewall.Admits(netip.MustParseAddr(source), port) }
+		w.Expect(admits("10.5.0.2", talos.Port{Number: 2380})).To(BeTrue(), action)
+		w.Expect(admits("10.5.0.9", talos.Port{Number: 2380})).To(BeFalse(), action)
+		w.Expect(admits("10.6.0.2", talos.Port{Number: 2379})).To(BeFalse(), action)
+		w.Expect(admits("10.5.0.2", talos.Port{Number: 2381})).To(Equal(action == "accept"), action)
+		w.Expect(admits("10.5.0.2", talos.Port{Number: 2380, UDP: true})).To(Equal(action == "accept"), action)
+	}
+}
+
+func TestPullProbeContactsTheRegistryEveryTime(t *testing.T) {
+	t.Parallel()
+
+	for _, version := range []string{"v1.12", "v1.14"} {
+		w := newWorld(t, talos.Options{})
+
+		w.use(version)
+
+		config := w.config(machine.TypeControlPlane)
+
+		node := w.boot(talossim.NodeOptions{Name: "cp1", Image: "ghcr.io/siderolabs/installer:" + version + ".1"}, config)
+		w.nodes = append(w.nodes, node)
+		node.SetFaults(talossim.Faults{DeadServer: "mirror.example.com"})
+
+		images := []string{"a.example.com/one:v1", "b.example.com/one:v1"}
+		for _, image := range append(images, "b.example.com/two:v1") {
+			w.Expect(w.open().Pull(w.ctx, "cp1", image, false)).To(Succeed())
+		}
+
+		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
+		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(BeEmpty(), version)
+
+		w.reconfigure(document("RegistryMirrorConfig", "name: a.example.com, endpoints: [{url: 'https://mirror.example.com'}], skipFallback: true"))
+		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(Equal(map[string]string{images[0]: "connection refused"}), version)
+		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
+	}
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
+
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+)
+
+// InspectHost describes the host of a Machine, as seen with its cluster's credentials.
+func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
+	var node hosts.Node
+
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
+		if err := s.readDetails(ctx, &s.facts.details); err != nil {
+			return err
+		}
+
+		node = hosts.Node{
+			Mode: hosts.Member, Version: reportable(s.facts.version), Platform: s.facts.platform, SystemUUID: reportable(s.facts.uuid), NodeName: s.facts.nodeName,
+		}
+
+		if node.Boot, err = s.bootID(ctx); err != nil {
+			return err
+		}
+
+		node.Installed, node.Busy = node.InContainer(), s.facts.goingDown()
+
+		if err := read(ctx, s, block.NewSystemDisk(block.NamespaceName, block.SystemDiskID), func(*block.SystemDisk) { node.Installed = true }); err != nil {
+			return err
+		}
+
+		if !node.Installed {
+			node.Problem = s.installProblem(ctx)
+		}
+
+		return nil
+	})
+
+	switch {
+	case err == nil:
+		return node
+	case errors.Is(err, ErrForeign), errors.Is(err, ErrAnotherNode), errors.Is(err, ErrRefused), errors.Is(err, ErrClock), errors.Is(err, ErrNoAddress):
+		return hosts.Node{Mode: hosts.Foreign, Problem: Message(err)}
+	default:
+		return hosts.Node{Problem: Message(err)}
+	}
+}
+
+// installProblem returns why Talos 1.14 does not install itself, or "". The installer's own error is left out, because it may quote a
+// registry's response.
+func (s *session) installProblem(ctx context.Context) (problem string) {
+	// Earlier versions lack the resource, and reboot after a failure.
+	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
+		switch spec := r.TypedSpec(); {
+		case spec.Phase == runtimeres.UnattendedInstallPhaseFailed:
+			problem = "its installation failed; see talosctl get unattendedinstallstatuses, correct the config, and delete the Machine"
+		case spec.Phase == runtimeres.UnattendedInstallPhasePending && spec.Error != "":
+			problem = "no disk matches its install selector; correct the selector, and delete the Machine"
+		}
+	})
+
+	return problem
+}
+
+// separateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition.
+var separateVolumes = []string{constants.EtcdDataVolumeID, constants.CRIContainerdVolumeID, constants.KubeletDataVolumeID, constants.LogVolumeID}
+
+// Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The
+// node must already be drained and out of etcd. The call is made only during the given boot, and returns before the wipe.
+func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks) })
+}
+
+// ResetUnjoined is ShutDown for a host that nothing could power on again. It resets the node instead, unless that is a container.
+func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
+			return err
+		}
+
+		if (hosts.Node{Platform: s.facts.platform}).InContainer() {
+			return s.stopContainer(ctx)
+		}
+
+		return s.reset(ctx, disks)
+	})
+}
+
+// StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during the given boot.
+func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })
+}
+
+// Restart reboots a node whose installation has failed. It then forgets its config. The call is made only during the given boot.
+func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
+	return n.Reboot(ctx, machine, RebootOptions{}, Once{BootID: bootID, Claim: func(context.Context) error { return nil }})
+}
+
+// stopContainer uses a reset that names nothing to wipe, because a container rejects Shutdown.
+func (s *session) stopContainer(ctx context.Context) error {
+	return send(ctx, s, operationTimeout, s.conn.machine.Reset, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
+}
+
+func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(context.Context, *session) error) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.requireBoot(ctx, bootID); err != nil {
+			return err
+		}
+
+		return do(ctx, s)
+	})
+}
+
+func (s *session) reset(ctx context.Context, disks []string) (err error) {
+	request := &machineapi.ResetRequest{Reboot: true, Mode: machineapi.ResetRequest_SYSTEM_DISK}
+
+	if request.SystemPartitionsToWipe, err = s.systemPartitions(ctx); err != nil {
+		return err
+	}
+
+	if len(disks) > 0 {
+		request.Mode = machineapi.ResetRequest_ALL
+
+		if request.UserDisksToWipe, err = s.devicePaths(ctx, disks); err != nil {
+			return err
+		}
+	}
+
+	return send(ctx, s, operationTimeout, s.conn.machine.Reset, request)
+}
+
+// systemPartitions is never empty, because Talos would then wipe the whole system disk.
+func (s *session) systemPartitions(ctx context.Context) ([]*machineapi.ResetPartitionSpec, error) {
+	partitions := []*machineapi.ResetPartitionSpec{
+		{Label: constants.StatePartitionLabel, Wipe: true},
+		{Label: constants.EphemeralPartitionLabel, Wipe: true},
+	}
+
+	volumes, err := readAll[*block.VolumeStatus](ctx, s)
+	for _, volume := range volumes {
+		if id := volume.Metadata().ID(); slices.Contains(separateVolumes, id) && volume.TypedSpec().Location != "" {
+			partitions = append(partitions, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
+		}
+	}
+
+	return partitions, err
+}
+
+// devicePaths resolves links below /dev/disk, which Talos does not accept in a reset.
+func (s *session) devicePaths(ctx context.Context, names []string) ([]string, error) {
+	disks, err := readAll[*block.Disk](ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	var paths []string
+
+	for _, name := range names {
+		i := slices.IndexFunc(disks, func(disk *block.Disk) bool {
+			return disk.TypedSpec().DevPath == name || slices.Contains(disk.TypedSpec().Symlinks, name)
+		})
+		if i < 0 {
+			return nil, &nodeError{ErrNotFound, fmt.Sprintf("it has no disk %s; correct spec.release.wipeDisks", name)}
+		}
+
+		paths = append(paths, disks[i].TypedSpec().DevPath)
+	}
+
+	return paths, nil
+}

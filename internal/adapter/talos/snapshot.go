@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+)
+
+const (
+	snapshotTimeout = time.Hour
+	uploadChunk     = 1 << 20
+)
+
+// Snapshot streams an etcd snapshot from a healthy voting member. A failure ends the stream with an error. Close it.
+func (n *Nodes) Snapshot(ctx context.Context) (io.ReadCloser, error) {
+	var hosts []etcd.Host
+
+	nodes := n.Observe(ctx)
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		hosts = append(hosts, etcd.Host{Name: name, View: nodes[name].Etcd})
+	}
+
+	healthy := etcd.Assess(hosts).LeaderCandidates(0, nil)
+	if len(healthy) == 0 {
+		return nil, errors.New("no healthy etcd member is reachable through the Talos API")
+	}
+
+	reader, writer := io.Pipe()
+
+	go func() {
+		writer.CloseWithError(n.operate(ctx, healthy[0].Host, operator, func(ctx context.Context, s *session) error {
+			return s.call(ctx, snapshotTimeout, func(ctx context.Context) error { return s.download(ctx, writer) })
+		}))
+	}()
+
+	return reader, nil
+}
+
+func (s *session) download(ctx context.Context, to io.Writer) error {
+	stream, err := s.conn.machine.EtcdSnapshot(ctx, &machineapi.EtcdSnapshotRequest{})
+
+	for err == nil {
+		var chunk *common.Data
+		if chunk, err = stream.Recv(); err == nil {
+			_, err = to.Write(chunk.GetBytes())
+		}
+	}
+
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+
+	return err
+}
+
+// Recover uploads a snapshot to a node without etcd data and bootstraps etcd from it. ErrAlreadyExists means that the node has data.
+// Talos responds before it has read the snapshot, and forgets the request if it reboots before etcd starts.
+func (n *Nodes) Recover(ctx context.Context, machine string, snapshot io.Reader) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.verifyNoEtcdData(ctx); err != nil {
+			return err
+		}
+
+		return s.call(ctx, snapshotTimeout, func(ctx context.Context) error {
+			if err := s.upload(ctx, snapshot); err != nil {
+				return err
+			}
+
+			_, err := s.conn.machine.Bootstrap(ctx, &machineapi.BootstrapRequest{RecoverEtcd: true})
+
+			return err
+		})
+	})
+}
+
+func (s *session) upload(ctx context.Context, snapshot io.Reader) error {
+	stream, err := s.conn.machine.EtcdRecover(ctx)
+	if err != nil {
+		return err
+	}
+
+	for err == nil {
+		var chunk []byte
+		if chunk, err = io.ReadAll(io.LimitReader(snapshot, uploadChunk)); err != nil {
+			return err
+		} else if len(chunk) == 0 {
+			break
+		}
+
+		err = stream.Send(&common.Data{Bytes: chunk})
+	}
+
+	// After a failed Send, this returns the server's reason.
+	_, closeErr := stream.CloseAndRecv()
+
+	return cmp.Or(closeErr, err)
+}

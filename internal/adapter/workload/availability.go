@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// Availability compares what should run on or through one Node with what does. The fate of a single pod decides nothing, because
+// controllers replace a failed one within seconds.
+type Availability struct {
+	Client kubernetes.Interface
+	Node   string
+	Now    time.Time
+
+	// StaticPods are those of the node's config, as NAMESPACE/NAME.
+	StaticPods []string
+}
+
+// podsOnNode returns the Node's Pods by workload.
+func (a Availability) podsOnNode(ctx context.Context) (map[nodeops.Workload][]*corev1.Pod, error) {
+	list, err := a.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + a.Node})
+	if err != nil {
+		return nil, fmt.Errorf("failed to list the pods of Node %s: %w", a.Node, err)
+	}
+
+	pods := map[nodeops.Workload][]*corev1.Pod{}
+
+	for i := range list.Items {
+		w := workloadOf(&list.Items[i])
+		pods[w] = append(pods[w], &list.Items[i])
+	}
+
+	return pods, nil
+}
+
+func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) (n int32) {
+	for _, pod := range pods {
+		if matches(pod) {
+			n++
+		}
+	}
+
+	return n
+}
+
+// restarted reports whether a Pod is ready only since a crash a moment ago. Without a readiness probe, it is between any two crashes.
+func (a Availability) restarted(pod *corev1.Pod) bool {
+	return serving(pod) && restartedAfterCrash(pod, a.Now)
+}
+
+// available reports whether a Pod serves, and is likely to continue.
+func (a Availability) available(pod *corev1.Pod) bool { return serving(pod) && !a.restarted(pod) }
+
+// unwanted reports whether a workload is a static pod that the config lacks. The control plane's have their own checks.
+func (a Availability) unwanted(w nodeops.Workload) bool {
+	return w.Kind == nodeops.KindStaticPod && !slices.Contains(a.StaticPods, w.Namespace+"/"+w.Name)
+}
+
+// OnNode returns the workloads that have a stable, ready pod on the Node.
+func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
+	pods, err := a.podsOnNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var workloads []nodeops.Workload
+
+	for _, w := range slices.SortedFunc(maps.Keys(pods), func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) }) {
+		own := pods[w]
+
+		w.OnNode = count(own, func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
+		if w.OnNode == 0 || a.unwanted(w) {
+			continue
+		}
+
+		if w.Kind == nodeops.KindPod {
+			w.Operator = operatorOf(own[0])
+		}
+
+		found, err := readController(ctx, a.Client, w)
+		if err != nil {
+			return nil, err
+		}
+
+		w.Available, w.Generation = found.available, found.generation
+		w.Updating, w.Seen = found.updating(), a.Now.Unix()
+		workloads = append(workloads, w)
+	}
+
+	return workloads, nil
+}
+
+// Outages returns the workloads that are less available than they were, and should be. One that cannot be read hides no other, because
+// many outages need more requests than the caller may have time for.
+func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
+	pods, err := a.podsOnNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var outages nodeops.Outages
+
+	for _, w := range workloads {
+		outage, err := a.outageOf(ctx, w, pods[nodeops.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}])
+		if err != nil {
+			outage = nodeops.UnreadOutage(w)
+		}
+
+		if outage.Cause != "" {
+			outage.Workload = w
+			outages = append(outages, outage)
+		}
+	}
+
+	return outages, nil
+}
+
+// outageOf returns the zero value for an available workload. onNode are its pods on the Node.
+func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode []*corev1.Pod) (nodeops.Outage, error) {
+	stayed := !w.InManifests && count(onNode, a.available) >= max(w.OnNode, 1)
+	ended := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
+
+	switch {
+	case ended && w.Operator != "":
+		return a.operatorOutage(ctx, w)
+	case stayed, ended, a.unwanted(w):
+		return nodeops.Outage{}, nil
+	case w.Kind == nodeops.KindPod, w.Kind == nodeops.KindStaticPod:
+		outage := a.outageOnNode(onNode)
+		outage.Stalled = outage.Stalled && len(onNode) > 0 // the kubelet deletes a mirror pod before it creates the next
+
+		return outage, nil
+	}
+
+	found, err := readController(ctx, a.Client, w)
+	if err != nil || found.desired == 0 {
+		return nodeops.Outage{}, err
+	}
+
+	if w.InManifests {
+		return a.updateOutage(ctx, w, found)
+	}
+
+	outage, err := a.controllerOutage(ctx, w, found, onNode)
+	outage.Blamed = outage.Blamed && !updated(w, found)
+
+	return outage, err
+}
+
+// updated reports whether a workload's controller has had its own reason to replace pods during the operation.
+func updated(w nodeops.Workload, found controller) bool {
+	edited := w.Generation != 0 && w.Generation != found.generation
+
+	return edited || w.Updating
+}
+
+// operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want fewer pods now.
+func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
+	found, err := readController(ctx, a.Client, w)
+	if err != nil || found.available >= w.Available {
+		return nodeops.Outage{}, err
+	}
+
+	return nodeops.Outage{Cause: "its operator has no ready replacement for it"}, nil
+}
+
+// outageOnNode explains why none of some pods serves. One that may still do so takes precedence over one that has ended.
+func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
+	outage := nodeops.Outage{Cause: "it has no Pod on the node", Blamed: true, Stalled: true}
+
+	for _, pod := range pods {
+		if outage.Stalled && !a.available(pod) {
+			outage.Cause, outage.Stalled = describePod(pod), finished(pod) || unschedulable(pod)
+		}
+	}
+
+	return outage
+}
+
+func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, found controller, onNode []*corev1.Pod) (nodeops.Outage, error) {
+	perNode := w.Kind == nodeops.KindDaemonSet
+	availableInCluster := found.available - count(onNode, a.restarted)
+
+	if !perNode && availableInCluster >= min(w.Available, found.desired) {
+		return nodeops.Outage{}, nil
+	}
+
+	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
+	if err != nil {
+		return nodeops.Outage{}, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
+	}
+
+	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=")
+	if err != nil || perNode && !mayRunOn(found.pod, node) {
+		return nodeops.Outage{}, err
+	}
+
+	missing := a.missingPods(node, onNode, unplaced, perNode)
+
+	switch {
+	case !perNode && node.Spec.Unschedulable:
+		return nodeops.Outage{Cause: "the Node is cordoned"}, nil // its pods may fit nowhere else
+	case perNode:
+		return a.outageOnNode(missing), nil
+	case len(missing) > 0:
+		return a.replicaOutage(ctx, w, found, missing)
+	case found.created < found.desired:
+		return nodeops.Outage{Cause: "its controller has not replaced a Pod", Blamed: true}, nil
+	default:
+		return nodeops.Outage{Cause: "a Pod on another node is not ready"}, nil
+	}
+}
+
+// replicaOutage does not blame the operation for pods that wait for a Node, if all that it has displaced have available replacements.
+func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, found controller, missing []*corev1.Pod) (nodeops.Outage, error) {
+	outage := a.outageOnNode(missing)
+	if w.Seen == 0 || slices.ContainsFunc(missing, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Node }) {
+		return outage, nil
+	}
+
+	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
+	replacements := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !a.available(&pod) || pod.CreationTimestamp.Unix() < w.Seen })
+	outage.Blamed = len(replacements) < int(w.OnNode)
+
+	return outage, err
+}
+
+// missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed pods, however old they are.
+func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || finished(pod) && !perNode })
+
+	for i := range unplaced {
+		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
+			missing = append(missing, &unplaced[i])
+		}
+	}
+
+	return missing
+}

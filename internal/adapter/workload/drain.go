@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/kubectl/pkg/drain"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Drain empties a cordoned Node through the eviction API. It keeps no state and never waits: call Pending, and Evict until nothing
+// is pending. Like Cluster API's drain, it evicts pods without a controller and pods with emptyDir volumes.
+type Drain struct {
+	Client kubernetes.Interface
+	Node   *corev1.Node
+
+	// Since is when the Node was cordoned. Later pods tolerate the cordon or bypass the scheduler, so they would return after every
+	// eviction. They stay unless they have volumes.
+	Since time.Time
+
+	// Skip selects pods that stay, and Keep is the UID of one more.
+	Skip []metav1.LabelSelector
+	Keep types.UID
+
+	// Rules, and the pod label cluster.x-k8s.io/drain, decide about the other pods.
+	Rules DrainRules
+
+	// OnlyWithVolumes limits the evictions to pods with PersistentVolumeClaims, for a node whose pods have nowhere else to run.
+	OnlyWithVolumes bool
+
+	// StorageNamespace holds Longhorn's pods. Volumes need them to detach, so a second drain with Storage set evicts only those.
+	// Share managers count as workloads, because they keep a volume attached.
+	StorageNamespace string
+	Storage          bool
+
+	SkipInstanceManagers bool
+}
+
+// Pending is what a drain waits for.
+type Pending struct {
+	// pods are to be evicted, or are terminating.
+	pods []corev1.Pod
+
+	// Message is empty when the Node is drained.
+	Message string
+}
+
+// Evicts reports whether any pod remains to be evicted.
+func (p Pending) Evicts() bool {
+	return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil })
+}
+
+// Pending returns the pods that are due or, once the workloads are gone, the volumes that are still attached.
+func (d *Drain) Pending(ctx context.Context) (Pending, error) {
+	pods, err := d.podsToDrain(ctx)
+
+	switch {
+	case err != nil:
+		return Pending{}, err
+	case len(pods) > 0:
+		return pendingPods(firstBatch(pods)), nil
+	case d.Storage, !health.NodeReady(d.Node): // without a kubelet, nothing unmounts
+		return Pending{}, nil
+	default:
+		return d.pendingVolumes(ctx)
+	}
+}
+
+func pendingPods(batch []drainedPod) Pending {
+	var (
+		pending                 Pending
+		terminating, completing []string
+		waits                   []string
+	)
+
+	for _, pod := range batch {
+		name := pod.Namespace + "/" + pod.Name
+
+		if pod.behavior == waitCompleted {
+			completing = append(completing, name)
+		} else {
+			terminating = append(terminating, name)
+			pending.pods = append(pending.pods, *pod.Pod)
+		}
+	}
+
+	if len(terminating) > 0 {
+		waits = append(waits, "waiting for pods to terminate: "+prose.Names(terminating))
+	}
+
+	if len(completing) > 0 {
+		waits = append(waits, "waiting for pods to complete: "+prose.Names(completing))
+	}
+
+	pending.Message = strings.Join(waits, "; ")
+
+	return pending
+}
+
+// Evict requests the eviction of the pending pods. The error names those that were rejected.
+func (d *Drain) Evict(ctx context.Context, pending Pending) error {
+	var rejected []string
+
+	for _, pod := range pending.pods {
+		if pod.DeletionTimestamp != nil {
+			continue
+		}
+
+		err := d.helper(ctx).EvictPod(pod, policyv1.SchemeGroupVersion)
+
+		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
+			rejected = append(rejected, fmt.Sprintf("a PodDisruptionBudget blocks the eviction of pod %s/%s (%s)", pod.Namespace, pod.Name, cause.Message))
+		} else if err != nil && !apierrors.IsNotFound(err) {
+			rejected = append(rejected, fmt.Sprintf("failed to evict pod %s/%s: %v", pod.Namespace, pod.Name, err))
+		}
+	}
+
+	if len(rejected) > 0 {
+		return errors.New(prose.Named(rejected))
+	}
+
+	return nil
+}
+
+// helper leaves out DaemonSet pods and static pods, and the terminating pods of a node without a kubelet.
+func (d *Drain) helper(ctx context.Context) *drain.Helper {
+	helper := &drain.Helper{
+		Ctx: ctx, Client: d.Client, Out: io.Discard, ErrOut: io.Discard,
+		Force: true, IgnoreAllDaemonSets: true, DeleteEmptyDirData: true, GracePeriodSeconds: -1,
+	}
+
+	if !health.NodeReady(d.Node) {
+		helper.SkipWaitForDeleteTimeoutSeconds = 1
+	}
+
+	return helper
+}

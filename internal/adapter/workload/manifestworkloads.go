@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/siderolabs/gen/xslices"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// InManifests returns the workloads among some objects that have an available pod.
+func (a Availability) InManifests(ctx context.Context, objects []map[string]any) ([]nodeops.Workload, error) {
+	var workloads []nodeops.Workload
+
+	for _, fields := range objects {
+		object := unstructured.Unstructured{Object: fields}
+		w := nodeops.Workload{Kind: object.GetKind(), Namespace: cmp.Or(object.GetNamespace(), metav1.NamespaceDefault), Name: object.GetName(), InManifests: true}
+
+		found, err := readController(ctx, a.Client, w)
+		if err != nil {
+			return nil, err
+		}
+
+		if found.available > 0 {
+			w.Available, w.Unavailable, w.Generation = found.available, found.lacking(), found.generation
+			workloads = append(workloads, w)
+		}
+	}
+
+	return workloads, nil
+}
+
+// lacking counts the pods that are missing or unavailable, including those of a surge.
+func (c controller) lacking() int32 { return max(c.desired, c.created, c.available) - c.available }
+
+// rolloutStatus returns what kstatus computes for a controller of a kind.
+func (c controller) rolloutStatus(kind string) (*status.Result, error) {
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.object)
+	if err != nil {
+		return nil, err
+	}
+
+	object := &unstructured.Unstructured{Object: fields}
+	object.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(kind))
+
+	return status.Compute(object)
+}
+
+// provenPods is how many pods must be available with an update before the rest of a long rollout is left to Kubernetes.
+const provenPods = 4
+
+// updateOutage evaluates a workload whose pods the manifests may have replaced. It may lack as many pods as it did before.
+func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
+	if found.generation == w.Generation {
+		return nodeops.Outage{}, nil
+	}
+
+	failing, podsErr := a.failingPods(ctx, w, found)
+	rollout, statusErr := found.rolloutStatus(w.Kind)
+
+	if err := cmp.Or(podsErr, statusErr); err != nil {
+		return nodeops.Outage{}, err
+	}
+
+	lost := max(found.lacking()-w.Unavailable, 0)
+	proven := found.updated - lost
+	reachedAll := found.updated >= found.desired-w.Unavailable
+
+	switch {
+	case len(failing) > int(w.Unavailable): // kstatus counts a pod as available between two crashes.
+		return nodeops.Outage{Cause: describePod(&failing[0]), Blamed: true}, nil
+	case rollout.Status == status.CurrentStatus:
+		return nodeops.Outage{}, nil
+	case found.observedGeneration < found.generation:
+		return nodeops.Outage{Cause: "its update has not begun"}, nil
+	case reachedAll && lost == 0, !reachedAll && proven >= provenPods:
+		return nodeops.Outage{}, nil
+	default:
+		// An update that works for most of its pods is only slow.
+		return nodeops.Outage{Cause: "its update has not finished (" + rollout.Message + ")", Blamed: lost > proven}, nil
+	}
+}
+
+func (a Availability) failingPods(ctx context.Context, w nodeops.Workload, found controller) ([]corev1.Pod, error) {
+	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
+
+	return xslices.Filter(pods, func(pod corev1.Pod) bool {
+		wanted := !finished(&pod) && pod.DeletionTimestamp == nil
+
+		return wanted && (containerProblem(&pod) != "" || unschedulable(&pod) || a.restarted(&pod))
+	}), err
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload_test
+
+import (
+	"context"
+	"encoding/json"
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+)
+
+// serveAPI returns a client whose control-plane endpoint is a handler, and the endpoint's address.
+func serveAPI(t *testing.T, handler http.HandlerFunc) (*workload.APIServer, string) {
+	g, server := NewWithT(t), httptest.NewTLSServer(handler)
+	t.Cleanup(server.Close)
+
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	kubeconfig, err := clientcmd.Write(clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{"c": {Server: server.URL, CertificateAuthorityData: ca}},
+		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"c": {Token: "token"}},
+		Contexts:       map[string]*clientcmdapi.Context{"c": {Cluster: "c", AuthInfo: "c"}},
+		CurrentContext: "c",
+	})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "c-kubeconfig"}, Data: map[string][]byte{"value": kubeconfig}}
+	api, err := workload.NewAPIServer(t.Context(), fake.NewClientBuilder().WithObjects(secret).Build(), client.ObjectKey{Name: "c"}, "")
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return api, server.Listener.Addr().String()
+}
+
+func respond(w http.ResponseWriter, code int, object any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(object)
+}
+
+// Source of the API server's errors: Kubernetes, apimachinery/pkg/util/proxy/transport.go and pkg/registry/core/pod/strategy.go.
+func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
+	t.Parallel()
+
+	pod := corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "web"},
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "sidecar"}, {
+			Ports: []corev1.ContainerPort{{Name: "health", ContainerPort: 8181}},
+			LivenessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{
+				HTTPGet: &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTP, Port: intstr.FromString("health"), Path: "/ready"},
+			}},
+		}}},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning},
+	}
+	onHost := *pod.DeepCopy()
+	onHost.Spec.HostNetwork = true
+
+	g, targets := NewWithT(t), workload.PodTargets([]corev1.Pod{onHost, pod})
+	g.Expect(targets).To(HaveLen(1))
+
+	failure := func(err *apierrors.StatusError) func(http.ResponseWriter, context.CancelFunc) {
+		status := err.Status()
+		status.APIVersion, status.Kind = "v1", "Status"
+
+		return func(w http.ResponseWriter, _ context.CancelFunc) { respond(w, int(status.Code), status) }
+	}
+
+	for name, c := range map[string]struct {
+		handle  func(http.ResponseWriter, context.CancelFunc)
+		reached bool
+	}{
+		"healthy": {func(http.ResponseWriter, context.CancelFunc) {}, true},
+		"unhealthy": {func(w http.ResponseWriter, _ context.CancelFunc) {
+			http.Error(w, "starting", http.StatusServiceUnavailable)
+		}, true},
+		"refused":  {failure(apierrors.NewServiceUnavailable("error trying to reach service: dial tcp 10.244.1.2:8181: connect: connection refused")), true},
+		"no route": {failure(apierrors.NewServiceUnavailable("error trying to reach service: dial tcp 10.244.1.2:8181: connect: no route to host")), false},
+		"not sent": {failure(apierrors.NewBadRequest("address not allowed")), false},
+		"dropped":  {func(_ http.ResponseWriter, expire context.CancelFunc) { expire(); panic(http.ErrAbortHandler) }, false},
+	} {
+		ctx, expire := context.WithCancel(t.Context())
+		api, _ := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/api/v1/namespaces/apps/pods/http:web:8181/proxy/ready" {
+				t.Errorf("requested %s", r.URL.Path)
+			}
+
+			c.handle(w, expire)
+		})
+
+		g.Expect(api.Reaches(ctx, targets[0])).To(Equal(c.reached), name)
+		expire()
+	}
+}
+
+func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
+	t.Parallel()
+
+	daemonSet := func(name, host string) (set appsv1.DaemonSet) {
+		set.Namespace, set.Name = "cni", name
+		set.Spec.Template.Spec.Containers = []corev1.Container{{Env: []corev1.EnvVar{
+			{Name: "KUBERNETES_SERVICE_HOST", Value: host}, {Name: "KUBERNETES_SERVICE_PORT", Value: "7445"},
+		}}}
+
+		return set
+	}
+
+	api, _ := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/apis/apps/v1/daemonsets" {
+			http.NotFound(w, r)
+
+			return
+		}
+
+		respond(w, http.StatusOK, appsv1.DaemonSetList{Items: []appsv1.DaemonSet{daemonSet("cilium", "localhost"), daemonSet("other", "api.example.com")}})
+	})
+
+	g := NewWithT(t)
+	g.Expect(api.LocalAPIUsers(t.Context())).To(Equal(map[string]int{"cni/cilium": 7445}))
+	g.Expect(api.FlannelPort(t.Context())).To(BeZero())
+}
+
+func TestCertificateIsVerifiedForTheEndpointName(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	api, address := serveAPI(t, http.NotFound)
+
+	for name, want := range map[string]bool{"example.com": true, "api.example.org": false} {
+		certificate, valid, err := api.Certificate(t.Context(), address, name)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(certificate).NotTo(BeNil())
+		g.Expect(valid).To(Equal(want), name)
+	}
+}

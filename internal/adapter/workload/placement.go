@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	scheduling "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// mayRunOn reports whether a Node's labels and taints admit a pod. The taints of the Node's conditions pass, so they do not count.
+func mayRunOn(pod *corev1.PodSpec, node *corev1.Node) bool {
+	keepsOff := func(taint *corev1.Taint) bool {
+		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(taint.Key, "node.kubernetes.io/")
+	}
+
+	matches, _ := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: *pod}).Match(node) // an invalid term matches no Node
+	_, untolerated := scheduling.FindMatchingUntoleratedTaint(logr.Discard(), node.Spec.Taints, pod.Tolerations, keepsOff, true)
+
+	return matches && !untolerated
+}
+
+// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints. own is the change of this
+// Node. all returns those of the cluster by Node, and is called only if a workload has to leave this one.
+func (a Availability) Stranded(
+	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),
+) ([]string, error) {
+	displaced, err := a.displaced(ctx, own)
+	if err != nil || len(displaced) == 0 {
+		return nil, err
+	}
+
+	// The Nodes are read last, so that a change that is no longer pending is on its Node.
+	pending, err := all()
+	if err != nil {
+		return nil, err
+	}
+
+	nodes, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("failed to list the Nodes: %w", err)
+	}
+
+	var stranded []string
+
+	for w, pod := range displaced {
+		if !slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return mayRunOn(pod, pending[node.Name].Apply(&node)) }) {
+			stranded = append(stranded, w.String())
+		}
+	}
+
+	slices.Sort(stranded)
+
+	return stranded, nil
+}
+
+// displaced returns the workloads that the Node admits only until the change, with the spec of their next pod.
+func (a Availability) displaced(ctx context.Context, change configchange.PlacementChange) (map[nodeops.Workload]*corev1.PodSpec, error) {
+	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
+	}
+
+	pods, err := a.podsOnNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	changed := change.Apply(node)
+	displaced := map[nodeops.Workload]*corev1.PodSpec{}
+
+	for w, own := range pods {
+		i := slices.IndexFunc(own, func(pod *corev1.Pod) bool { return operatorOf(pod) != "" && !finished(pod) })
+		if i < 0 || w.Kind == nodeops.KindStaticPod {
+			continue
+		}
+
+		spec := &own[i].Spec
+
+		// The controller of a DaemonSet replaces the node affinity of its pods.
+		if w.Kind == nodeops.KindDaemonSet {
+			found, err := readController(ctx, a.Client, w)
+			if err != nil {
+				return nil, err
+			}
+
+			spec = found.pod
+		}
+
+		if spec != nil && mayRunOn(spec, node) && !mayRunOn(spec, changed) {
+			displaced[w] = spec
+		}
+	}
+
+	return displaced, nil
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+)
+
+func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
+	type change = configchange.PlacementChange
+
+	on, off := map[string]string{"proxy": "on"}, map[string]string{"proxy": "off"}
+	relabel := func(from, to map[string]string) change {
+		return change{From: configchange.Placement{Labels: from}, To: configchange.Placement{Labels: to}}
+	}
+	taint := func(value string) change {
+		return change{To: configchange.Placement{Taints: map[string]string{"gpu": value}}}
+	}
+
+	for name, test := range map[string]struct {
+		own, other  change
+		otherLabels map[string]string
+		want        string
+	}{
+		"another label":                {own: relabel(nil, map[string]string{"rack": "r1"})},
+		"the only Node":                {own: relabel(on, off), want: "DaemonSet proxy"},
+		"another Node keeps it":        {own: relabel(on, nil), otherLabels: on},
+		"the other Node follows":       {relabel(on, off), relabel(on, off), on, "DaemonSet proxy"},
+		"the label moves":              {own: relabel(on, nil), other: relabel(nil, on)},
+		"Talos does not own the label": {own: relabel(nil, off)},
+		"one Node is tainted":          {own: taint("NoSchedule"), otherLabels: on},
+		"all Nodes are tainted":        {taint("yes:NoExecute"), taint("NoSchedule"), on, "DaemonSet proxy, Deployment web"},
+		"a preference":                 {own: taint("PreferNoSchedule")},
+	} {
+		g, w := NewWithT(t), newWorkloads()
+		w.pods["db"].Spec.Tolerations = []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists}}
+
+		for _, app := range []string{"proxy", "web", "db"} {
+			w.pods[app].OwnerReferences[0].UID = "uid"
+		}
+
+		a, other := w.availability(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: test.otherLabels}}
+		g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
+
+		stranded, err := a.Stranded(t.Context(), test.own, func() (map[string]change, error) { return map[string]change{"w1": test.own, "w2": test.other}, nil })
+		g.Expect(strings.ReplaceAll(strings.Join(stranded, ", "), "kube-system/", ""), err).To(Equal(test.want), name)
+	}
+}

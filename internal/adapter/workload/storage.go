@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"cmp"
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+// Storage reads the storage of one workload cluster. Its cached reads need Clients to be a Clusters, and are live otherwise.
+type Storage struct {
+	Management client.Reader
+	Clients    Clients
+	Cluster    client.ObjectKey
+}
+
+// Cached returns the state to wait on and to report. Longhorn is expected in the namespace.
+func (s Storage) Cached(ctx context.Context, namespace string) *longhorn.State {
+	clusters, hasCache := s.Clients.(Clusters)
+	if !hasCache {
+		return s.Fresh(ctx, namespace)
+	}
+
+	return clusters.Longhorn.State(ctx, s.Cluster, namespace, func() (longhornapi.Source, error) { return s.source(ctx) })
+}
+
+// Fresh returns a state that is at least as recent as the call. Only such a state may permit a disruption.
+func (s Storage) Fresh(ctx context.Context, namespace string) *longhorn.State {
+	source, err := s.source(ctx)
+	if err != nil {
+		return longhorn.Unreadable(err)
+	}
+
+	return source.Read(ctx, namespace)
+}
+
+// Source returns live access for the other storage systems.
+func (s Storage) Source(ctx context.Context) storage.Source {
+	return NewStorageSource(ctx, func() (longhornapi.Source, error) { return s.source(ctx) })
+}
+
+// ReadStorage reads the storage of a workload cluster once, for a command.
+func ReadStorage(ctx context.Context, management client.Reader, cluster client.ObjectKey) *longhorn.State {
+	source, err := StorageSource(ctx, management, cluster)
+	if err != nil {
+		return longhorn.Unreadable(err)
+	}
+
+	return source.Read(ctx, storage.LonghornDefaultNamespace)
+}
+
+// StorageSource connects to a workload cluster with its kubeconfig Secret, for a command.
+func StorageSource(ctx context.Context, management client.Reader, cluster client.ObjectKey) (longhornapi.Source, error) {
+	reader, readerErr := ConnectDirectly(ctx, management, cluster)
+	config, configErr := restConfig(ctx, management, cluster)
+
+	return longhornapi.Source{Reader: reader, Config: config}, cmp.Or(readerErr, configErr)
+}
+
+// Nodes returns the cluster's Nodes, from the ClusterCache if that is connected. They must not be modified.
+func (s Storage) Nodes(ctx context.Context) (_ []corev1.Node, err error) {
+	var reader client.Reader
+
+	if clusters, hasCache := s.Clients.(Clusters); hasCache {
+		reader, err = clusters.GetReader(ctx, s.Cluster)
+	}
+
+	if reader == nil || err != nil {
+		if reader, err = Connect(ctx, s.Management, s.Clients, s.Cluster); err != nil {
+			return nil, err
+		}
+	}
+
+	list := &corev1.NodeList{}
+	err = reader.List(ctx, list, client.UnsafeDisableDeepCopy)
+
+	return list.Items, err
+}
+
+// source prefers the ClusterCache's connection, as Connect does.
+func (s Storage) source(ctx context.Context) (source longhornapi.Source, err error) {
+	if source.Reader, err = Connect(ctx, s.Management, s.Clients, s.Cluster); err != nil {
+		return source, err
+	}
+
+	if clusters, ok := s.Clients.(clustercache.ClusterCache); ok {
+		if source.Config, err = clusters.GetRESTConfig(ctx, s.Cluster); err == nil {
+			return source, nil
+		}
+	}
+
+	source.Config, err = restConfig(ctx, s.Management, s.Cluster)
+
+	return source, err
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// timeout limits one request.
+const timeout = 5 * time.Second
+
+// Clients has a client for each workload cluster. Cluster API's ClusterCache is one.
+type Clients interface {
+	GetUncachedClient(ctx context.Context, cluster client.ObjectKey) (client.Client, error)
+}
+
+// Nodes lists a cluster's Nodes, bypassing the cache.
+func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]controlplane.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	list := &corev1.NodeList{}
+
+	c, err := clients.GetUncachedClient(ctx, cluster)
+	if err == nil {
+		err = c.List(ctx, list)
+	}
+
+	if err != nil {
+		return nil, fmt.Errorf("nodes of cluster %s: %w", cluster.Name, err)
+	}
+
+	out := make([]controlplane.Node, len(list.Items))
+	for i := range list.Items {
+		out[i] = controlplane.Node{Name: list.Items[i].Name, Addresses: addresses(&list.Items[i]), Ready: health.NodeReady(&list.Items[i])}
+	}
+
+	slices.SortFunc(out, func(a, b controlplane.Node) int { return strings.Compare(a.Name, b.Name) })
+
+	return out, nil
+}
+
+// addresses returns a Node's canonical IP addresses.
+func addresses(node *corev1.Node) []string {
+	var out []string
+
+	for _, address := range node.Status.Addresses {
+		if parsed, err := netip.ParseAddr(address.Address); err == nil {
+			out = append(out, parsed.Unmap().String())
+		}
+	}
+
+	slices.Sort(out)
+
+	return slices.Compact(out)
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+
+	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// comparison holds two configs, both as they are written and as Talos reads them.
+type comparison struct {
+	running, desired Config
+	talos            version.Talos
+	node             Node
+
+	// before and after are nil if machinery cannot load the config, for example because a field is newer than this build.
+	before, after config.Config
+
+	beforeValues, afterValues values
+
+	// respelled returns the running and the desired config in Talos' own encoding.
+	respelled func() (Config, Config)
+}
+
+const clusterName = "/K8sClusterConfig/ClusterName"
+
+func newComparison(running, desired Config, talos version.Talos, node Node) *comparison {
+	c := &comparison{running: running, desired: desired, talos: talos, node: node, before: running.load(), after: desired.load()}
+	c.respelled = sync.OnceValues(func() (Config, Config) { return running.respelled(), desired.respelled() })
+
+	if c.loaded() {
+		c.beforeValues, c.afterValues = c.valuesOf(c.before), c.valuesOf(c.after)
+
+		// A worker only displays the cluster's name, which configs from before Talos 1.8 lack.
+		if running.isWorker() && c.beforeValues[clusterName] == "" {
+			c.afterValues[clusterName] = ""
+		}
+	}
+
+	return c
+}
+
+// valuesOf leaves out the control plane's keys on a worker, which never reads them. A template for both roles often puts them there.
+func (c *comparison) valuesOf(loaded config.Config) values {
+	v := valuesOf(loaded, c.talos)
+
+	if c.running.isWorker() && c.desired.isWorker() {
+		v.drop("/K8sAggregatorCAConfig", "/K8sServiceAccountConfig", encryptionDocument)
+	}
+
+	return v
+}
+
+// ReadDifferently returns the accessors through which Talos reads other values from two configs, such as "/K8sNodeConfig/Taints/gpu".
+func ReadDifferently(a, b Config, talos version.Talos) []string {
+	c := newComparison(a, b, talos, Node{})
+
+	return slices.Compact(slices.Sorted(slices.Values(c.beforeValues.differences(c.afterValues))))
+}
+
+func (c *comparison) loaded() bool { return c.before != nil && c.after != nil }
+
+// load returns the config as Talos reads it, or nil.
+func (c Config) load() config.Config {
+	encoded, err := c.encode()
+	if err != nil {
+		return nil
+	}
+
+	loaded, err := configloader.NewFromBytes(encoded)
+	if err != nil || loaded.Machine() == nil {
+		return nil
+	}
+
+	return loaded
+}
+
+// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another spelling, because
+// the accessors do not show all of these settings.
+func (c *comparison) matters(change Change, effect Effect) bool {
+	if effect != Immediate {
+		return c.alters(change)
+	}
+
+	running, desired := c.respelled()
+
+	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0
+}
+
+// respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It returns the config
+// itself if machinery cannot load it.
+func (c Config) respelled() Config {
+	provider, ok := c.load().(machineryconfig.Provider)
+	if !ok {
+		return c
+	}
+
+	encoded, err := provider.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
+	if err != nil {
+		return c
+	}
+
+	respelled, err := Parse(encoded)
+	if err != nil {
+		return c
+	}
+
+	return respelled
+}
+
+// alters reports whether a change contributes to a difference in what Talos reads. It makes the change alone in the running config, and
+// undoes it alone in the desired one, to find the values that depend on it. Spelling out a default affects no value. Each half of a moved
+// field affects some, but those are equal in both configs.
+func (c *comparison) alters(change Change) bool {
+	// Machinery's default images are those of its own release, not the node's.
+	pinsImage := change.under("/cluster/etcd/image", "/cluster/coreDNS/image", "KubeCoreDNSConfig/image")
+
+	if !c.loaded() || pinsImage || change.Type == Reordered {
+		return true
+	}
+
+	return c.affectsDifference(c.beforeValues, c.running.with(change, c.desired)) ||
+		c.affectsDifference(c.afterValues, c.desired.with(change, c.running))
+}
+
+// affectsDifference reports whether a variant of a config departs from it in a value that differs between the running and desired ones.
+func (c *comparison) affectsDifference(original values, variant Config) bool {
+	loaded := variant.load()
+	if loaded == nil {
+		return true
+	}
+
+	return slices.ContainsFunc(original.differences(c.valuesOf(loaded)), func(path string) bool {
+		return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
+	})
+}
+
+// lists returns both states of a field that is a list.
+func (c *comparison) lists(change Change) (before, after []any) {
+	before, _ = c.running.Value(change).([]any)
+	after, _ = c.desired.Value(change).([]any)
+
+	return before, after
+}
+
+func containsValue(list []any, value any) bool {
+	return slices.ContainsFunc(list, func(item any) bool { return reflect.DeepEqual(item, value) })
+}

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// Type is the way in which a document or field differs.
+type Type string
+
+// Types of changes.
+const (
+	Added     Type = "Added"
+	Removed   Type = "Removed"
+	Modified  Type = "Modified"
+	Reordered Type = "Reordered"
+)
+
+// Change is one difference between two configs. A list is compared as a whole.
+type Change struct {
+	// Kind and Name identify the document.
+	Kind, Name string
+
+	// Path is the field, or empty for the whole document.
+	Path []string
+
+	Type   Type
+	Effect Effect
+
+	// Component is the Kubernetes component whose image changes, if that component runs.
+	Component Component
+
+	// nominal is the effect that the change would have if it altered a value.
+	nominal Effect
+
+	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change leaves alone.
+	obstacle, note string
+
+	// unusedImage is true for the image of a component that is disabled or does not run on the node.
+	unusedImage bool
+
+	// bootOnly is true for a change that Talos may reject without a reboot, even if it alters no value.
+	bootOnly bool
+}
+
+// String returns the location in the form that the explain command accepts: "SysctlConfig:/params/vm.swappiness".
+func (c Change) String() string {
+	location := c.Kind
+	if c.Name != "" {
+		location += "/" + c.Name
+	}
+
+	if len(c.Path) > 0 {
+		location += ":" + c.pointer()
+	}
+
+	return location
+}
+
+func (c Change) pointer() string { return merge.JoinPointer(c.Path) }
+
+// under reports whether the change is at or below one of the locations. A location is a document kind, a kind with a pointer, or a
+// pointer into the v1alpha1 document. An asterisk stands for any key.
+func (c Change) under(locations ...string) bool {
+	own := append([]string{c.Kind}, c.Path...)
+	matches := func(want, key string) bool { return want == key || want == "*" }
+
+	return slices.ContainsFunc(locations, func(location string) bool {
+		keys := strings.Split(location, "/")
+		keys[0] = cmp.Or(keys[0], legacyKind)
+
+		return len(keys) <= len(own) && slices.EqualFunc(keys, own[:len(keys)], matches)
+	})
+}
+
+// Changes are the differences between two configs.
+type Changes []Change
+
+// Effect returns the strongest effect of the changes.
+func (c Changes) Effect() Effect {
+	effect := None
+	for _, change := range c {
+		effect = max(effect, change.Effect)
+	}
+
+	return effect
+}
+
+// With returns the changes that have an effect.
+func (c Changes) With(effect Effect) Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect != effect })
+}
+
+// Effective returns the changes that alter a value.
+func (c Changes) Effective() Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect == None })
+}
+
+// Touch reports whether a change that alters a value is at or below one of the locations, or adds or removes the document of one.
+func (c Changes) Touch(locations ...string) bool {
+	return slices.ContainsFunc(c.Effective(), func(change Change) bool {
+		inDocument := func(location string) bool { return strings.HasPrefix(location, change.Kind+"/") }
+
+		return change.under(locations...) || len(change.Path) == 0 && slices.ContainsFunc(locations, inDocument)
+	})
+}
+
+// Paths returns the locations of the changes.
+func (c Changes) Paths() []string {
+	paths := make([]string, len(c))
+	for i, change := range c {
+		paths[i] = change.String()
+	}
+
+	return paths
+}
+
+// Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which nothing is known.
+type Node struct {
+	// UKI is true if the node booted a unified kernel image, whose command line is part of the image.
+	UKI bool
+
+	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the slot that opened it.
+	FailedKeySyncs map[string]int
+}
+
+// Diff returns the changes from the running to the desired config, with their effects on a node of a Talos version.
+func Diff(running, desired Config, talos version.Talos, node Node) Changes {
+	changes := differences(running, desired)
+	if len(changes) == 0 {
+		return nil
+	}
+
+	c := newComparison(running, desired, talos, node)
+	for i, change := range changes {
+		changes[i] = c.classify(change)
+	}
+
+	return changes
+}
+
+func differences(running, desired Config) Changes {
+	var changes Changes
+
+	last := map[string]int{}
+
+	for _, d := range desired.documents {
+		i := running.index(d.kind, d.name)
+		if i < 0 {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Added})
+
+			continue
+		}
+
+		// Talos evaluates authorizers in document order, and until 1.12 also link aliases.
+		if i < last[d.kind] && (d.kind == "KubeAuthorizerConfig" || d.kind == "LinkAliasConfig") {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Reordered})
+		}
+
+		last[d.kind] = i
+		changes = compare(changes, Change{Kind: d.kind, Name: d.name}, running.documents[i].fields, d.fields)
+	}
+
+	for _, d := range running.documents {
+		if desired.index(d.kind, d.name) < 0 {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Removed})
+		}
+	}
+
+	return changes
+}
+
+// compare descends into added and removed maps too, because the effect depends on the innermost field. An empty map equals none:
+// Talos' encoders disagree on whether to write one.
+func compare(changes Changes, at Change, before, after any) Changes {
+	beforeFields, beforeIsMap := before.(map[string]any)
+	afterFields, afterIsMap := after.(map[string]any)
+
+	switch {
+	case reflect.DeepEqual(before, after):
+		return changes
+	case (beforeIsMap || before == nil) && (afterIsMap || after == nil):
+		keys := slices.AppendSeq(slices.Collect(maps.Keys(beforeFields)), maps.Keys(afterFields))
+		slices.Sort(keys)
+
+		for _, key := range slices.Compact(keys) {
+			child := at
+			child.Path = append(slices.Clip(at.Path), key)
+			changes = compare(changes, child, beforeFields[key], afterFields[key])
+		}
+
+		return changes
+	case before == nil:
+		at.Type = Added
+	case after == nil:
+		at.Type = Removed
+	default:
+		at.Type = Modified
+	}
+
+	return append(changes, at)
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// values are the results of machinery's accessors, by path: "/K8sKubeletConfig/ExtraArgs/v". Talos reads a config only through these
+// accessors, which apply defaults, parse units, and choose between a legacy field and its document. Values hold secrets.
+type values map[string]any
+
+// readElsewhere are the accessors whose results another accessor repeats, or that Talos combines or completes after reading them.
+var readElsewhere = []string{
+	"/Machine/Sysctls", "/Machine/Sysfs", "/Machine/Udev", "/Machine/Env", "/Environment", "/UnattendedInstallConfig",
+	"/UserVolumeConfigs", "/RawVolumeConfigs", "/SwapVolumeConfigs",
+}
+
+func valuesOf(c config.Config, talos version.Talos) values {
+	v := values{}
+	v.read("", reflect.ValueOf(&c).Elem())
+	v.read("/Volumes", reflect.ValueOf(volumesOf(c, talos)))
+	v.read("/Env", reflect.ValueOf(c.Machine().Env()))
+	v.read("/Env", reflect.ValueOf(c.Environment().Variables()))
+	v.readInstall(c)
+	v.readEncryption(c)
+
+	// The legacy kubelet section always yields this config, but Talos ignores an empty one.
+	delete(v, "/K8sCredentialProviderConfig")
+
+	if v["/NetworkHostnameConfig/Hostname"] != "" {
+		delete(v, "/NetworkHostnameConfig/AutoHostname")
+	}
+
+	return v
+}
+
+// readInstall gives both forms of the install settings the same paths.
+func (v values) readInstall(c config.Config) {
+	const disk = "/Machine/Install/Disk"
+
+	delete(v, "/Machine/Install/DiskMatchExpression")
+
+	if selector, err := c.Machine().Install().DiskMatchExpression(); err == nil && selector != nil {
+		v[disk] = selector.String()
+	} else {
+		v[disk] = fmt.Sprintf("disk.dev_path == %q", v[disk])
+	}
+
+	if install := c.UnattendedInstallConfig(); install != nil {
+		v[disk], v["/Machine/Install/Image"] = install.VolumeSelector().String(), install.InstallerImage()
+		v["/Machine/Install/Zero"], v["/Machine/Install/GrubUseUKICmdline"] = install.VolumeWipe(), true
+	}
+}
+
+func (v values) read(path string, value reflect.Value) {
+	switch kind, of := value.Kind(), value.Type(); {
+	case kind == reflect.Interface && value.IsNil(), kind == reflect.Slice && value.Len() == 0, slices.Contains(readElsewhere, path):
+	case v.readMeaning(path, value):
+	case kind == reflect.Interface && of.NumMethod() > 0:
+		v[path] = true
+
+		for method := range of.Methods() {
+			v.call(path+"/"+method.Name, value.MethodByName(method.Name))
+		}
+	case kind == reflect.Slice && of.Elem().Kind() == reflect.Interface:
+		for i, item := range value.Seq2() {
+			v.read(fmt.Sprintf("%s/%d%s", path, i.Int(), nameOf(item)), item)
+		}
+	case kind == reflect.Map:
+		for key, item := range value.Seq2() {
+			v.read(fmt.Sprintf("%s/%v", path, key), item)
+		}
+	case of == reflect.TypeFor[volume]():
+		for field, item := range value.Fields() {
+			v.read(path+"/"+field.Name, item)
+		}
+	default:
+		v[path] = value.Interface()
+	}
+}
+
+// call reads the result of an accessor. Some accessors panic if a required field is missing, which leaves their value unset.
+func (v values) call(path string, method reflect.Value) {
+	defer func() { _ = recover() }()
+
+	if method.Type().NumIn() == 0 && method.Type().NumOut() > 0 {
+		v.read(path, method.Call(nil)[0])
+	}
+}
+
+// nameOf keeps the values of different documents at the same position apart.
+func nameOf(item reflect.Value) string {
+	if named, ok := reflect.TypeAssert[config.NamedDocument](item); ok {
+		return ":" + named.Name()
+	}
+
+	return ""
+}
+
+// differences returns the paths whose values differ.
+func (v values) differences(other values) []string {
+	paths := slices.AppendSeq(slices.Collect(maps.Keys(v)), maps.Keys(other))
+
+	return slices.DeleteFunc(paths, func(path string) bool { return reflect.DeepEqual(v[path], other[path]) })
+}

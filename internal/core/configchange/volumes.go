@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/imager/quirks"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// volume is a system, user, raw or swap volume with the defaults that Talos' controllers add. Its fields are exported for reflection.
+// Source: Talos, controllers/block/internal/volumes/volumeconfig.
+type volume struct {
+	Type, DiskSelector string
+	MinSize            uint64
+	MaxSize            maxSize
+	Grow               bool
+
+	Filesystem           string
+	MinAllocationGroup   uint64
+	ProjectQuota         bool
+	Secure, NoAccessTime bool
+
+	Cipher        string
+	KeySize       uint
+	BlockSize     uint64
+	Options       string
+	AllowDiscards bool
+
+	// Keys is empty if the volume is not encrypted.
+	Keys map[int]key
+}
+
+// maxSize is the size limit of a volume. The zero value is no limit.
+type maxSize struct {
+	bytes, percent uint64
+	negative       bool
+}
+
+func (s maxSize) absolute() bool { return s.bytes > 0 && !s.negative }
+
+const (
+	minDataVolumeSize = 100 << 20
+	defaultCipher     = "aes-xts-plain64"
+)
+
+var (
+	systemVolumes = append([]string{constants.StatePartitionLabel, constants.EphemeralPartitionLabel, constants.ImageCachePartitionLabel},
+		config.PromotableSystemVolumeNames...)
+	volumePrefixes = map[string]string{
+		"UserVolumeConfig": constants.UserVolumePrefix, "RawVolumeConfig": constants.RawVolumePrefix, "SwapVolumeConfig": constants.SwapVolumePrefix,
+	}
+)
+
+// volumesOf returns the volumes by their Talos ID: EPHEMERAL, u-data.
+func volumesOf(c config.Config, talos version.Talos) map[string]volume {
+	volumes, data := map[string]volume{}, volume{MinSize: minDataVolumeSize}
+
+	for _, id := range systemVolumes {
+		volumes[id] = systemVolume(c, id, talos)
+	}
+
+	for _, user := range c.UserVolumeConfigs() {
+		v := data.provisioned(user.Provisioning()).encrypted(user.Encryption()).mounted(user.Filesystem(), user.Mount())
+		v.Type, v.Filesystem, v.ProjectQuota = user.Type().ValueOrZero().String(), user.Filesystem().Type().String(), user.Filesystem().ProjectQuotaSupport()
+		volumes[constants.UserVolumePrefix+user.Name()] = v
+	}
+
+	for _, raw := range c.RawVolumeConfigs() {
+		volumes[constants.RawVolumePrefix+raw.Name()] = data.provisioned(raw.Provisioning()).encrypted(raw.Encryption())
+	}
+
+	for _, swap := range c.SwapVolumeConfigs() {
+		volumes[constants.SwapVolumePrefix+swap.Name()] = data.provisioned(swap.Provisioning()).encrypted(swap.Encryption())
+	}
+
+	return volumes
+}
+
+func systemVolume(c config.Config, id string, talos version.Talos) volume {
+	var v volume
+	if id == constants.EphemeralPartitionLabel {
+		v = volume{DiskSelector: "system_disk", MinSize: quirks.New("").PartitionSizes().EphemeralMinSize(), Grow: true}
+	}
+
+	document, _ := c.Volumes().ByName(id)
+
+	encryption := document.Encryption()
+	if encryption == nil {
+		encryption = c.Machine().SystemDiskEncryption().Get(id)
+	}
+
+	v = v.provisioned(document.Provisioning()).encrypted(encryption).mounted(document.Filesystem(), document.Mount())
+
+	// From Talos 1.14 on, the mere presence of EPHEMERAL's document turns this option on. Earlier releases ignore it.
+	v.Secure = v.Secure && talos.Contract().AtLeast(14)
+
+	return v
+}
+
+func (v volume) provisioned(p config.VolumeProvisioningConfig) volume {
+	v.DiskSelector = cmp.Or(p.DiskSelector().ValueOrZero().String(), v.DiskSelector)
+	v.MinSize, v.Grow = p.MinSize().ValueOr(v.MinSize), p.Grow().ValueOr(v.Grow)
+	v.MaxSize = maxSize{p.MaxSize().ValueOrZero(), p.RelativeMaxSize().ValueOrZero(), p.MaxSizeNegative()}
+
+	return v
+}
+
+func (v volume) mounted(filesystem config.SystemVolumeFilesystemConfig, mount config.VolumeMountConfig) volume {
+	if xfs := filesystem.XFS(); xfs != nil {
+		v.MinAllocationGroup = xfs.MinAllocationGroupSize().ValueOrZero()
+	}
+
+	v.Secure, v.NoAccessTime = mount.Secure(), mount.DisableAccessTime()
+
+	return v
+}
+
+func (v volume) encrypted(e config.EncryptionConfig) volume {
+	if e == nil {
+		return v
+	}
+
+	v.Cipher, v.KeySize = cmp.Or(e.Cipher(), defaultCipher), cmp.Or(e.KeySize(), 256)
+	if v.Cipher == defaultCipher {
+		v.KeySize = cmp.Or(e.KeySize(), 512)
+	}
+
+	v.BlockSize, v.AllowDiscards, v.Keys = e.BlockSize(), e.AllowDiscards(), keysOf(e)
+	v.Options = strings.Join(slices.Sorted(slices.Values(e.Options())), ",")
+
+	return v
+}
+
+// volumeID returns the Talos ID of the volume that a change concerns.
+func volumeID(change Change) string {
+	if change.under("/machine/systemDiskEncryption/*") {
+		return strings.ToUpper(change.Path[2])
+	}
+
+	return volumePrefixes[change.Kind] + change.Name
+}
+
+// volumes returns both states of the volume that a change concerns. They are empty if a config cannot be loaded.
+func (c *comparison) volumes(change Change) (before, after volume) {
+	if !c.loaded() {
+		return volume{}, volume{}
+	}
+
+	id := volumeID(change)
+
+	return volumesOf(c.before, c.talos)[id], volumesOf(c.after, c.talos)[id]
+}
+
+// growsVolume holds if the next boot may grow the partition further than the last one did. Talos honors only an absolute limit when it
+// grows one. Source: Talos, controllers/block/internal/volumes/grow.go.
+func (c *comparison) growsVolume(change Change) bool {
+	before, after := c.volumes(change)
+	limitLifted := after.MaxSize == maxSize{} && before.MaxSize != maxSize{}
+	limitRaised := before.MaxSize.absolute() && after.MaxSize.absolute() && after.MaxSize.bytes > before.MaxSize.bytes
+	growthEnabled := !before.Grow && after.MaxSize == before.MaxSize
+
+	return after.Grow && (limitLifted || limitRaised || growthEnabled)
+}
+
+func (c *comparison) stopsGrowth(change Change) bool {
+	before, after := c.volumes(change)
+
+	return before.Grow && !after.Grow
+}
+
+// extendsLogicalVolume holds if the size rises. Talos extends a logical volume while it runs.
+func (c *comparison) extendsLogicalVolume(change Change) bool {
+	limit := func(loaded config.Config) maxSize {
+		for _, lv := range loaded.LVMLogicalVolumeConfigs() {
+			if lv.Name() == change.Name {
+				return maxSize{bytes: lv.MaxSizeBytes(), percent: uint64(lv.MaxSizePercentVG())}
+			}
+		}
+
+		return maxSize{}
+	}
+
+	if !c.loaded() {
+		return false
+	}
+
+	before, after := limit(c.before), limit(c.after)
+
+	return before.bytes > 0 && after.bytes > before.bytes || before.percent > 0 && after.percent > before.percent
+}

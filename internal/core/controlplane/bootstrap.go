@@ -1,0 +1,381 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// BootstrapWait is the delay before retrying Bootstrap. The call returns before etcd has been pulled and started, and
+// repeating it would interrupt that.
+const BootstrapWait = 5 * time.Minute
+
+// bootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only the
+// recorded Machine, and only while every Machine that ever had an address reports no etcd data.
+//
+// Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
+func (p *planner) bootstrap() *Decision {
+	bad := p.invalidRecord()
+
+	switch {
+	case bad != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
+		p.hold(bad)
+
+		return nil
+	case bad != nil:
+		return bad
+	case p.initialized:
+		return p.recordDone()
+	case len(p.live) == 0:
+		return nil // scale creates the first Machine
+	}
+
+	d := secretsUsable(p, nil)
+	if d == nil {
+		d = p.bootstrapOnce()
+	}
+
+	if d != nil && !acts(d.Action) {
+		p.hold(d)
+
+		return nil
+	}
+
+	return d
+}
+
+func (p *planner) bootstrapOnce() *Decision {
+	record, complete := p.record()
+
+	if holder := p.machineWithEtcdData(); holder != nil {
+		if record == nil || !complete {
+			return do(RecordBootstrap{BootstrapRecord{Machine: p.recordedOr(record, holder.Name)}}, controlplanev1.PlanRecordingReason,
+				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
+		}
+
+		return p.awaitAPIServer(*record)
+	}
+
+	if p.ControlPlane.ServedElsewhere {
+		return p.served()
+	}
+
+	if record != nil {
+		return p.callBootstrap(*record, complete)
+	}
+
+	candidate := p.bootstrapCandidate()
+	if candidate == nil {
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notStartedReason())
+	}
+
+	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines(), p.served()); d != nil {
+		return d
+	}
+
+	return do(RecordBootstrap{BootstrapRecord{Machine: candidate.Name}}, controlplanev1.PlanRecordingReason,
+		"Preparing to bootstrap etcd on Machine %s", candidate.Name)
+}
+
+// callBootstrap calls Bootstrap on the recorded Machine, for the first time or after an unknown outcome.
+func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision {
+	m := p.machine(record.Machine)
+
+	switch {
+	case m == nil: // do not restore the record: the user may be removing its two copies one at a time
+		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
+			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.etcdLostAdvice())
+	case !complete:
+		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
+	case m.Deletion != nil:
+		return nil // leave removes its hook, and then the user must confirm the loss of etcd
+	case !m.BootstrapCalled.IsZero() && p.Now.Before(m.BootstrapCalled.Add(BootstrapWait)):
+		return wait(controlplanev1.PlanBootstrappingReason,
+			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
+	}
+
+	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines()); d != nil {
+		return d
+	}
+
+	if !m.hasNoEtcdData() {
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start before bootstrapping etcd on it: %s", m.Name, m.notStartedReason())
+	}
+
+	if d := p.served(); d != nil {
+		return d
+	}
+
+	if p.ControlPlane.Restoring {
+		return wait(controlplanev1.PlanWaitingForRestoreReason,
+			"Waiting for clusterctl ichor etcd restore to upload the snapshot to Machine %s. To bootstrap an empty etcd instead, remove annotation %s from TalosControlPlane %s",
+			m.Name, controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
+	}
+
+	if !m.BootstrapCalled.IsZero() {
+		return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason,
+			"Retrying the etcd bootstrap on Machine %s: after %s, every Machine that ever had an address still reports no etcd data", m.Name, minutes(BootstrapWait))
+	}
+
+	return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason, "Bootstrapping etcd on Machine %s: every Machine that ever had an address reports no etcd data", m.Name)
+}
+
+// apiServerAdviceAfter is how long to wait for the first API server before suggesting a fix.
+const apiServerAdviceAfter = 15 * time.Minute
+
+// awaitAPIServer waits for the first API server. No rollout starts before then, so the user must fix a broken config.
+func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
+	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not responded yet", record.Machine)
+
+	m := p.machine(record.Machine)
+	if m != nil && m.ServiceError != "" {
+		return wait(controlplanev1.PlanWaitingForAPIServerReason, "Machine %s cannot start the Kubernetes API server: %s", m.Name, m.failingService())
+	}
+
+	if m == nil || p.Now.Before(m.Created.Add(apiServerAdviceAfter)) {
+		return wait(controlplanev1.PlanWaitingForAPIServerReason, "%s", message)
+	}
+
+	if c := meta.FindStatusCondition(m.Conditions, controlplanev1.MachineAPIServerPodHealthyCondition); c != nil && c.Status != metav1.ConditionTrue {
+		message = prose.WithCause(message, strings.Join(strings.Fields(c.Message), " "))
+	}
+
+	return wait(controlplanev1.PlanWaitingForAPIServerReason,
+		"%s. If the machine config is the cause, correct the patch, or correct the spec and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
+}
+
+// etcdLostAdvice tells the user how to confirm that etcd is lost.
+func (p *planner) etcdLostAdvice() string {
+	machine := p.ControlPlane.Name
+	if record, _ := p.record(); record != nil {
+		machine = record.Machine
+	}
+
+	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s: this bootstraps a new, empty etcd cluster",
+		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
+}
+
+// invalidRecord stops everything when the records cannot be trusted.
+func (p *planner) invalidRecord() *Decision {
+	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
+
+	switch {
+	case own.Problem != "":
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on TalosControlPlane %s is invalid: %s. Correct it, or remove it if etcd was never bootstrapped",
+			controlplanev1.BootstrapAnnotation, p.ControlPlane.Name, own.Problem)
+	case bundle.Problem != "":
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on the secrets bundle Secret is invalid: %s. Correct it, or remove it if etcd was never bootstrapped",
+			controlplanev1.BootstrapAnnotation, bundle.Problem)
+	case own.Set && bundle.Set && own.Record.Machine != bundle.Record.Machine:
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s names Machine %s on TalosControlPlane %s but Machine %s on the secrets bundle Secret. Correct the one that is wrong",
+			controlplanev1.BootstrapAnnotation, own.Record.Machine, p.ControlPlane.Name, bundle.Record.Machine)
+	default:
+		return nil
+	}
+}
+
+// record returns the bootstrap record and whether both copies exist and match.
+func (p *planner) record() (*BootstrapRecord, bool) {
+	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
+
+	switch {
+	case own.Set && bundle.Set:
+		return &BootstrapRecord{Machine: own.Record.Machine, Done: own.Record.Done && bundle.Record.Done}, own.Record == bundle.Record
+	case own.Set:
+		return &own.Record, false
+	case bundle.Set:
+		return &bundle.Record, false
+	default:
+		return nil, false
+	}
+}
+
+// recordDone completes the record once the API server has responded, so that the fact survives loss of status. It needs
+// the bundle Secret, without which nothing is bootstrapped either.
+func (p *planner) recordDone() *Decision {
+	record, complete := p.record()
+	if (record != nil && record.Done && complete) || p.ControlPlane.SecretsProblem != "" {
+		return nil
+	}
+
+	var machine string
+
+	switch holder := p.machineWithEtcdData(); {
+	case record != nil:
+		machine = record.Machine
+	case holder != nil:
+		machine = holder.Name
+	case len(p.ours) > 0:
+		machine = p.ours[0].Name
+	default:
+		return nil
+	}
+
+	return do(RecordBootstrap{BootstrapRecord{Machine: machine, Done: true}}, controlplanev1.PlanRecordingReason,
+		"Recording that the control plane is initialized, so etcd is never bootstrapped again")
+}
+
+func (p *planner) recordedOr(record *BootstrapRecord, machine string) string {
+	if record != nil {
+		return record.Machine
+	}
+
+	return machine
+}
+
+// machineWithEtcdData returns a Machine known to have etcd data, regardless of owner.
+func (p *planner) machineWithEtcdData() *Machine {
+	for i := range p.Machines {
+		if m := &p.Machines[i]; m.hasEtcdData() {
+			return m
+		}
+	}
+
+	return nil
+}
+
+// bootstrapCandidate is the oldest machine that can be bootstrapped.
+func (p *planner) bootstrapCandidate() *Machine {
+	for _, m := range p.live {
+		if m.hasNoEtcdData() {
+			return m
+		}
+	}
+
+	return nil
+}
+
+// awaitEtcdDataReports names the machines that may have etcd data.
+func (p *planner) awaitEtcdDataReports() *Decision {
+	var doubtful []string
+
+	for i := range p.Machines {
+		if m := &p.Machines[i]; (m.HadAddress || len(m.RecordedMembers) > 0) && !m.hasNoEtcdData() {
+			doubtful = append(doubtful, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
+		}
+	}
+
+	if len(doubtful) == 0 {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanBootstrapUnprovenReason,
+		"Cannot bootstrap etcd until every Machine that ever had an address reports whether it has etcd data. Fix the node, or delete its Machine "+
+			"if the node is gone: %s",
+		prose.Named(doubtful))
+}
+
+// releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and then break
+// its quorum.
+func (p *planner) releasedMachines() *Decision {
+	var going []string
+
+	for i := range p.Machines {
+		if m := &p.Machines[i]; m.Deletion != nil && !m.Hook {
+			going = append(going, m.Name)
+		}
+	}
+
+	if len(going) == 0 {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanMachineDeletingReason,
+		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
+}
+
+// served blocks bootstrap and the first Machine while another control plane serves this cluster. One response is recorded,
+// because a later failed probe may be transient.
+func (p *planner) served() *Decision {
+	switch {
+	case p.ControlPlane.ServedElsewhere:
+		return wait(controlplanev1.PlanServedElsewhereReason,
+			"Not bootstrapping etcd: a Kubernetes API server previously responded at this cluster's endpoint, and no known Machine runs it. Move or "+
+				"restore that control plane's Machines. If it is permanently gone, remove the annotation %s from TalosControlPlane %s",
+			controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
+	case p.ControlPlane.Serving:
+		return do(RecordServing{}, controlplanev1.PlanServedElsewhereReason,
+			"Not bootstrapping etcd: a Kubernetes API server already responds at this cluster's endpoint, and no known Machine runs it")
+	default:
+		return nil
+	}
+}
+
+// Begins reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine that may run a
+// preexisting etcd. The observer must then probe the endpoint for an API server. No response proves nothing.
+func Begins(s Snapshot) bool {
+	p := newPlanner(&s)
+	if p.initialized {
+		return false
+	}
+
+	action := p.plan().Action
+	if record, is := action.(RecordBootstrap); is {
+		return !record.Record.Done && p.machineWithEtcdData() == nil
+	}
+
+	if release, is := action.(ReleaseHook); is {
+		return p.mayServe(p.machine(release.Machine))
+	}
+
+	_, creates := action.(CreateMachine)
+	_, bootstraps := action.(Bootstrap)
+
+	return creates || bootstraps
+}
+
+// hasNoEtcdData is true if the node itself reports no etcd data.
+func (m *Machine) hasNoEtcdData() bool {
+	return m.Etcd.Answered && m.Etcd.Data == etcd.DataAbsent && m.Etcd.Self == 0
+}
+
+// hasEtcdData is true if the node itself reports etcd data.
+func (m *Machine) hasEtcdData() bool {
+	return m.Etcd.Answered && (m.Etcd.Data == etcd.DataPresent || m.Etcd.Self != 0)
+}
+
+// notStartedReason explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first, because they
+// cause a missing address.
+func (m *Machine) notStartedReason() string {
+	notProvisioned := m.notProvisioned()
+
+	switch {
+	case len(m.Addresses) == 0 && notProvisioned != "":
+		return notProvisioned
+	case m.ServiceError != "":
+		return m.failingService()
+	case m.Etcd.Problem != "":
+		return m.Etcd.Problem
+	case len(m.Addresses) == 0:
+		return "it has no address yet (its infrastructure machine reports none in status.addresses)"
+	case !m.Etcd.Answered:
+		return "its Talos API is not responding yet"
+	default:
+		return "it has not yet reported whether it has etcd data"
+	}
+}
+
+// notProvisioned returns Cluster API's reason why a Machine is not provisioned, or "".
+func (m *Machine) notProvisioned() string {
+	for _, each := range []struct{ condition, what string }{
+		{clusterv1.MachineBootstrapConfigReadyCondition, "its machine config has not been rendered yet"},
+		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
+	} {
+		if c := meta.FindStatusCondition(m.Conditions, each.condition); c != nil && c.Status == metav1.ConditionFalse {
+			return prose.WithCause(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
+		}
+	}
+
+	return ""
+}

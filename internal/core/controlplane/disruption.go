@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// Disrupts returns the Machine that must hold the disruption lease before the action runs, or "".
+func Disrupts(s Snapshot, action Action) string {
+	switch action := any(action).(type) {
+	case DeleteMachine:
+		return action.Machine
+	case ForwardLeadership:
+		return action.Machine
+	case LeaveEtcd:
+		return action.Machine
+	case RemoveEtcdMember:
+		if !newPlanner(&s).removesDeadMember(action) {
+			return action.Machine
+		}
+	}
+
+	return ""
+}
+
+// removesDeadMember reports whether the action removes an unhealthy etcd member. That never waits for a node operation, which may
+// itself be waiting for etcd to become healthy.
+func (p *planner) removesDeadMember(action Action) bool {
+	remove, ok := action.(RemoveEtcdMember)
+	if !ok {
+		return false
+	}
+
+	member, _ := p.etcd.Member(remove.Member)
+
+	return !member.Healthy()
+}
+
+// noOperationInterferes defers a remediation during a node operation, unless it removes the dead etcd member of another Machine.
+func noOperationInterferes(p *planner, m *Machine) *rejection {
+	if m.Operation == "" && p.obstructs(m) {
+		return nil
+	}
+
+	return deferral(p.otherOperation(nil))
+}
+
+func storageAllows(_ *planner, m *Machine) *Decision {
+	if m.StorageBlocker == "" {
+		return nil
+	}
+
+	return wait(controlplanev1.StorageUnsafeReason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
+}
+
+// needsSurge reports whether the replacement of a deleted Machine must be created first, to receive its volume replicas. It allows one
+// Machine above spec.replicas, and only while storage holds every deletion.
+func (p *planner) needsSurge() bool {
+	return len(p.ours) < p.replicas()+p.surge() &&
+		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode }) &&
+		!slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.StorageBlocker == "" })
+}
+
+// heldByStorage reports whether a deleted Machine waits for storage, and keeps its etcd member meanwhile.
+func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != "" }
+
+// remediatesDuringStorageWait reports whether a Machine can be remediated while storage holds a deletion. That deletion may be waiting
+// for a surge Machine that never joins.
+func (p *planner) remediatesDuringStorageWait() bool {
+	return slices.ContainsFunc(p.leaving, (*Machine).heldByStorage) &&
+		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return p.mayReplace(m) == nil })
+}

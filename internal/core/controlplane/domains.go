@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"slices"
+)
+
+// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest machines that are up to date, so that a rollout ends in
+// balance, then the one with the fewest machines, then by name. Empty when the Cluster has none for control planes.
+func (p *planner) emptiestFailureDomain() string {
+	if len(p.Cluster.FailureDomains) == 0 {
+		return ""
+	}
+
+	all, current := map[string]int{}, map[string]int{}
+
+	for _, m := range p.live {
+		all[m.FailureDomain]++
+
+		if len(m.Differences) == 0 {
+			current[m.FailureDomain]++
+		}
+	}
+
+	domains := slices.Sorted(slices.Values(p.Cluster.FailureDomains))
+
+	return slices.MinFunc(domains, func(a, b string) int {
+		return cmp.Or(current[a]-current[b], all[a]-all[b])
+	})
+}
+
+// oldestInFullestDomain picks the oldest candidate in the most populated failure domain. Machines outside the control-plane domains come
+// first.
+func (p *planner) oldestInFullestDomain(among []*Machine) *Machine {
+	all := map[string]int{}
+	for _, m := range p.live {
+		all[m.FailureDomain]++
+	}
+
+	weight := func(m *Machine) int {
+		if len(p.Cluster.FailureDomains) > 0 && !slices.Contains(p.Cluster.FailureDomains, m.FailureDomain) {
+			return len(p.live) + 1
+		}
+
+		return all[m.FailureDomain]
+	}
+
+	return slices.MinFunc(among, func(a, b *Machine) int { return cmp.Or(weight(b)-weight(a), oldest(a, b)) })
+}

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+)
+
+// edit changes a snapshot. Machines are given by their index, so 0 is cp01.
+type edit = func(*controlplane.Snapshot)
+
+// with applies the edits in order.
+func with(edits ...edit) edit {
+	return func(s *controlplane.Snapshot) {
+		for _, each := range edits {
+			each(s)
+		}
+	}
+}
+
+// onMachines makes an edit of some Machines out of a change to one.
+func onMachines(change func(*controlplane.Machine)) func(machines ...int) edit {
+	return func(machines ...int) edit {
+		return func(s *controlplane.Snapshot) {
+			for _, i := range machines {
+				change(&s.Machines[i])
+			}
+		}
+	}
+}
+
+var (
+	unchanged       = with()
+	machineDeleting = deletedUpTo(0, stages[1])
+	healthUnknown   = func(s *controlplane.Snapshot) { s.Machines[1].Conditions = allUnknown }
+
+	clusterDeleting      = func(s *controlplane.Snapshot) { s.Cluster.Deleting = true }
+	controlPlaneDeleting = func(s *controlplane.Snapshot) { s.ControlPlane.Deleting = true }
+	topologyAhead        = func(s *controlplane.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
+
+	noInfrastructure = func(s *controlplane.Snapshot) { s.Cluster.InfrastructureProvisioned = false }
+	noMachines       = func(s *controlplane.Snapshot) { s.Machines = nil }
+	noSecrets        = func(s *controlplane.Snapshot) { s.ControlPlane.SecretsProblem = "no bundle" }
+	noSurge          = func(s *controlplane.Snapshot) {
+		s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
+	}
+	noTemplate = func(s *controlplane.Snapshot) {
+		s.ControlPlane.TemplateProblem = "SimMachineTemplate t2 does not exist"
+	}
+
+	deleteRequested = onMachines(func(m *controlplane.Machine) { m.DeleteRequested = true })
+	rebooting       = onMachines(func(m *controlplane.Machine) { m.Operation = "reboot" })
+	talosUnhealthy  = onMachines(func(m *controlplane.Machine) { m.Conditions = onlyTalosUnhealthy })
+	toRemediate     = onMachines(markForRemediation)
+	unreachable     = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Problem: "no answer"} })
+	withoutHook     = onMachines(func(m *controlplane.Machine) { m.Hook = false })
+	withoutOwner    = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
+
+	outdated = onMachines(func(m *controlplane.Machine) {
+		m.Differences = []controlplane.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}}
+	})
+	schedulerUnhealthy = onMachines(func(m *controlplane.Machine) {
+		m.Conditions = slices.Clone(m.Conditions)
+		m.Conditions[2].Status = metav1.ConditionFalse
+	})
+
+	// dead Machines are unreachable, but not marked for remediation.
+	dead = onMachines(func(m *controlplane.Machine) {
+		markForRemediation(m)
+		m.Conditions = m.Conditions[:5]
+	})
+)
+
+func wantReplicas(n int32) edit {
+	return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Replicas = &n }
+}
+
+// remediating records that a Machine's remediation has started.
+func remediating(machine string) edit {
+	return func(s *controlplane.Snapshot) {
+		s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: machine}
+	}
+}
+
+func markDeleting(s *controlplane.Snapshot, i int, stage string) {
+	s.Machines[i].Deletion = &controlplane.Deletion{Since: s.Now, Stage: stage, AtHook: stage == stages[atHook]}
+}
+
+func deletedUpTo(i int, stage string) edit {
+	return func(s *controlplane.Snapshot) { markDeleting(s, i, stage) }
+}
+
+// atItsHook deletes a Machine up to its pre-terminate hook.
+func atItsHook(i int) edit { return deletedUpTo(i, stages[atHook]) }
+
+func withoutEtcdState(i int) edit {
+	return func(s *controlplane.Snapshot) { clearEtcdState(s, i) }
+}
+
+func uninitialized(s *controlplane.Snapshot) {
+	s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = false, controlplane.BootstrapMark{}, controlplane.BootstrapMark{}
+	for i := range s.Machines {
+		s.Machines[i].NodeName = ""
+	}
+}
+
+// bootstrapRecorded records in both places that etcd is to be bootstrapped on cp01.
+func bootstrapRecorded(s *controlplane.Snapshot) {
+	s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = markFor("cp01"), markFor("cp01")
+}
+
+// outdatedByRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
+// spec.rollout.after.
+func outdatedByRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit {
+	return func(s *controlplane.Snapshot) {
+		s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
+		s.Machines[1].Differences = []controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
+	}
+}
+
+// failing sets a Machine's age, and each of its health conditions to unhealthy with the given reason.
+func failing(i int, age time.Duration, reason string) edit {
+	return func(s *controlplane.Snapshot) {
+		m := &s.Machines[i]
+		m.Created, m.Conditions = s.Now.Add(-age), conditionsOf(metav1.ConditionFalse, "It is not")
+
+		for j := range m.Conditions {
+			m.Conditions[j].Reason = reason
+		}
+	}
+}

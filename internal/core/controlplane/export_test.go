@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+)
+
+// PlanRecordingOrphans passes the etcd members that match no Machine to record, which may store them in s.Orphans, and then returns the
+// plan. Unlike calling Orphans and Plan, it evaluates etcd only once.
+func PlanRecordingOrphans(s Snapshot, record func([]etcd.MemberID)) Decision {
+	p := newPlanner(&s)
+	record(orphansOf(p.etcd))
+
+	return p.plan()
+}
+
+// ConfigFields returns the fields of a TalosConfigSpec that are compared.
+func ConfigFields() []string {
+	out := make([]string, 0, len(configFields))
+	for _, field := range configFields {
+		out = append(out, field.name)
+	}
+
+	return out
+}
+
+// GateOf evaluates one gate in Gates for a machine, or for a creation if machine is empty. It returns the blocking reason, or an empty
+// string.
+func GateOf(list string, i int, s Snapshot, machine string) string {
+	p := newPlanner(&s)
+	m := p.machine(machine)
+
+	var d *Decision
+
+	switch list {
+	case "first machine":
+		d = first[i].check(p, m)
+	case "creation":
+		d = creation[i].check(p, m)
+	case "removal":
+		d = removal[i].check(p, m)
+	case "remediation":
+		n := remediation[i].check(p, m)
+		if n != nil && n.deferred {
+			return controlplanev1.MachineRemediationDeferredReason
+		}
+
+		if n != nil {
+			return controlplanev1.MachineCannotBeRemediatedReason
+		}
+	}
+
+	if d == nil {
+		return ""
+	}
+
+	return d.Reason
+}

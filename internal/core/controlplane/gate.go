@@ -1,0 +1,404 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// gate is a precondition of an action. m is the Machine to delete, or nil for a creation.
+type gate struct {
+	// why documents the gate's purpose.
+	why   string
+	check func(p *planner, m *Machine) *Decision
+}
+
+// creation gates the creation of a Machine.
+var creation = []gate{
+	{"A cluster that is being deleted gets no new machine.", clusterNotDeleting},
+	{"A machine needs the cluster's network and load balancer.", infrastructureProvisioned},
+	{"The machine config contains the endpoint.", endpointSet},
+	{"The machine config contains the cluster's secrets.", secretsUsable},
+	{"The infrastructure machine is cloned from the template.", templateUsable},
+	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
+	{"No Machine is created during a deletion, except to replace the last one.", noMachineDeleting},
+	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersHealthy},
+	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", anyMachineExists},
+	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
+}
+
+// first gates the first Machine, when there is no health to check.
+var first = creation[:5]
+
+// removal gates deletions for scale-down and rollouts.
+var removal = []gate{
+	{"Cluster deletion takes precedence.", clusterNotDeleting},
+	{"A pending topology version change would cause a needless replacement.", topologySettled},
+	{"One machine at a time.", noMachineDeleting},
+	{"An in-place operation already disrupts one node.", (*planner).otherOperation},
+	{"A Machine is deleted only if its replacement can be created.", replaceable},
+	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersHealthy},
+	{"The remaining members must form a quorum.", memberMayLeave},
+	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
+}
+
+// Gates returns the rationale of each step and gate, grouped by purpose and in evaluation order, for documentation.
+func Gates() map[string][]string {
+	reasons := func(gates []gate) []string {
+		out := make([]string, 0, len(gates))
+		for _, each := range gates {
+			out = append(out, each.why)
+		}
+
+		return out
+	}
+
+	order := make([]string, 0, len(steps))
+	for _, each := range steps {
+		order = append(order, each.why)
+	}
+
+	repair := make([]string, 0, len(remediation))
+	for _, each := range remediation {
+		repair = append(repair, each.why)
+	}
+
+	return map[string][]string{
+		"steps": order, "first machine": reasons(first), "creation": reasons(creation), "removal": reasons(removal), "remediation": repair,
+	}
+}
+
+// pass returns the decision of the first gate that blocks, or nil.
+func (p *planner) pass(gates []gate, m *Machine) *Decision {
+	for _, each := range gates {
+		if d := each.check(p, m); d != nil {
+			return d
+		}
+	}
+
+	return nil
+}
+
+func clusterNotDeleting(p *planner, _ *Machine) *Decision {
+	if p.Cluster.Deleting {
+		return wait(controlplanev1.PlanClusterDeletingReason, "Cluster %s is being deleted", p.Cluster.Name)
+	}
+
+	return nil
+}
+
+func infrastructureProvisioned(p *planner, _ *Machine) *Decision {
+	if !p.Cluster.InfrastructureProvisioned {
+		return wait(controlplanev1.PlanWaitingForInfrastructureReason, "The infrastructure of Cluster %s is not provisioned yet", p.Cluster.Name)
+	}
+
+	return nil
+}
+
+func endpointSet(p *planner, _ *Machine) *Decision {
+	if !p.Cluster.Endpoint {
+		return wait(controlplanev1.PlanWaitingForEndpointReason, "Cluster %s has no control-plane endpoint yet (spec.controlPlaneEndpoint)", p.Cluster.Name)
+	}
+
+	return nil
+}
+
+func secretsUsable(p *planner, _ *Machine) *Decision {
+	if problem := p.ControlPlane.SecretsProblem; problem != "" {
+		return wait(controlplanev1.PlanWaitingForSecretsReason, "The cluster's secrets cannot be used: %s", problem)
+	}
+
+	return nil
+}
+
+func templateUsable(p *planner, _ *Machine) *Decision {
+	if problem := cmp.Or(p.ControlPlane.TemplateProblem, p.ControlPlane.JoinProblem); problem != "" {
+		return wait(controlplanev1.PlanWaitingForTemplateReason, "Cannot create a Machine: %s", problem)
+	}
+
+	return nil
+}
+
+// replaceable checks that a replacement can be created, unless none is needed.
+func replaceable(p *planner, _ *Machine) *Decision {
+	if len(p.live) > p.replicas() {
+		return nil
+	}
+
+	return p.pass(first, nil)
+}
+
+func topologySettled(p *planner, _ *Machine) *Decision {
+	topology, step, own := p.Cluster.TopologyVersion, p.Cluster.UpgradeStep, p.ControlPlane.Spec.Version
+	if topology == "" || topology == own || step == own {
+		return nil
+	}
+
+	if step != "" {
+		topology = step
+	}
+
+	return wait(controlplanev1.PlanWaitingForTopologyReason, "The topology of Cluster %s is about to set version %s", p.Cluster.Name, topology)
+}
+
+func noMachineDeleting(p *planner, m *Machine) *Decision {
+	if len(p.leaving) == 0 || (m == nil && (p.lastMachineDeleting() || p.needsSurge())) {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", p.leaving[0].Name, p.leaving[0].stage())
+}
+
+// lastMachineDeleting is true when the only Machine is being deleted. Its etcd data and pods need a new Machine first.
+func (p *planner) lastMachineDeleting() bool {
+	if len(p.ours) != 1 || len(p.leaving) != 1 || !p.leaving[0].Deletion.beforeInfrastructure() {
+		return false
+	}
+
+	members := p.etcd.MembersOf(p.leaving[0].Name)
+
+	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
+}
+
+// otherOperation checks for an in-place operation or a storage evacuation on another Machine.
+func (p *planner) otherOperation(beside *Machine) *Decision {
+	for _, m := range p.ours {
+		if m != beside && m.Operation != "" {
+			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
+		}
+	}
+
+	return nil
+}
+
+// othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane is
+// enough, or two simultaneous failures could never be repaired. A separate gate checks etcd.
+func othersHealthy(p *planner, m *Machine) *Decision {
+	// The message names one cause. An unhealthy Machine takes precedence over one that is starting.
+	var unhealthy, starting string
+
+	serve := false
+
+	// Keep the last Machine with healthy control-plane components until there is another, even if all are outdated.
+	last := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
+
+	for _, other := range p.ours {
+		if other == m {
+			continue
+		}
+
+		serve = serve || other.componentsHealthy()
+
+		needs := other.requiredConditions()
+		if last {
+			needs = required
+		}
+
+		if other.NodeName == "" || p.isStarting(other) {
+			starting = cmp.Or(starting, p.healthProblem(other, needs))
+		} else {
+			unhealthy = cmp.Or(unhealthy, p.healthProblem(other, needs))
+		}
+	}
+
+	switch {
+	case m == nil && p.replaces() != nil && serve:
+		return nil
+	case unhealthy != "":
+		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)
+	case starting != "":
+		return wait(controlplanev1.PlanWaitingForMachineReason, "%s", starting)
+	default:
+		return nil
+	}
+}
+
+func anyMachineExists(p *planner, _ *Machine) *Decision {
+	if len(p.Machines) > 0 {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanControlPlaneLostReason,
+		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. "+
+			"Otherwise, restore a snapshot: clusterctl ichor etcd restore --cluster %[1]s FILE. If there is no snapshot, %s",
+		p.Cluster.Name, p.etcdLostAdvice())
+}
+
+func memberMayJoin(p *planner, _ *Machine) *Decision {
+	if verdict := p.etcd.MayAdd(); !verdict.OK {
+		return blockedByEtcd(verdict, "Cannot create a Machine")
+	}
+
+	return nil
+}
+
+// possibleMembers returns the members that belong, or may belong, to a Machine.
+func (p *planner) possibleMembers(m *Machine) []etcd.MemberState {
+	members := p.etcd.MembersOf(m.Name)
+	if len(members) == 0 && !p.etcd.Accounted(m.Name) {
+		members = p.etcd.Unowned()
+	}
+
+	return members
+}
+
+// memberMayLeave checks every member that may belong to the Machine.
+func memberMayLeave(p *planner, m *Machine) *Decision {
+	members := p.possibleMembers(m)
+
+	for _, member := range members {
+		if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
+			return blockedByEtcd(verdict, "Cannot delete Machine "+m.Name)
+		}
+	}
+
+	if len(members) == 0 {
+		if verdict := p.etcd.HasQuorum(); !verdict.OK {
+			return blockedByEtcd(verdict, "Cannot delete Machine "+m.Name)
+		}
+	}
+
+	return nil
+}
+
+// isHealthy reports whether the Machine has a Node and meets all required conditions.
+func (m *Machine) isHealthy() bool {
+	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.isConditionTrue(name) })
+}
+
+// requiredConditions returns the conditions that a Machine must meet while another is created or deleted. Deleted and outdated Machines
+// need only those that let others join; otherwise a fix to a broken spec could never roll out. A node that is shutting
+// down gets no exception, because its etcd member is about to stop.
+func (m *Machine) requiredConditions() []string {
+	if m.Steady && (m.Deletion != nil || len(m.Differences) > 0) {
+		return joinConditions
+	}
+
+	return required
+}
+
+// healthProblem describes a missing Node, or the condition that is most likely to be the cause of the others. It is empty for a
+// healthy Machine.
+func (p *planner) healthProblem(m *Machine, needs []string) string {
+	if m.NodeName == "" {
+		return prose.WithCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
+	}
+
+	failing := slices.DeleteFunc(slices.Clone(needs), m.isConditionTrue)
+
+	switch {
+	case p.isStarting(m) && !m.ComponentsStarting:
+		return prose.WithCause(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
+	case len(failing) == 0:
+		return ""
+	case p.isStarting(m):
+		return fmt.Sprintf("Machine %s is starting the Kubernetes control plane", m.Name)
+	}
+
+	name := slices.MinFunc(failing, func(a, b string) int { return cmp.Compare(m.causeRank(a), m.causeRank(b)) })
+
+	c := meta.FindStatusCondition(m.Conditions, name)
+	if c == nil {
+		return fmt.Sprintf("Machine %s does not report %s", m.Name, name)
+	}
+
+	return prose.WithCause(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
+}
+
+// causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and Talos is not ready
+// if a pod is not.
+func (m *Machine) causeRank(condition string) int {
+	c := meta.FindStatusCondition(m.Conditions, condition)
+
+	switch {
+	case condition == controlplanev1.MachineTalosHealthyCondition && m.ServiceError != "":
+		return 0
+	case condition == controlplanev1.MachineEtcdMemberHealthyCondition:
+		return 1
+	case c != nil && c.Reason == controlplanev1.MachineComponentNotReadyReason:
+		return 2
+	case condition == controlplanev1.MachineTalosHealthyCondition:
+		return 3
+	default:
+		return 4
+	}
+}
+
+// StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
+const StartWait = 10 * time.Minute
+
+// isNew is true within StartWait of creation, or of deletion if clock skew makes that earlier.
+func (p *planner) isNew(m *Machine) bool {
+	made := m.Created
+	if m.Deletion != nil && m.Deletion.Since.Before(made) {
+		made = m.Deletion.Since
+	}
+
+	return p.Now.Before(made.Add(StartWait))
+}
+
+// isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run yet. That is
+// not a failure.
+func (p *planner) isStarting(m *Machine) bool {
+	anyComponent := slices.ContainsFunc(componentConditions, func(name string) bool {
+		c := meta.FindStatusCondition(m.Conditions, name)
+
+		return c == nil || c.Reason != controlplanev1.MachineComponentMissingReason
+	})
+
+	return p.isNew(m) && m.ServiceError == "" && (m.ComponentsStarting || !anyComponent)
+}
+
+// failingService reports the error of a service, with the remedy, or returns "".
+func (m *Machine) failingService() string {
+	if m.ServiceError == "" {
+		return ""
+	}
+
+	return m.ServiceError + ". Correct the machine config"
+}
+
+// notJoined explains why a Machine has no Node or no control plane.
+func (p *planner) notJoined(m *Machine) string {
+	if m.ServiceError != "" {
+		return m.failingService()
+	}
+
+	for _, member := range p.etcd.MembersOf(m.Name) {
+		switch {
+		case member.Name == "":
+			return fmt.Sprintf("its etcd member %s %s", member.ID, member.Problem)
+		case member.Learner:
+			return fmt.Sprintf("its etcd member %s is a learner and cannot vote until it catches up", member.ID)
+		}
+	}
+
+	if !m.Etcd.Answered && m.Etcd.Problem == "" && len(m.Addresses) > 0 {
+		return "" // not probed
+	}
+
+	if !m.Etcd.Answered || m.Etcd.Problem != "" {
+		return m.notStartedReason()
+	}
+
+	return ""
+}
+
+// isConditionTrue reports whether the condition is true.
+func (m *Machine) isConditionTrue(condition string) bool {
+	return meta.IsStatusConditionTrue(m.Conditions, condition)
+}
+
+// componentsHealthy reports whether the Machine has a Node and a healthy API server, controller manager and scheduler.
+func (m *Machine) componentsHealthy() bool {
+	return m.NodeName != "" && !slices.ContainsFunc(componentConditions, func(name string) bool { return !m.isConditionTrue(name) })
+}

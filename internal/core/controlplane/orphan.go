@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// orphans removes etcd members that no Machine has, or that never start, one at a time.
+func (p *planner) orphans() *Decision {
+	if !p.initialized {
+		return nil
+	}
+
+	what := "matches no Machine"
+
+	orphan, uncertainty := p.unmatchedMember(func(string) bool { return false })
+
+	switch {
+	case orphan == nil:
+		orphan, what = p.neverStarted(), "has never started"
+	case orphan.Left:
+		what = orphan.Problem
+	}
+
+	if orphan == nil {
+		if uncertainty != "" && len(p.leaving) == 0 {
+			p.hold(wait(controlplanev1.PlanEtcdUnaccountedReason, "%s", uncertainty))
+		}
+
+		return nil
+	}
+
+	// An unmatched member may belong to a Machine that has not been moved yet.
+	if p.ControlPlane.ServedElsewhere {
+		p.hold(wait(controlplanev1.PlanServedElsewhereReason,
+			"Etcd member %s %s but will not be removed, because an API server responded before any known Machine ran one. Move or restore that "+
+				"control plane's Machines, or remove the annotation %s from TalosControlPlane %s if it is permanently gone",
+			orphan, what, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name))
+
+		return nil
+	}
+
+	if d := p.orphanRemovalBlocker(orphan, what); d != nil {
+		if !orphan.Pending || p.graceOf(orphan.ID) <= OrphanGrace-time.Minute { // every new member is briefly pending
+			p.hold(d)
+		}
+
+		return nil
+	}
+
+	through := p.leaderCandidate(orphan.ID).Host
+
+	return do(RemoveEtcdMember{"", orphan.ID, through}, controlplanev1.PlanRemovingOrphanReason,
+		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
+}
+
+// orphanRemovalBlocker returns what blocks an orphan's removal, or nil.
+func (p *planner) orphanRemovalBlocker(orphan *etcd.MemberState, what string) *Decision {
+	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
+		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
+	}
+
+	if left := p.graceOf(orphan.ID); left > 0 {
+		d := wait(controlplanev1.PlanRemovingOrphanReason, "Etcd member %s %s and will be removed if this persists for %s", orphan, what, minutes(OrphanGrace))
+		d.RetryAfter = min(left, pollInterval)
+
+		return d
+	}
+
+	if !orphan.Healthy() {
+		return nil // See removesDeadMember.
+	}
+
+	return p.otherOperation(nil)
+}
+
+// graceOf returns the remaining grace period of an unmatched or unstarted member. It only elapses for members listed by
+// Orphans.
+func (p *planner) graceOf(orphan etcd.MemberID) time.Duration {
+	since, seen := p.Orphans[orphan]
+	if !seen {
+		return OrphanGrace
+	}
+
+	return since.Add(OrphanGrace).Sub(p.Now)
+}
+
+// neverStarted is a member whose node has no data for it.
+func (p *planner) neverStarted() *etcd.MemberState {
+	for i := range p.etcd.Members {
+		if m := &p.etcd.Members[i]; m.Pending {
+			return m
+		}
+	}
+
+	return nil
+}
+
+// Orphans returns the unmatched, stale and unstarted members, so that the observer can time them.
+func Orphans(s Snapshot) []etcd.MemberID { return orphansOf(EtcdOf(s)) }
+
+func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
+	var out []etcd.MemberID
+
+	for _, m := range cluster.Members {
+		if m.Orphan() || m.Pending {
+			out = append(out, m.ID)
+		}
+	}
+
+	return out
+}
+
+// NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.
+func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
+
+// unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is uncertain, doubt
+// explains why.
+func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, uncertainty string) {
+	unowned := p.etcd.Unowned()
+	if len(unowned) == 0 {
+		return nil, ""
+	}
+
+	// Learners go first, because no other member can be removed while one is joining.
+	slices.SortStableFunc(unowned, func(a, b etcd.MemberState) int { return boolToInt(b.Learner) - boolToInt(a.Learner) })
+
+	var silent []string
+
+	for i := range p.Machines {
+		if m := &p.Machines[i]; !excused(m.Name) && !p.etcd.Accounted(m.Name) {
+			silent = append(silent, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
+		}
+	}
+
+	if len(silent) > 0 {
+		return nil, fmt.Sprintf("etcd member %s may belong to a Machine that has not reported its member ID: %s", unowned[0], prose.Named(silent))
+	}
+
+	if !p.Nodes.Known {
+		return nil, fmt.Sprintf("etcd member %s matches no known Machine, and the cluster's Nodes cannot be read", unowned[0])
+	}
+
+	for i := range unowned {
+		m := &unowned[i]
+
+		at := slices.IndexFunc(m.Candidates, func(name string) bool { return !excused(name) })
+
+		switch node := p.liveNode(m); {
+		case at >= 0:
+			uncertainty = fmt.Sprintf("etcd member %s has the name or address of Machine %s and may belong to it", m, m.Candidates[at])
+		case node != "":
+			uncertainty = fmt.Sprintf("etcd member %s is on Node %s, which is ready and has no Machine: create a Machine for it or remove the node", m, node)
+		default:
+			return m, ""
+		}
+	}
+
+	return nil, uncertainty
+}
+
+// liveNode returns a ready Node without a Machine that may run the member, or "".
+func (p *planner) liveNode(member *etcd.MemberState) string {
+	addresses := etcd.PeerAddresses(member.PeerURLs)
+
+	for _, node := range p.Nodes.Items {
+		if !node.Ready || p.hasMachine(node.Name) {
+			continue
+		}
+
+		shares := slices.ContainsFunc(node.Addresses, func(address string) bool { return slices.Contains(addresses, address) })
+		if shares || strings.EqualFold(node.Name, member.Name) {
+			return node.Name
+		}
+	}
+
+	return ""
+}
+
+func (p *planner) hasMachine(node string) bool {
+	return slices.ContainsFunc(p.Machines, func(m Machine) bool { return m.NodeName == node })
+}
+
+func minutes(d time.Duration) string { return fmt.Sprintf("%d minutes", int(d.Minutes())) }

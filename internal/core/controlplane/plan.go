@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// pollInterval is the requeue delay while waiting on nodes or etcd.
+	pollInterval = 20 * time.Second
+
+	// actInterval is the requeue delay after an action.
+	actInterval = 2 * time.Second
+
+	// restInterval is the requeue delay of a settled control plane.
+	restInterval = 5 * time.Minute
+
+	// OrphanGrace is how long an etcd member must stay unmatched before its removal. It exceeds the time needed to observe a
+	// Machine and its node, even after a restart or move.
+	OrphanGrace = 5 * time.Minute
+)
+
+// planner is a Snapshot with derived state.
+type planner struct {
+	*Snapshot
+
+	etcd etcd.Cluster
+
+	// ours are the control plane's Machines, oldest first; live those that are not being deleted, leaving the others, by the time of
+	// their deletion.
+	ours, live, leaving []*Machine
+	byName              map[string]*Machine // nil for small clusters; see many
+
+	// initialized is true once the API server has responded, according to status, the record, a linked Node, or a Machine
+	// moved to an already serving cluster.
+	initialized bool
+
+	// held collects the waits that do not block later steps.
+	held []Decision
+
+	remediation *RemediationNote
+}
+
+// step is one stage of planning. The first step that returns a decision wins.
+type step struct {
+	// why documents the step's purpose and position.
+	why  string
+	plan func(*planner) *Decision
+}
+
+// steps are ordered: protect before changing, and finish before starting.
+var steps = []step{
+	{"A paused control plane takes no action, including deletion.", (*planner).paused},
+	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", (*planner).deletion},
+	{"Without a Cluster nothing can be decided.", (*planner).clusterMissing},
+	{"While a restore deletes the Machines, none is replaced, protected or removed from etcd.", (*planner).restoreHold},
+	{"A control-plane Machine without an owner is adopted before it is counted.", (*planner).adopt},
+	{"Every Machine gets the etcd hook before anything may delete it.", (*planner).protect},
+	{"Member IDs are recorded while the node can still report them.", (*planner).recordMember},
+	{"Having had an address is recorded before bootstrap: the node may hold etcd data, and a move drops status.", (*planner).recordAddress},
+	{"Nothing is created, bootstrapped or removed while a running control plane is being adopted.", (*planner).adoptionHold},
+	{"Etcd is bootstrapped only once: the record precedes the call, and both precede all later steps.", (*planner).bootstrap},
+	{"An unmatched member counts against quorum, so it is removed first, after a grace period.", (*planner).orphans},
+	{"Deleted Machines leave etcd one at a time, and all later steps wait for them.", (*planner).leave},
+	{"The record of a finished remediation is cleared.", (*planner).forgetRemediation},
+	{"An unhealthy machine is replaced before anything else is changed.", (*planner).remediate},
+	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", (*planner).roll},
+	{"The number of Machines must match spec.replicas.", (*planner).scale},
+	{"The control plane is settled once every Machine is healthy.", (*planner).awaitHealthy},
+}
+
+// Plan decides what happens next.
+func Plan(s Snapshot) Decision { return newPlanner(&s).plan() }
+
+func (p *planner) plan() Decision {
+	for _, each := range steps {
+		if d := each.plan(p); d != nil {
+			return p.finish(*d)
+		}
+	}
+
+	return p.finish(Decision{Action: Rest{}, Reason: controlplanev1.PlanUpToDateReason, Message: "All control-plane Machines are up to date"})
+}
+
+func newPlanner(s *Snapshot) *planner {
+	p := &planner{
+		Snapshot: s, etcd: etcdOf(s), ours: make([]*Machine, 0, len(s.Machines)), live: make([]*Machine, 0, len(s.Machines)),
+		initialized: s.ControlPlane.Initialized || s.ControlPlane.Bootstrap.Record.Done || s.ControlPlane.BundleBootstrap.Record.Done,
+	}
+
+	if len(s.Machines) >= minMachinesForIndex {
+		p.byName = make(map[string]*Machine, len(s.Machines))
+	}
+
+	for i := range s.Machines {
+		m := &s.Machines[i]
+		if p.byName != nil {
+			p.byName[m.Name] = m
+		}
+
+		// The API server seen earlier uses the etcd of the Machines that have since been moved here.
+		p.initialized = p.initialized || m.ShowsAPIServer() || (s.ControlPlane.ServedElsewhere && (m.hasEtcdData() || len(m.RecordedMembers) > 0))
+
+		if m.Ours {
+			p.ours = append(p.ours, m)
+		}
+	}
+
+	slices.SortFunc(p.ours, oldest)
+
+	for _, m := range p.ours {
+		if m.Deletion == nil {
+			p.live = append(p.live, m)
+		} else {
+			p.leaving = append(p.leaving, m)
+		}
+	}
+
+	slices.SortStableFunc(p.leaving, func(a, b *Machine) int { return a.Deletion.Since.Compare(b.Deletion.Since) })
+
+	return p
+}
+
+// minMachinesForIndex is the number of Machines from which lookups use a map.
+const minMachinesForIndex = 16
+
+// machine finds a Machine by its name, or nil.
+func (p *planner) machine(name string) *Machine {
+	if p.byName != nil {
+		return p.byName[name]
+	}
+
+	for i := range p.Machines {
+		if p.Machines[i].Name == name {
+			return &p.Machines[i]
+		}
+	}
+
+	return nil
+}
+
+// finish adds the held waits and the requeue delay.
+func (p *planner) finish(d Decision) Decision {
+	if !acts(d.Action) && len(p.held) > 0 {
+		d = p.heldWaits(d)
+	}
+
+	d.Remediation = p.note(d)
+
+	switch _, rests := d.Action.(Rest); {
+	case rests:
+		d.RetryAfter = p.untilRollout()
+	case acts(d.Action):
+		d.RetryAfter = actInterval
+	default:
+		d.RetryAfter = cmp.Or(d.RetryAfter, pollInterval)
+	}
+
+	return d
+}
+
+// note returns an unhealthy Machine's remediation status, even if another step takes precedence.
+func (p *planner) note(d Decision) *RemediationNote {
+	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason || d.Reason == controlplanev1.PlanHeldElsewhereReason {
+		return p.remediation
+	}
+
+	if all := p.unhealthy(); len(all) > 0 {
+		return &RemediationNote{all[0].Name, controlplanev1.MachineRemediationDeferredReason, d.Message}
+	}
+
+	return nil
+}
+
+// heldWaits merges the held waits, using the first one's reason.
+func (p *planner) heldWaits(last Decision) Decision {
+	all := p.held
+	if _, waits := last.Action.(Wait); waits {
+		all = append(slices.Clip(all), last)
+	}
+
+	d, parts := all[0], []string{all[0].Message}
+
+	for _, other := range all[1:] {
+		if !slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(part, other.Message) }) {
+			parts = append(parts, other.Message)
+		}
+
+		if d.RetryAfter == 0 || (other.RetryAfter != 0 && other.RetryAfter < d.RetryAfter) {
+			d.RetryAfter = other.RetryAfter
+		}
+	}
+
+	d.Message = prose.InOrder(parts)
+
+	return d
+}
+
+// hold records a wait without blocking later steps.
+func (p *planner) hold(d *Decision) { p.held = append(p.held, *d) }
+
+func wait(reason, format string, args ...any) *Decision { return do(Wait{}, reason, format, args...) }
+
+// do builds a decision, truncating the message to fit status.
+func do(action Action, reason, format string, args ...any) *Decision {
+	return &Decision{Action: action, Reason: reason, Message: prose.Shorten(fmt.Sprintf(format, args...))}
+}
+
+func (p *planner) paused() *Decision {
+	switch {
+	case p.Cluster != nil && p.Cluster.Paused && p.Cluster.HeldElsewhere != "":
+		return wait(controlplanev1.PlanHeldElsewhereReason, "%s", p.Cluster.HeldElsewhere)
+	case p.Cluster != nil && p.Cluster.Paused:
+		return wait(controlplanev1.PlanPausedReason, "Cluster %s is paused", p.Cluster.Name)
+	case p.ControlPlane.Paused:
+		return wait(controlplanev1.PlanPausedReason, "TalosControlPlane %s is paused", p.ControlPlane.Name)
+	default:
+		return nil
+	}
+}
+
+func (p *planner) clusterMissing() *Decision {
+	if p.Cluster != nil {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanClusterMissingReason,
+		"No Cluster owns TalosControlPlane %s: reference it in a Cluster's spec.controlPlaneRef", p.ControlPlane.Name)
+}
+
+func (p *planner) adopt() *Decision {
+	for i := range p.Machines {
+		// Also adopt a deleted Machine with the etcd hook, or its deletion would hang.
+		if m := &p.Machines[i]; m.Orphan && (m.Deletion == nil || m.Hook) {
+			return do(AdoptMachine{m.Name}, controlplanev1.PlanAdoptingReason, "Adopting control-plane Machine %s, which has no owner", m.Name)
+		}
+	}
+
+	return nil
+}
+
+// protect adds missing hooks. A deleted Machine gets one only while it has an etcd member and its infrastructure exists.
+func (p *planner) protect() *Decision {
+	// During an adoption no member is removed, so a hook would only make the deletion of a mistaken Machine hang.
+	if p.adopting() {
+		return nil
+	}
+
+	for _, m := range p.ours {
+		if m.Hook {
+			continue
+		}
+
+		if m.Deletion == nil || (len(p.etcd.MembersOf(m.Name)) > 0 && m.Deletion.beforeInfrastructure() && !p.nothingToLeave(m)) {
+			return do(AddHook{m.Name}, controlplanev1.PlanProtectingReason, "Adding the pre-terminate hook that keeps Machine %s until its etcd member has left", m.Name)
+		}
+	}
+
+	return nil
+}
+
+func (p *planner) recordMember() *Decision {
+	for _, m := range p.ours {
+		if m.Deletion != nil && !m.Hook {
+			continue // removing its member is more urgent (see awaitUnhookedDeletions)
+		}
+
+		self := m.Etcd.Self
+		if !m.Etcd.Answered || self == 0 || slices.Contains(m.RecordedMembers, self) {
+			continue
+		}
+
+		if _, ok := p.etcd.Member(self); ok {
+			return do(RecordMember{m.Name, self}, controlplanev1.PlanRecordingReason, "Recording that Machine %s runs etcd member %s", m.Name, self)
+		}
+	}
+
+	return nil
+}
+
+func (p *planner) recordAddress() *Decision {
+	for _, m := range p.ours {
+		// Removing the member of a released Machine is more urgent (see awaitUnhookedDeletions).
+		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
+		if !noted && (len(m.Addresses) > 0 || m.NodeName != "") {
+			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Recording that Machine %s has an address", m.Name)
+		}
+	}
+
+	return nil
+}
+
+// awaitHealthy waits for unhealthy or starting Machines and members.
+func (p *planner) awaitHealthy() *Decision {
+	if !p.initialized {
+		return nil // bootstrap already reported the wait
+	}
+
+	for _, m := range p.live {
+		switch healthProblem := p.healthProblem(m, required); {
+		case healthProblem == "":
+		case m.NodeName == "", p.isStarting(m):
+			return wait(controlplanev1.PlanWaitingForMachineReason, "%s", healthProblem)
+		default:
+			return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", healthProblem)
+		}
+	}
+
+	for _, m := range p.etcd.Members {
+		if !m.Healthy() {
+			return wait(controlplanev1.PlanMachineUnhealthyReason, "Etcd member %s %s", m, m.Problem)
+		}
+	}
+
+	return nil
+}
+
+// untilRollout returns the idle requeue delay, shortened for spec.rollout.after.
+func (p *planner) untilRollout() time.Duration {
+	after := p.ControlPlane.Spec.Rollout.After.Time
+	if after.After(p.Now) {
+		return min(after.Sub(p.Now), restInterval)
+	}
+
+	return restInterval
+}
+
+// replicas returns spec.replicas, which defaults to 1.
+func (p *planner) replicas() int {
+	if n := p.ControlPlane.Spec.Replicas; n != nil {
+		return int(*n)
+	}
+
+	return 1
+}
+
+// oldest orders Machines by age, then by name.
+func oldest(a, b *Machine) int {
+	return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name))
+}
+
+func namesOf(machines []*Machine) []string {
+	out := make([]string, 0, len(machines))
+	for _, m := range machines {
+		out = append(out, m.Name)
+	}
+
+	return out
+}

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// minHealthyPeriod is the default of spec.remediation.minHealthyPeriodSeconds.
+const minHealthyPeriod = time.Hour
+
+// rejection is a gate's rejection of a remediation.
+type rejection struct {
+	// deferred is true if the remediation must wait, and false if the Machine cannot be replaced.
+	deferred bool
+	message  string
+
+	// after is the requeue delay, or zero.
+	after time.Duration
+}
+
+func deferRemediation(format string, args ...any) *rejection {
+	return &rejection{deferred: true, message: fmt.Sprintf(format, args...)}
+}
+
+func rejectRemediation(format string, args ...any) *rejection {
+	return &rejection{message: fmt.Sprintf(format, args...)}
+}
+
+// remediation must hold before an unhealthy machine is deleted.
+var remediation = []struct {
+	why   string
+	check func(p *planner, m *Machine) *rejection
+}{
+	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterNotDeleting(p, nil)) }},
+	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *rejection { return deferral(topologySettled(p, nil)) }},
+	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
+	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
+	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
+	{"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
+	{"The previous replacement is created first, unless this Machine or a pending deletion blocks it.", replacementFirst},
+	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notBootstrapMachine},
+	{"The only machine has all the data.", notOnlyMachine},
+	{"A starting Machine may restore health, unless this one prevents it from joining etcd.", noMachineStarting},
+	{"Another machine must have a whole Kubernetes control plane, or no replacement can join.", anotherControlPlaneHealthy},
+	{"The remaining members must form a quorum.", quorumIsKept},
+}
+
+// remediate replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
+// writes the record before deleting, so the replacement is recognized after a restart.
+func (p *planner) remediate() *Decision {
+	all := p.unhealthy()
+	if len(all) == 0 {
+		p.noteDeleting()
+
+		return nil
+	}
+
+	for _, m := range all {
+		if p.mayReplace(m) == nil {
+			return p.replace(m)
+		}
+	}
+
+	p.recordRejection(all[0], p.mayReplace(all[0]))
+
+	return nil
+}
+
+// mayReplace returns the first gate's rejection, or nil.
+func (p *planner) mayReplace(m *Machine) *rejection {
+	for _, each := range remediation {
+		if n := each.check(p, m); n != nil {
+			return n
+		}
+	}
+
+	return nil
+}
+
+func (p *planner) replace(m *Machine) *Decision {
+	record := p.ControlPlane.Remediation
+	message := fmt.Sprintf("Replacing unhealthy Machine %s", m.Name)
+
+	if record == nil || record.Machine != m.Name {
+		next, _ := p.nextRecord(m)
+
+		return do(RecordRemediation{next}, controlplanev1.PlanRecordingReason, "%s", message)
+	}
+
+	p.remediation = &RemediationNote{m.Name, controlplanev1.MachineRemediationMachineDeletingReason, "Machine is being deleted"}
+
+	return do(DeleteMachine{m.Name}, controlplanev1.PlanRemediatingReason, "%s", message)
+}
+
+func (p *planner) recordRejection(m *Machine, n *rejection) {
+	reason := controlplanev1.MachineCannotBeRemediatedReason
+	if n.deferred {
+		reason = controlplanev1.MachineRemediationDeferredReason
+	}
+
+	p.remediation = &RemediationNote{m.Name, reason, prose.Shorten(n.message)}
+
+	d := wait(reason, "Cannot replace unhealthy Machine %s: %s", m.Name, n.message)
+	d.RetryAfter = n.after
+	p.hold(d)
+}
+
+// noteDeleting keeps the status of a machine that is being deleted because it was unhealthy.
+func (p *planner) noteDeleting() {
+	if record := p.ControlPlane.Remediation; record != nil {
+		if m := p.machine(record.Machine); m != nil && m.Deletion != nil {
+			p.remediation = &RemediationNote{m.Name, controlplanev1.MachineRemediationMachineDeletingReason, "Machine is being deleted"}
+		}
+	}
+}
+
+// replaces returns the record of a remediation whose replacement has not been created yet, or nil.
+func (p *planner) replaces() *RemediationRecord {
+	record := p.ControlPlane.Remediation
+	if record == nil || p.machine(record.Machine) != nil || p.replaced(record) {
+		return nil
+	}
+
+	return record
+}
+
+// replaced is true once the replacement Machine exists.
+func (p *planner) replaced(record *RemediationRecord) bool {
+	return slices.ContainsFunc(p.ours, func(m *Machine) bool {
+		return m.RemediationFor != nil && m.RemediationFor.Machine == record.Machine
+	})
+}
+
+func (p *planner) forgetRemediation() *Decision {
+	record := p.ControlPlane.Remediation
+	if record == nil {
+		return nil
+	}
+
+	m := p.machine(record.Machine)
+
+	switch {
+	case m != nil && m.Deletion == nil && !m.unhealthy():
+		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s no longer needs remediation", record.Machine)
+	case m == nil && p.replaced(record):
+		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s has been replaced", record.Machine)
+	case m == nil && len(p.live) >= p.replicas():
+		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s is gone and needs no replacement", record.Machine)
+	default:
+		return nil
+	}
+}
+
+// unhealthy is true when a MachineHealthCheck wants the machine replaced by its owner.
+func (m *Machine) unhealthy() bool {
+	return meta.IsStatusConditionFalse(m.Conditions, clusterv1.MachineHealthCheckSucceededCondition) &&
+		meta.IsStatusConditionFalse(m.Conditions, clusterv1.MachineOwnerRemediatedCondition)
+}
+
+// unhealthy orders the unhealthy Machines: already recorded, requested by a user, without a Node, unhealthy member,
+// unhealthy components.
+func (p *planner) unhealthy() []*Machine {
+	all := filter(p.live, (*Machine).unhealthy)
+
+	rank := func(m *Machine) []int {
+		record := p.ControlPlane.Remediation
+		out := []int{boolToInt(record == nil || record.Machine != m.Name), boolToInt(!m.RemediateRequested), boolToInt(m.NodeName != "")}
+		out = append(out, boolToInt(m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)))
+
+		for _, name := range required {
+			out = append(out, boolToInt(m.isConditionTrue(name)))
+		}
+
+		return out
+	}
+
+	slices.SortFunc(all, func(a, b *Machine) int { return cmp.Or(slices.Compare(rank(a), rank(b)), oldest(a, b)) })
+
+	return all
+}
+
+func boolToInt(b bool) int {
+	if b {
+		return 1
+	}
+
+	return 0
+}
+
+// nextRecord returns the record for remediating a Machine, and a rejection if the retry limits forbid that now.
+func (p *planner) nextRecord(m *Machine) (RemediationRecord, *rejection) {
+	spec := p.ControlPlane.Spec.Remediation
+	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
+
+	healthy, retry := minHealthyPeriod, time.Duration(0)
+	if spec.MinHealthyPeriodSeconds != nil {
+		healthy = time.Duration(*spec.MinHealthyPeriodSeconds) * time.Second
+	}
+
+	if spec.RetryPeriodSeconds != nil {
+		retry = time.Duration(*spec.RetryPeriodSeconds) * time.Second
+	}
+
+	// The new record replaces the previous one but keeps its retry count.
+	if pending := p.replaces(); pending != nil {
+		next.RetryCount = pending.RetryCount
+	}
+
+	last := m.RemediationFor
+	if last == nil || !last.Timestamp.Add(healthy).After(p.Now) {
+		return next, nil
+	}
+
+	if left := last.Timestamp.Add(retry).Sub(p.Now); left > 0 {
+		n := deferRemediation("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
+		n.after = left
+
+		return next, n
+	}
+
+	if spec.MaxRetry != nil && last.RetryCount >= int(*spec.MaxRetry) {
+		return next, rejectRemediation("replacement has failed %d times in a row (spec.remediation.maxRetry)", last.RetryCount)
+	}
+
+	next.RetryCount = max(next.RetryCount, last.RetryCount+1)
+
+	return next, nil
+}
+
+// deferral converts another gate's decision into a deferred remediation.
+func deferral(d *Decision) *rejection {
+	if d == nil {
+		return nil
+	}
+
+	return deferRemediation("%s", d.Message)
+}
+
+func retryLimits(p *planner, m *Machine) *rejection {
+	// Once the record is written the attempt counts as made.
+	if record := p.ControlPlane.Remediation; record != nil && record.Machine == m.Name {
+		return nil
+	}
+
+	_, n := p.nextRecord(m)
+
+	return n
+}
+
+func noOtherDeletion(p *planner, m *Machine) *rejection {
+	for _, member := range p.etcd.MembersOf(m.Name) {
+		if member.Healthy() {
+			return deferral(noMachineDeleting(p, m))
+		}
+	}
+
+	for _, other := range p.leaving {
+		if other.heldByStorage() && !slices.ContainsFunc(p.possibleMembers(m), etcd.MemberState.Healthy) {
+			continue
+		}
+
+		if !other.Hook || !other.Deletion.AtHook {
+			return deferral(noMachineDeleting(p, m))
+		}
+
+		switch p.leaveOne(other).Reason {
+		case controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason, controlplanev1.PlanEtcdLastMemberReason:
+		default:
+			return deferral(noMachineDeleting(p, m))
+		}
+	}
+
+	return nil
+}
+
+func replacementFirst(p *planner, m *Machine) *rejection {
+	// A remaining deleted Machine waits for a new member (see noOtherDeletion), which cannot be added until this one is gone.
+	record := p.replaces()
+	if record == nil || p.obstructs(m) || len(p.leaving) > 0 {
+		return nil
+	}
+
+	return deferRemediation("the replacement for %s has not been created yet", record.Machine)
+}
+
+// obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be added
+// (etcd.Cluster.MayAdd).
+func (p *planner) obstructs(m *Machine) bool {
+	members := p.possibleMembers(m)
+
+	return len(members) > 0 && !slices.ContainsFunc(members, etcd.MemberState.Healthy)
+}
+
+func notBootstrapMachine(p *planner, m *Machine) *rejection {
+	record, _ := p.record()
+
+	switch {
+	case p.initialized:
+		return nil
+	case m.hasEtcdData():
+		return rejectRemediation("it has etcd data, and the control plane is not initialized. Fix the node, or delete the Machine if you do not need its data")
+	case record != nil && record.Machine == m.Name:
+		return rejectRemediation("etcd may have been bootstrapped on it. Fix the node, or delete the Machine if you do not need its data")
+	case p.ControlPlane.ServedElsewhere && p.mayServe(m):
+		return rejectRemediation("it may run the Kubernetes API server that responded at this cluster's endpoint. Fix the node, or delete the Machine if it does not")
+	default:
+		return nil
+	}
+}
+
+func notOnlyMachine(p *planner, _ *Machine) *rejection {
+	if p.initialized && len(p.ours) <= 1 {
+		return rejectRemediation("it is the only machine of the control plane")
+	}
+
+	return nil
+}
+
+func noMachineStarting(p *planner, m *Machine) *rejection {
+	if !p.initialized {
+		return nil
+	}
+
+	for _, other := range p.live {
+		waits := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
+		if other != m && other.NodeName == "" && !other.unhealthy() && !waits {
+			return deferRemediation("Machine %s is still starting", other.Name)
+		}
+	}
+
+	return nil
+}
+
+func anotherControlPlaneHealthy(p *planner, m *Machine) *rejection {
+	if !p.initialized || slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() }) {
+		return nil
+	}
+
+	return rejectRemediation("no other machine has a healthy API server, controller manager and scheduler")
+}
+
+func quorumIsKept(p *planner, m *Machine) *rejection {
+	if !p.initialized {
+		return nil
+	}
+
+	d := memberMayLeave(p, m)
+
+	switch {
+	case d == nil:
+		return nil
+	case d.Reason == controlplanev1.PlanEtcdQuorumAtRiskReason, d.Reason == controlplanev1.PlanEtcdLastMemberReason:
+		return rejectRemediation("%s", d.Message)
+	default:
+		return deferRemediation("%s", d.Message)
+	}
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	"cmp"
+	"strings"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// roll replaces machines that are not up to date, as far as the strategy allows.
+func (p *planner) roll() *Decision {
+	if !p.initialized {
+		return nil
+	}
+
+	outdated := p.outdated()
+	if len(outdated) == 0 {
+		return nil
+	}
+
+	m := p.nextToDelete(outdated)
+	message := "Machine " + m.Name + " is being replaced: " + m.describeDifferences()
+
+	if len(p.live) >= p.replicas()+p.surge() {
+		if d := p.pass(removal, m); d != nil {
+			return d
+		}
+
+		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message)
+	}
+
+	d := p.pass(creation, nil)
+	if d == nil {
+		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; creating its replacement first")
+	}
+
+	// Delete an unhealthy outdated Machine first, so that it cannot block its replacement.
+	if !m.isHealthy() && len(p.live) > 1 && p.pass(removal, m) == nil {
+		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
+	}
+
+	return d
+}
+
+// outdated returns the Machines to replace, and holds a wait for the other outdated ones.
+func (p *planner) outdated() []*Machine {
+	strategy := p.strategy()
+
+	var replace, inPlace, stuck []*Machine
+
+	for _, m := range p.live {
+		switch TreatmentOf(&p.ControlPlane.Spec, m.Differences) {
+		case UpToDate:
+		case Replace:
+			replace = append(replace, m)
+		case InPlace:
+			inPlace = append(inPlace, m)
+		case OnDelete, Stuck:
+			stuck = append(stuck, m)
+		}
+	}
+
+	switch {
+	case len(stuck) > 0 && strategy.Type == controlplanev1.OnDeleteRollout:
+		p.hold(wait(controlplanev1.PlanOnDeleteReason, "Machines are replaced when they are deleted (spec.rollout.strategy.type OnDelete): %s", described(stuck)))
+	case len(stuck) > 0:
+		p.hold(wait(controlplanev1.PlanInPlaceImpossibleReason,
+			"Some changes cannot be applied in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
+	case len(inPlace) > 0:
+		p.hold(wait(controlplanev1.PlanInPlaceReason,
+			"Waiting for node operations to update Machines in place: %s",
+			described(inPlace)))
+	}
+
+	return replace
+}
+
+// strategy returns the rollout strategy, applying the default.
+func (p *planner) strategy() controlplanev1.RolloutStrategy {
+	strategy := p.ControlPlane.Spec.Rollout.Strategy
+	strategy.Type = StrategyOf(&p.ControlPlane.Spec)
+
+	return strategy
+}
+
+// surge is how many machines there may be above replicas during a rollout.
+func (p *planner) surge() int {
+	strategy := p.strategy()
+	if n := strategy.RollingUpdate.MaxSurge; strategy.Type == controlplanev1.RollingUpdateRollout && n != nil {
+		return int(*n)
+	}
+
+	return 1
+}
+
+// scale creates or deletes a Machine to match spec.replicas.
+func (p *planner) scale() *Decision {
+	have, want := len(p.live), p.replicas()
+
+	switch foreign := p.foreign(); {
+	case have < want && len(foreign) > 0:
+		return wait(controlplanev1.PlanAdoptionIncompleteReason, "Not creating a Machine beside control-plane Machines that the TalosControlPlane does "+
+			"not own. Migrate or delete them: %s", prose.Names(foreign))
+	case have == 0 && !p.initialized && len(p.leaving) == 0:
+		if d := cmp.Or(p.pass(first, nil), p.served()); d != nil {
+			return d
+		}
+
+		return do(p.create(), controlplanev1.PlanInitializingReason, "Creating the first Machine")
+	case !p.initialized:
+		return nil
+	case have < want:
+		if d := p.pass(creation, nil); d != nil {
+			return d
+		}
+
+		if record := p.replaces(); record != nil {
+			return do(p.create(), controlplanev1.PlanRemediatingReason, "Creating a replacement for unhealthy Machine %s", record.Machine)
+		}
+
+		return do(p.create(), controlplanev1.PlanScalingUpReason, "Scaling up: %d of %d Machines exist", have, want)
+	case have > want:
+		m := p.nextToDelete(p.live)
+		if d := p.pass(removal, m); d != nil {
+			return d
+		}
+
+		return do(DeleteMachine{m.Name}, controlplanev1.PlanScalingDownReason, "Scaling down from %d to %d Machines: deleting %s", have, want, m.Name)
+	default:
+		return nil
+	}
+}
+
+func (p *planner) create() CreateMachine {
+	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces()}
+}
+
+// nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in the
+// fullest failure domain, oldest. An unhealthy Machine would block any other choice.
+func (p *planner) nextToDelete(among []*Machine) *Machine {
+	outdated := func(m *Machine) bool { return len(m.Differences) > 0 }
+
+	for _, class := range []func(*Machine) bool{
+		func(m *Machine) bool { return m.DeleteRequested && outdated(m) },
+		func(m *Machine) bool { return m.DeleteRequested },
+		(*Machine).unhealthy,
+		func(m *Machine) bool { return outdated(m) && !m.isHealthy() },
+		func(m *Machine) bool { return !m.isHealthy() },
+		outdated,
+		func(*Machine) bool { return true },
+	} {
+		if some := filter(among, class); len(some) > 0 {
+			return p.oldestInFullestDomain(some)
+		}
+	}
+
+	return nil // among is never empty
+}
+
+func filter(machines []*Machine, keep func(*Machine) bool) []*Machine {
+	var out []*Machine
+
+	for _, m := range machines {
+		if keep(m) {
+			out = append(out, m)
+		}
+	}
+
+	return out
+}
+
+// describeDifferences describes a Machine's differences.
+func (m *Machine) describeDifferences() string {
+	out := make([]string, 0, len(m.Differences))
+	for _, d := range m.Differences {
+		out = append(out, d.Message)
+	}
+
+	return strings.Join(out, ", ")
+}
+
+// described lists Machines with their differences.
+func described(machines []*Machine) string {
+	out := make([]string, 0, len(machines))
+	for _, m := range machines {
+		out = append(out, "Machine "+m.Name+" ("+m.describeDifferences()+")")
+	}
+
+	return prose.InOrder(out)
+}

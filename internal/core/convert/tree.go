@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"errors"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+)
+
+const (
+	// maxNodes and maxDepth limit alias expansion. They match the limits in package merge.
+	maxNodes = 1 << 18
+	maxDepth = 128
+)
+
+// expander copies a YAML tree, expanding aliases and merge keys.
+type expander struct {
+	nodes int
+	line  int // the line of the error, if any
+
+	keepComments bool
+}
+
+var (
+	errTooComplex = errors.New("the document is nested too deeply, or too large once aliases are expanded")
+	errBraces     = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
+	errKey        = errors.New("a key must be a string")
+	errMergeNode  = errors.New("the merge key << needs a map")
+)
+
+func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
+	e.nodes++
+	e.line = node.Line
+
+	if e.nodes > maxNodes || depth > maxDepth {
+		return nil, errTooComplex
+	}
+
+	if node.Kind == yaml.AliasNode {
+		return e.copy(node.Alias, depth+1)
+	}
+
+	out := e.withoutContent(node)
+
+	if node.Kind == yaml.MappingNode {
+		return out, e.copyPairs(node, out, depth)
+	}
+
+	for _, item := range node.Content {
+		copied, err := e.copy(item, depth+1)
+		if err != nil {
+			return nil, err
+		}
+
+		out.Content = append(out.Content, copied)
+	}
+
+	return out, nil
+}
+
+func (e *expander) withoutContent(node *yaml.Node) *yaml.Node {
+	out := &yaml.Node{Kind: node.Kind, Tag: node.Tag, Value: node.Value, Style: node.Style, Line: node.Line, Column: node.Column}
+	if e.keepComments {
+		out.HeadComment, out.LineComment, out.FootComment = node.HeadComment, node.LineComment, node.FootComment
+	}
+
+	return out
+}
+
+// Parse returns the non-empty document nodes of a YAML stream, with their comments and without aliases. An error never quotes a value.
+func Parse(data []byte) ([]*yaml.Node, error) {
+	s, e := &source{}, expander{keepComments: true}
+
+	documents, ok := s.readStream(data)
+	if !ok {
+		return nil, &Error{s.faults}
+	}
+
+	for i, document := range documents {
+		var err error
+		if documents[i], err = e.copy(document, 0); err != nil {
+			return nil, errorf(Place{Line: e.line}, "%v", err)
+		}
+	}
+
+	return documents, nil
+}
+
+// copyPairs copies a map's entries. Entries from merge keys come last and never override existing ones.
+func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
+	var merged []*yaml.Node
+
+	for i := 0; i+1 < len(node.Content); i += 2 {
+		key, value := node.Content[i], node.Content[i+1]
+		if key.Kind == yaml.AliasNode {
+			key = key.Alias
+		}
+
+		switch {
+		case key.Kind == yaml.MappingNode && key.Style&yaml.FlowStyle != 0:
+			e.line = key.Line
+
+			return errBraces
+		case key.Kind != yaml.ScalarNode:
+			e.line = key.Line
+
+			return errKey
+		case key.ShortTag() == "!!merge":
+			merged = append(merged, value)
+
+			continue
+		}
+
+		copied, err := e.copy(value, depth+1)
+		if err != nil {
+			return err
+		}
+
+		out.Content = append(out.Content, e.withoutContent(key), copied)
+	}
+
+	for _, value := range merged {
+		if err := e.mergePairs(value, out, depth+1); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
+	copied, err := e.copy(node, depth)
+	if err != nil {
+		return err
+	}
+
+	switch copied.Kind {
+	case yaml.SequenceNode:
+		for _, item := range copied.Content {
+			if err := e.mergePairs(item, out, depth+1); err != nil {
+				return err
+			}
+		}
+
+		return nil
+	case yaml.MappingNode:
+		for i := 0; i+1 < len(copied.Content); i += 2 {
+			if !has(out, copied.Content[i].Value) {
+				out.Content = append(out.Content, copied.Content[i], copied.Content[i+1])
+			}
+		}
+
+		return nil
+	default:
+		return errMergeNode
+	}
+}
+
+// children yields the values of a map or the items of a list, each with its JSON Pointer.
+func children(node *yaml.Node, pointer string) iter.Seq2[string, *yaml.Node] {
+	return func(yield func(string, *yaml.Node) bool) {
+		for i, each := range node.Content {
+			if node.Kind == yaml.SequenceNode && !yield(pointer+"/"+strconv.Itoa(i), each) {
+				return
+			}
+
+			if node.Kind == yaml.MappingNode && i%2 == 1 && !yield(pointer+"/"+merge.EscapePointer(node.Content[i-1].Value), each) {
+				return
+			}
+		}
+	}
+}
+
+// pointersIn returns the sorted JSON Pointers of a node and of all values below it.
+func pointersIn(root *yaml.Node) []string {
+	_, pointers := clone(root)
+
+	return slices.Sorted(maps.Values(pointers))
+}
+
+// clone copies an alias-free tree and returns the JSON Pointer of each copied node.
+func clone(root *yaml.Node) (*yaml.Node, map[*yaml.Node]string) {
+	pointers := map[*yaml.Node]string{}
+
+	var walk func(node *yaml.Node, pointer string) *yaml.Node
+
+	walk = func(node *yaml.Node, pointer string) *yaml.Node {
+		out := *node
+		out.Content = slices.Clone(node.Content)
+
+		for i := range out.Content {
+			switch {
+			case node.Kind == yaml.SequenceNode:
+				out.Content[i] = walk(node.Content[i], pointer+"/"+strconv.Itoa(i))
+			case i%2 == 1:
+				out.Content[i] = walk(node.Content[i], pointer+"/"+merge.EscapePointer(node.Content[i-1].Value))
+			}
+		}
+
+		pointers[&out] = pointer
+
+		return &out
+	}
+
+	return walk(root, ""), pointers
+}
+
+func find(node *yaml.Node, pointer string) *yaml.Node {
+	for _, token := range merge.PointerTokens(pointer) {
+		if _, node = yamlsyntax.Child(node, token); node == nil {
+			return nil
+		}
+	}
+
+	return node
+}
+
+// prune removes the value at the pointer and reports whether it existed.
+func prune(root *yaml.Node, pointer string) bool {
+	tokens := merge.PointerTokens(pointer)
+
+	parent := find(root, merge.JoinPointer(tokens[:len(tokens)-1]))
+	if parent == nil {
+		return false
+	}
+
+	key, value := yamlsyntax.Child(parent, tokens[len(tokens)-1])
+	if value == nil {
+		return false
+	}
+
+	i := slices.Index(parent.Content, key)
+	if parent.Kind == yaml.SequenceNode {
+		parent.Content = slices.Delete(parent.Content, i, i+1)
+	} else {
+		parent.Content = slices.Delete(parent.Content, i, i+2)
+	}
+
+	return true
+}
+
+// scalarField returns the value of a scalar field, or "".
+func scalarField(node *yaml.Node, key string) string {
+	if _, value := yamlsyntax.Child(node, key); value != nil && value.Kind == yaml.ScalarNode && !isNull(value) {
+		return value.Value
+	}
+
+	return ""
+}
+
+func isNull(node *yaml.Node) bool {
+	return node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null"
+}
+
+func hasComments(node *yaml.Node) bool {
+	return node.HeadComment != "" || node.LineComment != "" || node.FootComment != "" || slices.ContainsFunc(node.Content, hasComments)
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"testing"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+)
+
+func TestBootstrapDataThatMayPredateAnEditIsNeverSent(t *testing.T) {
+	for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
+		for data, want := range map[hosts.Data]hosts.Call{hosts.DataOld: hosts.DiscardData, hosts.DataMissing: "", hosts.DataCurrent: hosts.ApplyConfig} {
+			s := in(phase)
+			s.Node.Mode, s.Install.Data = hosts.Maintenance, data
+
+			if got := hosts.Next(s); got.Call != want || want != hosts.ApplyConfig && got.Record != s.Record {
+				t.Errorf("phase %s with data %d: got call %q and record %+v, want call %q", phase, data, got.Call, got.Record, want)
+			}
+		}
+	}
+}

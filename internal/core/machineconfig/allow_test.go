@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+func allowing(t *testing.T, name, allow, spec string) *machineconfig.Patch {
+	t.Helper()
+
+	return patch(t, fmt.Sprintf("{metadata: {name: %s, annotations: {%s: %q}}, spec: {layer: Cluster, clusterName: c1, %s}}", name, bootstrapv1.AllowAnnotation, allow, spec))
+}
+
+func legacySpec(content string) string {
+	return "documents: [{kind: Config, config: {" + content + "}}]"
+}
+
+func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
+	t.Parallel()
+	g, in := NewWithT(t), input(t, "v1.13", true)
+
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", "etcd-config, host-address,typo", legacySpec("cluster: {etcd: {extraArgs: {brand-new: ['1']}}}, machine: {certSANs: ['a b']}"))}
+	g.Expect(in.Patches[0].Check()).To(Succeed())
+
+	rendered := mustRender(t, in)
+	g.Expect(rendered.Warnings).To(ConsistOf(HaveSuffix("[rule: etcd-config]"), HaveSuffix("[rule: host-address]"), ContainSubstring(`cannot override "typo"`)))
+
+	in.Patches = append(in.Patches, allowing(t, "b", "", legacySpec("cluster: {etcd: {extraArgs: {another-one: ['1']}}}")))
+	_, err := machineconfig.Render(in)
+	g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(MatchRegexp(`TalosConfigPatch b .*\[rule: etcd-config\]$`))))
+}
+
+func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
+	t.Parallel()
+
+	for name, spec := range map[string]string{
+		"token":                            "deletions: [{kind: Config, path: /machine/token}]",
+		"CA flag":                          legacySpec("cluster: {apiServer: {extraArgs: {client-ca-file: [/var/ca]}}}"),
+		"respelled CA flag":                legacySpec("cluster: {apiServer: {extraArgs: {client_ca_file: [/var/ca]}}}"),
+		"file":                             legacySpec("machine: {files: [{op: create, path: /var/../system/state/config.yaml, content: x}]}"),
+		"Talos, after an overridden error": "documents: [{kind: SysctlConfig, sysctlConfig: {params: {a.b: c}}}, {kind: UserVolumeConfig, userVolumeConfig: {name: a}}]",
+	} {
+		in := input(t, "v1.13", true)
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", strings.Trim(fmt.Sprint(rules.All()), "[]"), spec)}
+
+		_, err := machineconfig.Render(in)
+		NewWithT(t).Expect(err).To(MatchError(MatchRegexp(`rule: cluster-secret|is required`)), name)
+	}
+}
+
+func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.T) {
+	t.Parallel()
+
+	for _, flag := range []string{"force-new-cluster", "force-new-cluster=true", "initial-cluster", "initial-cluster-state", "unsafe-no-fsync=true"} {
+		in := input(t, "v1.13", true)
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "component-flag", legacySpec("cluster: {etcd: {extraArgs: {"+flag+": ['true']}}}"))}
+
+		_, err := machineconfig.Render(in)
+		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("[rule: data-loss]")), flag)
+	}
+}
+
+func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
+	t.Parallel()
+	g, in := NewWithT(t), input(t, "v1.13", false)
+
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec("machine: {nodeTaints: {gpu: 'true:NoSchedule'}}"))}
+	g.Expect(in.Patches[0].Check()).To(Succeed())
+
+	rendered := mustRender(t, in)
+	g.Expect(rendered.Bytes).To(ContainSubstring("gpu: true:NoSchedule"))
+	g.Expect(rendered.Warnings).To(ConsistOf(HaveSuffix("[rule: worker-taint]")))
+
+	in.Strict = true
+	g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: worker-taint]")))
+
+	in.Talos = version.Newest().Talos()
+	g.Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
+}
+
+func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testing.T) {
+	t.Parallel()
+
+	for _, tc := range []struct{ deletions, legacy, want string }{
+		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "kubelet:v1.34.2"},
+		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "defaultRuntimeSeccompProfileEnabled: true"},
+		{"{kind: KubeSchedulerConfig}", "cluster: {scheduler: {extraArgs: {v: ['2']}}}", "kube-scheduler:v1.34.2"},
+		{"{kind: KubeControllerManagerConfig}", "cluster: {controllerManager: {extraArgs: {v: ['2']}}}", "kube-controller-manager:v1.34.2"},
+		{"{kind: KubeAPIServerConfig}, {kind: KubeAuthenticationConfig}", "cluster: {apiServer: {extraArgs: {v: ['2']}}}", "kube-apiserver:v1.34.2"},
+		{"{kind: KubeNetworkConfig}, {kind: KubeFlannelCNIConfig}", "cluster: {network: {cni: {name: none}}}", "10.244.0.0/16"},
+	} {
+		g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: ["+tc.deletions+"]"
+		g.Expect(allowing(t, "a", "", deletions).Check()).To(MatchError(HaveSuffix("[rule: required-document]")))
+
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec(tc.legacy))}
+
+		rendered := mustRender(t, in)
+		g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
+	}
+}
+
+func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
+	t.Parallel()
+
+	for _, spec := range []string{
+		legacySpec("cluster: {etcd: {extraArgs: {unsafe-no-fsync: ['true']}}}"),
+		legacySpec("cluster: {etcd: {extraArgs: {strict-reconfig-check: ['false']}}}"),
+		"documents: [{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 1GiB}}}, " +
+			"{kind: Config, config: {machine: {kubelet: {extraMounts: [{source: /var/data, destination: /var/mnt/a, type: bind}]}}}}]",
+	} {
+		g, in := NewWithT(t), input(t, "v1.13", true)
+
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+		g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: data-loss]")), spec)
+
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "data-loss", spec)}
+		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: data-loss]"))), spec)
+	}
+}
+
+func TestDeletingTheKubeProxyDocumentWarnsUnlessKubeProxyIsDisabled(t *testing.T) {
+	t.Parallel()
+	g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: [{kind: KubeProxyConfig}]"
+
+	for _, spec := range []string{deletions, deletions + ", " + legacySpec("cluster: {proxy: {mode: ipvs}}")} {
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: unpinned-proxy]"))), spec)
+	}
+
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec("cluster: {proxy: {disabled: true}}"))}
+	g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", BeEmpty()))
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+const twoKeys = `{apiVersion: v1alpha1, kind: KubeEtcdEncryptionConfig, config: {resources: [{resources: [secrets], providers: [{secretbox: {keys: [
+  {name: key3, secret: bmV3ZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE=}, {name: key2, secret: %q}]}}]}]}}`
+
+func withKeyDocuments(t *testing.T, contract string, controlPlane bool, documents string) machineconfig.Input {
+	t.Helper()
+
+	in := input(t, contract, controlPlane)
+	clusterConfig(&in).Spec.KeyDocumentsSecretRef = ref("keys")
+
+	in.Talos = version.Newest().Talos()
+	resolveFrom(t, &in, map[string]machineconfig.Object{"keys": secretWith(map[string][]byte{"documents": []byte(documents)})})
+
+	return in
+}
+
+func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
+	g := NewWithT(t)
+	documents := fmt.Sprintf(twoKeys, testBundle(t).Secrets.SecretboxEncryptionSecret)
+
+	for _, contract := range []string{"v1.13", "v1.14"} {
+		in := withKeyDocuments(t, contract, true, documents)
+
+		controlPlane := mustRender(t, in)
+		g.Expect(string(controlPlane.Bytes)).To(And(ContainSubstring("name: key3"), Not(ContainSubstring("secretboxEncryptionSecret"))))
+		g.Expect(controlPlane.Masked()).NotTo(ContainSubstring("bmV3ZXI"))
+
+		other, err := machineconfig.Fingerprint(withKeyDocuments(t, contract, true, documents+" # edited"))
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(machineconfig.Fingerprint(in)).NotTo(Equal(other))
+
+		worker := mustRender(t, withKeyDocuments(t, contract, false, documents))
+		g.Expect(string(worker.Bytes)).NotTo(ContainSubstring("key3"))
+	}
+}
+
+func TestKeyDocumentsAreNotComparedWithAPlaceholderBundle(t *testing.T) {
+	in := withKeyDocuments(t, "v1.14", true, fmt.Sprintf(twoKeys, "b2xkZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="))
+	in.PlaceholderBundle = true
+
+	NewWithT(t).Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
+}
+
+func TestKeyDocumentsOfAnotherClusterOrKindAreRejected(t *testing.T) {
+	for documents, want := range map[string]string{
+		fmt.Sprintf(twoKeys, "hunter2"):                                   "without the key from the secrets bundle",
+		"{apiVersion: v1alpha1, kind: HostnameConfig, hostname: hunter2}": "and nothing else",
+		"hunter2: [": "and nothing else",
+	} {
+		_, err := machineconfig.Render(withKeyDocuments(t, "v1.14", true, documents))
+		NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring("spec.keyDocumentsSecretRef"), ContainSubstring(want), Not(ContainSubstring("hunter2")))))
+	}
+}

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+)
+
+// platform returns the platform that the config is validated for.
+func (r *render) platform() bootstrapv1.Platform {
+	switch spec := r.in.TalosConfig.Spec; {
+	case spec.Platform != "":
+		return spec.Platform
+	case spec.Install.Disk != "" || spec.Install.DiskSelector != "":
+		return bootstrapv1.PlatformMetal
+	default:
+		return bootstrapv1.PlatformCloud
+	}
+}
+
+// addressing returns what besides the config can give the machine an address.
+func (r *render) addressing() rules.Addressing {
+	_, onHost := r.in.Machine.Labels[infrastructurev1.HostLabel]
+	platform := r.settings.Installer.Platform
+
+	switch schematic := r.settings.Schematic; {
+	case r.platform() != bootstrapv1.PlatformMetal, schematic != nil && rules.ConfiguresIP(schematic.ExtraKernelArgs):
+		return rules.AddressedElsewhere
+	case onHost && (platform == "" || platform == "metal"):
+		return rules.AddressedByConfig
+	default:
+		return rules.AddressingUnknown
+	}
+}
+
+// check validates the merged config. It returns either the warnings or all errors, each attributed to the object that caused it.
+func (r *render) check(merged *merge.Config) ([]string, error) {
+	talos, err := r.talos()
+	if err != nil {
+		return nil, err
+	}
+
+	r.machine = rules.Machine{
+		Talos: talos, Contract: r.in.Contract, KubernetesVersion: r.in.Machine.KubernetesVersion, ControlPlane: r.in.Machine.ControlPlane,
+		Platform: r.platform(), Base: r.provider.Documents(), Policy: rules.Policy{Strict: r.in.Strict},
+		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
+		Proposed: r.in.Proposed, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
+		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
+		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents,
+	}
+
+	if config := r.in.ClusterConfig; config != nil {
+		r.machine.KubePrismPort = config.Spec.Network.KubePrismPort
+	}
+
+	if schematic := r.settings.Schematic; schematic != nil {
+		r.machine.Extensions = schematic.Extensions
+	}
+
+	for _, patch := range r.patches {
+		r.machine.Policy.Allowed = append(r.machine.Policy.Allowed, patch.policy.Allowed...)
+	}
+
+	findings, talosWarnings := r.machine.Check(merged)
+
+	if blocking := r.blocking(findings); len(blocking) > 0 {
+		return nil, errors.Join(r.attributeAll(blocking)...)
+	}
+
+	warnings := r.describe(findings)
+
+	for _, warning := range talosWarnings {
+		// A deprecated field is correct on Talos versions that lack its replacement. rules.OldForms covers the other versions.
+		if !strings.Contains(warning, "deprecated") {
+			warnings = append(warnings, "Talos warns: "+warning)
+		}
+	}
+
+	return warnings, nil
+}
+
+// blocking returns the findings that are errors. An override on one patch does not cover errors that another patch causes.
+func (r *render) blocking(findings []rules.Finding) []rules.Finding {
+	var blocking, overridden []rules.Finding
+
+	for _, found := range findings {
+		if r.machine.Policy.Blocks(found) {
+			blocking = append(blocking, found)
+		} else if (rules.Policy{Strict: r.in.Strict}).Blocks(found) {
+			overridden = append(overridden, found)
+		}
+	}
+
+	for i, culprit := range r.culprits(overridden, r.findings) {
+		if culprit < 0 || r.allowedWithPort(overridden[i]) {
+			continue
+		}
+
+		if patch := r.steps[culprit].patch; patch != nil && !slices.Contains(patch.policy.Allowed, overridden[i].Rule) {
+			blocking = append(blocking, overridden[i])
+		}
+	}
+
+	return r.dropFindingsInUse(blocking)
+}
+
+// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The culprit is
+// another patch if that one adds the virtual IP and is merged later.
+func (r *render) allowedWithPort(found rules.Finding) bool {
+	if found.Rule != rules.EndpointPort {
+		return false
+	}
+
+	setter := r.setters()[address{found.Document, found.Field}]
+
+	for _, each := range r.steps {
+		if each.patch != nil && each.source == setter {
+			return slices.Contains(each.patch.policy.Allowed, found.Rule)
+		}
+	}
+
+	return false
+}
+
+// dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
+// machines.
+func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
+	if len(r.in.InUse) == 0 {
+		return findings
+	}
+
+	var kept []rules.Finding
+
+	for i, culprit := range r.culprits(findings, r.settledFindings) {
+		cause := ObjectKey{Kind: KindCluster, Name: r.in.Cluster.Name}
+		if culprit >= 0 {
+			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
+		}
+
+		inUse := findings[i].Enforced && r.in.InUse[cause] && r.sharedWithJoinedNode(findings[i])
+		if !inUse && !r.mayHaveRun(findings[i], cause) {
+			kept = append(kept, findings[i])
+		}
+	}
+
+	return kept
+}
+
+// findings checks a partly merged config. An error that a later step resolves, such as a missing install disk, must not hide others.
+func (r *render) findings(merged *merge.Config) []rules.Finding {
+	machine := r.machine
+	machine.Exhaustive = true
+	findings, _ := machine.Check(merged)
+
+	return findings
+}
+
+// describe formats findings as warnings that name the object that last set the field. This is much cheaper than blame.
+func (r *render) describe(findings []rules.Finding) []string {
+	if len(findings) == 0 {
+		return nil
+	}
+
+	setters := r.setters()
+	warnings := make([]string, 0, len(findings))
+
+	for _, found := range findings {
+		source := setters[address{found.Document, found.Field}]
+
+		id, pointer := found.Twin()
+		if other, ok := setters[address{id, pointer}]; ok && other != source {
+			found.Advice = "the other one is set in the " + other.String()
+		}
+
+		warnings = append(warnings, newError(ReasonValidationFailed, source, found).Error())
+		r.warned = append(r.warned, Warned{found.Rule, source})
+	}
+
+	return warnings
+}
+
+// setters replays the steps and returns, for each field, the source that last set it or anything below it.
+func (r *render) setters() map[address]Source {
+	setters := map[address]Source{}
+	replay := merge.New(r.provider)
+
+	for _, each := range r.steps {
+		// The same steps have already succeeded once.
+		_ = each.apply(replay, func(change merge.Change) {
+			for end := len(change.Pointer); change.Op == merge.OpSet && end >= 0; end = strings.LastIndexByte(change.Pointer[:end], '/') {
+				setters[address{change.ID, change.Pointer[:end]}] = each.source
+			}
+		})
+	}
+
+	return setters
+}

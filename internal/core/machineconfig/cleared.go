@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+)
+
+var errCleared = errors.New("the empty string clears the value from an earlier layer: remove the field to keep that value, or use spec.deletions to clear it")
+
+// emptyStrings returns the pointers of the empty strings in a JSON document. It skips lists, because their items are usually appended.
+func emptyStrings(data []byte) []string {
+	var root map[string]any
+	if !bytes.Contains(data, []byte(`:""`)) || json.Unmarshal(data, &root) != nil {
+		return nil
+	}
+
+	return emptyFields(root, "")
+}
+
+func emptyFields(object map[string]any, parent string) []string {
+	var pointers []string
+
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		pointer := parent + "/" + merge.EscapePointer(key)
+
+		if nested, ok := object[key].(map[string]any); ok {
+			pointers = append(pointers, emptyFields(nested, pointer)...)
+		} else if object[key] == "" {
+			pointers = append(pointers, pointer)
+		}
+	}
+
+	return pointers
+}
+
+// warnOfCleared warns if the next step overwrites a value with an empty string. Templates write one for "not set", and talosctl ignores it.
+func (r *render) warnOfCleared(merged *merge.Config, next step) {
+	for _, pointer := range next.emptied {
+		if value, set := merged.Value(next.touches[0], pointer); set && value.Reveal() != "" {
+			r.warn(next.source, rules.Finding{Rule: rules.ClearedValue, Document: next.touches[0], Field: pointer, Err: errCleared})
+		}
+	}
+}
+
+func (r *render) warn(source Source, found rules.Finding) {
+	r.warnings = append(r.warnings, newError(ReasonValidationFailed, source, found).Error())
+	r.warned = append(r.warned, Warned{found.Rule, source})
+}

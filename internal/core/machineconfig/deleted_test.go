@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+func TestSettingThatAnotherPatchDeletesIsReported(t *testing.T) {
+	t.Parallel()
+
+	const resolver = "documents: [{kind: ResolverConfig, resolverConfig: {nameservers: [{address: 192.0.2.1}]}}]"
+
+	deleting := func(path string) string { return "deletions: [{kind: Config, path: " + path + "}]" }
+	names := legacySpec("machine: {certSANs: [a.example.com, b.example.com]}")
+
+	for name, tc := range map[string]struct{ first, second, field string }{
+		"a field":          {legacySpec("machine: {sysctls: {vm.swappiness: '1'}}"), deleting("/machine/sysctls"), "Config: /machine/sysctls/vm.swappiness"},
+		"a list item":      {names, deleting("/machine/certSANs/b.example.com"), "Config: /machine/certSANs/1"},
+		"a document":       {resolver, "deletions: [{kind: ResolverConfig}]", "ResolverConfig: /nameservers/0/address"},
+		"a repeated value": {legacySpec("machine: {features: {hostDNS: {enabled: true}}}"), deleting("/machine/features/hostDNS"), "Config: /machine/features/hostDNS/enabled"},
+		"a generated one":  {names, deleting("/machine/features/hostDNS"), ""},
+		"a later setting":  {deleting("/machine/certSANs"), names, ""},
+		"its own setting":  {resolver, names + ", " + deleting("/machine/certSANs"), ""},
+	} {
+		g, in := NewWithT(t), input(t, "v1.13", true)
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", tc.first), controlPlanePatch(t, "b", tc.second)}
+
+		if warnings := mustRender(t, in).Warnings; tc.field == "" {
+			g.Expect(warnings).To(BeEmpty(), name)
+		} else {
+			g.Expect(warnings).To(ConsistOf(And(ofRule("cleared-value"), HavePrefix("Cluster layer: TalosConfigPatch a spec.documents[0]: "+tc.field+
+				": has no effect, because TalosConfigPatch b spec.deletions[0] deletes it"))), name)
+		}
+	}
+}

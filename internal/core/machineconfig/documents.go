@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"go.yaml.in/yaml/v4"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// addDocumentsStep moves the legacy settings of the base and the system layer to their documents. A section stays while a patch uses its
+// legacy form, so that the field and the patches need not change at the same moment.
+func (r *render) addDocumentsStep() error {
+	config := r.in.ClusterConfig
+	if config == nil || config.Spec.Talos.ConfigDocuments == "" {
+		return nil
+	}
+
+	source := clusterConfigSource(LayerSystem, config, "spec.talos.configDocuments")
+
+	if err := r.selectDocuments(config.Spec.Talos.ConfigDocuments); err != nil {
+		return renderError(source, "", err)
+	}
+
+	sections := modern.Sections()
+
+	// A worker's legacy network implies Flannel, whose document it cannot have. Its move would look like a change of the cluster's network.
+	if !r.in.Machine.ControlPlane {
+		sections = slices.DeleteFunc(sections, func(section modern.Section) bool { return section.Overlaps("/cluster/network") })
+	}
+
+	for _, patch := range r.patches {
+		var err error
+		if sections, err = withoutLegacyUse(sections, &patch.object.Spec); err != nil {
+			return fmt.Errorf("read TalosConfigPatch %s: %w", patch.object.Name, err)
+		}
+	}
+
+	r.steps = append(r.steps, step{source: source, apply: func(merged *merge.Config, observer merge.Observer) error {
+		return modern.Move(merged, sections, observer)
+	}})
+
+	return nil
+}
+
+func (r *render) selectDocuments(documents string) (err error) {
+	if r.documents, err = version.ParseContract(documents); err != nil {
+		return err
+	}
+
+	talos, err := r.talos()
+	if err == nil && talos.Contract().Less(r.documents) {
+		return fmt.Errorf("the documents of %s are too new for Talos %s: first raise spec.talos.version and upgrade the nodes", r.documents, talos)
+	}
+
+	return err
+}
+
+// withoutLegacyUse returns the sections that a patch neither sets nor deletes in the legacy document.
+func withoutLegacyUse(sections []modern.Section, patch *bootstrapv1.TalosConfigPatchSpec) ([]modern.Section, error) {
+	for _, deletion := range patch.Deletions {
+		if deletion.Kind == merge.LegacyKind {
+			sections = slices.DeleteFunc(sections, func(section modern.Section) bool { return section.Overlaps(deletion.Path) })
+		}
+	}
+
+	for _, document := range patch.Documents {
+		if document.Kind != merge.LegacyKind {
+			continue
+		}
+
+		legacy, err := bodyOf(document)
+		if err != nil {
+			return nil, err
+		}
+
+		sections = slices.DeleteFunc(sections, func(section modern.Section) bool { return section.In(legacy) })
+	}
+
+	return sections, nil
+}
+
+// bodyOf returns the settings of a patch's document, or nil.
+func bodyOf(document machineconfigv1alpha1.Document) (*yaml.Node, error) {
+	var root yaml.Node
+
+	encoded, err := json.Marshal(document)
+	if err == nil {
+		err = yaml.Unmarshal(encoded, &root)
+	}
+
+	if err != nil {
+		return nil, err
+	}
+
+	return modern.Get(root.Content[0], "/"+document.Kind.FieldName()), nil
+}
+
+// intentionallyIneffective returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and
+// on a worker, the deletion of a control-plane setting.
+func (r *render) intentionallyIneffective() (sources []Source) {
+	if r.documents.IsZero() {
+		return nil
+	}
+
+	for _, patch := range r.patches {
+		spec := &patch.object.Spec
+
+		for i, document := range spec.Documents {
+			if body, _ := bodyOf(document); len(spec.Deletions) > 0 && body != nil && len(body.Content) == 0 {
+				sources = append(sources, patch.source(documentPath(i)))
+			}
+		}
+
+		for i, deletion := range spec.Deletions {
+			if !r.in.Machine.ControlPlane && modern.DeletesFromControlPlane(deletion.Kind, deletion.Path) {
+				sources = append(sources, patch.source(deletionPath(i)))
+			}
+		}
+	}
+
+	return sources
+}
+
+// settleDocuments lets a patch for all roles keep the control-plane settings that it had in the legacy document.
+func (r *render) settleDocuments(merged *merge.Config) error {
+	if r.documents.IsZero() {
+		return nil
+	}
+
+	if _, cluster := merge.Legacy(merged.Documents()); !r.in.Machine.ControlPlane && cluster.ClusterNetwork != nil {
+		if _, err := merged.Delete(merge.ID{Kind: k8s.KubeNetworkConfig}, "", nil); err != nil {
+			return err
+		}
+	}
+
+	return modern.DropControlPlaneDocuments(merged)
+}

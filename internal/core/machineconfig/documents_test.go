@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+func onTalos114(in machineconfig.Input, documents string) machineconfig.Input {
+	in.ClusterConfig = clusterConfig(&in).DeepCopy()
+	in.ClusterConfig.Spec.Talos.Version, in.ClusterConfig.Spec.Talos.ConfigDocuments = "v1.14.1", documents
+
+	return in
+}
+
+func parsedConfig(t *testing.T, in machineconfig.Input) configchange.Config {
+	t.Helper()
+
+	parsed, err := configchange.Parse(mustRender(t, in).Bytes)
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	return parsed
+}
+
+// configchange compares what Talos' own accessors read from the two forms.
+func TestConfigDocumentsRestartOnlyWhatTalosRunsDifferently(t *testing.T) {
+	t.Parallel()
+
+	restarted := []string{"KubeAPIServerConfig", "KubeAuthenticationConfig", "KubeAuthorizerConfig", "KubeProxyConfig", "DiscoveryServiceConfig", "Config:/cluster/discovery"}
+
+	for minor := range version.Newest().Machinery().Minor + 1 {
+		for _, controlPlane := range []bool{true, false} {
+			t.Run(fmt.Sprint(minor, controlPlane), func(t *testing.T) {
+				t.Parallel()
+
+				g, in := NewWithT(t), input(t, fmt.Sprint("v1.", minor), controlPlane)
+				clusterConfig(&in).Spec.CertSANs = []string{"a.example.com"}
+
+				changes := configchange.Diff(parsedConfig(t, onTalos114(in, "")), parsedConfig(t, onTalos114(in, "v1.14")), version.Newest().Talos(), configchange.Node{})
+				unexpected := slices.DeleteFunc(changes.With(configchange.Restart).Paths(), func(path string) bool {
+					return slices.ContainsFunc(restarted, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+				})
+
+				g.Expect(unexpected).To(BeEmpty())
+				g.Expect(changes.Effect()).To(BeNumerically("<=", configchange.Restart))
+				g.Expect(slices.Contains(changes.Paths(), "KubeNetworkConfig")).To(Equal(controlPlane && minor < 14))
+			})
+		}
+	}
+}
+
+func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
+	t.Parallel()
+
+	for name, spec := range map[string]string{
+		"set":     legacySpec("machine: {kubelet: {extraArgs: {v: ['2']}}}"),
+		"deleted": "deletions: [{kind: Config, path: /machine/kubelet/defaultRuntimeSeccompProfileEnabled}]",
+	} {
+		rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
+		NewWithT(t).Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
+	}
+}
+
+func TestConfigDocumentsAndAKubernetesUpgradeGoOneAfterTheOther(t *testing.T) {
+	t.Parallel()
+
+	g, legacy := NewWithT(t), onTalos114(input(t, "v1.13", true), "")
+	moved := onTalos114(legacy, "v1.14")
+	upgraded := atVersion(moved, "v1.35.4")
+
+	g.Expect(machineconfig.Render(onNode(t, upgraded, legacy))).Error().To(MatchError(ContainSubstring("revert one of the two changes")))
+	g.Expect(machineconfig.Render(onNode(t, moved, legacy))).Error().NotTo(HaveOccurred())
+	g.Expect(machineconfig.Render(onNode(t, upgraded, moved))).Error().NotTo(HaveOccurred())
+
+	changes := configchange.Diff(parsedConfig(t, moved), parsedConfig(t, upgraded), version.Newest().Talos(), configchange.Node{})
+	g.Expect(changes.Images(parsedConfig(t, upgraded))).To(And(HaveLen(5), HaveEach(HaveSuffix(":v1.35.4"))))
+}

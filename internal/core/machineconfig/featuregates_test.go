@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+func modernAPIServerFlags(flags string) string {
+	return "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {" + flags + "}}}]"
+}
+
+func proposedAt(t *testing.T, contract, kubernetes, spec string) machineconfig.Input {
+	t.Helper()
+
+	in := atVersion(withPatch(t, input(t, contract, true), "", spec), kubernetes)
+	in.Proposed = true
+
+	return in
+}
+
+func TestAFeatureGateIsRejectedFromTheVersionThatRemovesOrLocksIt(t *testing.T) {
+	t.Parallel()
+
+	for gate, tc := range map[string]struct{ accepted, rejected, message string }{
+		"SidecarContainers=true":                    {"v1.36.3", "v1.37.0", "1.37 has removed the feature gate SidecarContainers"},
+		"MemoryManager=true":                        {"v1.35.4", "v1.37.0", "1.36 has removed the feature gate MemoryManager"},
+		"TopologyAwareHints=true":                   {"v1.35.4", "v1.36.0", "1.36 has removed"},
+		"StructuredAuthorizationConfiguration=true": {"v1.35.4", "v1.36.0", "1.36 has removed"},
+		"StatefulSetAutoDeletePVC=true":             {"v1.34.3", "v1.35.0", "1.35 has removed"},
+		"AllowServiceLBStatusOnNonLB=false":         {"v1.34.3", "v1.35.0", "1.35 has removed"},
+		"NodeSwap=false":                            {"v1.33.7", "v1.34.0", "1.34 has locked the feature gate NodeSwap to true"},
+		"kube:GitRepoVolumeDriver=1":                {"v1.35.4", "v1.36.0", "1.36 has locked the feature gate GitRepoVolumeDriver to false"},
+	} {
+		g, spec := NewWithT(t), modernAPIServerFlags("feature-gates: ['"+gate+"']")
+
+		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.accepted, spec))).NotTo(HaveField("Warnings", ContainElement(ofRule("removed-setting"))), gate)
+		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.rejected, spec))).Error().To(
+			MatchError(And(ContainSubstring(tc.message), ContainSubstring("remove it"), ofRule("removed-setting"))), gate)
+	}
+}
+
+func TestAFeatureGateIsAcceptedUnlessItIsCertainToStopItsComponent(t *testing.T) {
+	t.Parallel()
+
+	const customKubelet = "documents: [{kind: KubeletConfig, kubeletConfig: {config: {featureGates: {NodeSwap: false}}, image: example.com/kubelet:custom}}]"
+
+	for name, tc := range map[string]struct {
+		kubernetes, spec string
+		warns            bool
+	}{
+		"the locked value":         {"v1.36.3", modernAPIServerFlags("feature-gates: [NodeSwap=true]"), false},
+		"a later value":            {"v1.36.3", modernAPIServerFlags("feature-gates: [NodeSwap=false, NodeSwap=true]"), false},
+		"an emulated version":      {"v1.34.3", modernAPIServerFlags("feature-gates: [NodeSwap=false], emulated-version: ['1.33']"), false},
+		"a flag that is ignored":   {"v1.36.3", "documents: [{kind: KubeProxyConfig, kubeProxyConfig: {extraArgs: {feature-gates: [KMSv2=true]}}}]", false},
+		"a pre-release":            {"v1.37.0-alpha.1", modernAPIServerFlags("feature-gates: [SidecarContainers=true]"), false},
+		"an image without version": {"v1.36.3", customKubelet, true},
+	} {
+		g := NewWithT(t)
+		warned := HaveField("Warnings", ContainElement(ofRule("removed-setting")))
+
+		if !tc.warns {
+			warned = Not(warned)
+		}
+
+		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.kubernetes, tc.spec))).To(warned, name)
+	}
+}
+
+func TestAFlagOverridesALockedGateInTheKubeletsFileOnlyBeforeKubernetes132(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	spec := legacySpec("machine: {kubelet: {extraConfig: {featureGates: {CPUManager: false}}, extraArgs: {feature-gates: [CPUManager=true]}}}")
+
+	g.Expect(machineconfig.Render(proposedAt(t, "v1.12", "v1.31.14", spec))).Error().NotTo(HaveOccurred())
+	g.Expect(machineconfig.Render(proposedAt(t, "v1.12", "v1.32.0", spec))).Error().To(MatchError(ContainSubstring("locked the feature gate CPUManager")))
+}
+
+func TestFeatureGatesAreKnownUpToTheNewestSupportedKubernetes(t *testing.T) {
+	t.Parallel()
+
+	g, contracts := NewWithT(t), version.Supported()
+	contract := contracts[len(contracts)-1]
+
+	newest, err := version.NewestKubernetes(contract.Talos())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	in := proposedAt(t, contract.String(), newest.String(), modernAPIServerFlags("feature-gates: [KMSv2=true]"))
+	g.Expect(machineconfig.Render(in)).Error().To(MatchError(ofRule("removed-setting")), "run make update-feature-gates")
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+)
+
+// newHost returns the input for the first install of a control-plane machine on a TalosHost.
+func newHost(t *testing.T, contract string) machineconfig.Input {
+	t.Helper()
+
+	in := input(t, contract, true)
+	withInstall(&in)
+	in.Machine.Labels[infrastructurev1.HostLabel], in.FirstInstall = "h1", true
+
+	return in
+}
+
+func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
+	t.Parallel()
+
+	const (
+		mtu       = "{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}"
+		ephemeral = "{kind: VolumeConfig, volumeConfig: {name: EPHEMERAL, provisioning: {"
+	)
+
+	volume := func(selector string) string {
+		return `{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: '` + selector + `'}, minSize: 1GiB}}}`
+	}
+	legacyLink := func(fields string) string {
+		return "{kind: Config, config: {machine: {network: {interfaces: [{interface: eno1, " + fields + "}]}}}}"
+	}
+
+	for name, tc := range map[string]struct{ contract, documents, rule string }{
+		"only an MTU":            {"v1.12", mtu, "no-address"},
+		"only a dummy address":   {"v1.14", "{kind: DummyLinkConfig, dummyLinkConfig: {name: d0, addresses: [{address: 192.0.2.9/32}]}}", "no-address"},
+		"only a virtual IP":      {"v1.13", legacyLink("vip: {ip: 192.0.2.10}"), "no-address"},
+		"MTU with DHCP":          {"v1.13", mtu + ", {kind: DHCPv4Config, dhcpv4Config: {name: eno1}}", ""},
+		"MTU with legacy DHCP":   {"v1.13", "{kind: LinkConfig, linkConfig: {name: eno2, mtu: 9000}}, " + legacyLink("dhcp: true"), ""},
+		"address on a VLAN":      {"v1.13", legacyLink("vlans: [{vlanId: 7, addresses: [192.0.2.9/24]}]"), ""},
+		"system disk":            {"v1.12", volume("system_disk && disk.size > 10u * GB"), "no-room"},
+		"install disk by name":   {"v1.13", volume(`disk.dev_path == "/dev/sda"`), "no-room"},
+		"unattended install":     {"v1.14", volume(`disk.dev_path == "/dev/sda"`), "no-room"},
+		"swap":                   {"v1.14", "{kind: SwapVolumeConfig, swapVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, maxSize: 1GiB}}}", "no-room"},
+		"grow is not a limit":    {"v1.13", volume("system_disk") + ", " + ephemeral + "grow: false}}}", "no-room"},
+		"all of the disk":        {"v1.13", volume("system_disk") + ", " + ephemeral + "maxSize: 100%}}}", "no-room"},
+		"limited EPHEMERAL":      {"v1.13", volume("system_disk") + ", " + ephemeral + "maxSize: 50GiB}}}", ""},
+		"EPHEMERAL elsewhere":    {"v1.13", volume("system_disk") + ", " + ephemeral + "diskSelector: {match: '!system_disk'}}}}", ""},
+		"another disk can match": {"v1.13", volume(`system_disk || disk.transport == "nvme"`), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			g, in := NewWithT(t), withPatch(t, newHost(t, tc.contract), "", "documents: ["+tc.documents+"]")
+			if tc.rule == "" {
+				g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("[rule: no-"))
+
+				return
+			}
+
+			g.Expect(machineconfig.Render(in)).Error().To(MatchError(And(ContainSubstring("TalosConfigPatch harm"), ofRule(tc.rule))))
+			g.Expect(renderWarnings(t, withPatch(t, newHost(t, tc.contract), tc.rule, "documents: ["+tc.documents+"]"))).To(ContainSubstring(tc.rule))
+
+			in.FirstInstall = false
+			g.Expect(renderWarnings(t, in)).To(ContainSubstring(tc.rule))
+		})
+	}
+}
+
+func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testing.T) {
+	t.Parallel()
+
+	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+
+	running := machineconfig.Peer{Machine: in.Machine, TalosConfig: in.TalosConfig}
+	running.Machine.Name, running.Machine.Labels = "running", map[string]string{infrastructurev1.HostLabel: "h0"}
+
+	in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
+	in.Joined = []machineconfig.Peer{running}
+	g.Expect(renderWarnings(t, in)).To(ofRule("no-address"))
+
+	in.Patches = append(in.Patches, patch(t, "{metadata: {name: h0}, spec: {layer: Machine, clusterName: c1, machineSelector: {matchLabels: {"+
+		infrastructurev1.HostLabel+": h0}}, documents: [{kind: LinkConfig, linkConfig: {name: eno1, addresses: [{address: 192.0.2.9/24}]}}]}}"))
+	g.Expect(machineconfig.Render(in)).Error().To(MatchError(ofRule("no-address")))
+}
+
+func TestConfigWithoutAnIPAddressOnlyWarnsForAMachineWithoutATalosHost(t *testing.T) {
+	t.Parallel()
+
+	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+
+	delete(in.Machine.Labels, infrastructurev1.HostLabel)
+	g.Expect(renderWarnings(t, in)).To(ofRule("no-address"))
+
+	in.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"ip=192.0.2.9::192.0.2.1:24::eno1"}
+	g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("no-address"))
+}
+
+func TestUnusablePodOrServiceSubnetsFailANewClusterButOnlyWarnLater(t *testing.T) {
+	t.Parallel()
+
+	for _, tc := range []struct{ contract, pods, services, want string }{
+		{"v1.12", "10.244.0.0/25", "10.96.0.0/12", "smaller than the /24"},
+		{"v1.13", "fd00::/32", "fd01::/112", "more than 16 bits larger"},
+		{"v1.13", "10.244.0.0/16", "10.96.0.0/29", "too small for the cluster DNS"},
+		{"v1.13", "10.100.0.0/16", "10.96.0.0/12", "overlaps"},
+		{"v1.14", "10.0.0.0/8", "10.96.0.0/12", "overlaps"},
+	} {
+		g, in := NewWithT(t), newHost(t, tc.contract)
+		network := &in.Cluster.Spec.ClusterNetwork
+		network.Pods.CIDRBlocks, network.Services.CIDRBlocks = []string{tc.pods}, []string{tc.services}
+		g.Expect(machineconfig.Render(in)).Error().To(MatchError(And(HavePrefix("Base layer: Cluster c1"), ContainSubstring(tc.want), ofRule("cluster-subnets"))))
+
+		in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
+		g.Expect(renderWarnings(t, in)).To(ContainSubstring(tc.want))
+	}
+}
+
+func TestSmallPodSubnetWorksWithASmallerNodeMask(t *testing.T) {
+	t.Parallel()
+
+	in := newHost(t, "v1.13")
+	in.Cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"10.244.0.0/25"}
+	in = withPatch(t, in, "", legacySpec("cluster: {controllerManager: {extraArgs: {node-cidr-mask-size-ipv4: ['27']}}}"))
+
+	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("cluster-subnets"))
+}
+
+func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
+	t.Parallel()
+
+	const rule = "kubelet-sysctl"
+
+	worker := input(t, "v1.13", false)
+	worker.FirstInstall = true
+	worker.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: harm}, spec: {layer: Role, clusterName: c1, role: Worker, "+
+		legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}")+"}}")}
+
+	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
+	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
+	poolInstance := machineconfig.Peer{Machine: worker.Machine, TalosConfig: &bootstrapv1.TalosConfig{}}
+
+	for name, tc := range map[string]struct {
+		knownRules string
+		joined     []machineconfig.Peer
+		rejected   bool
+	}{
+		"no worker is left":                  {"", []machineconfig.Peer{controlPlane}, false},
+		"the workers are of a MachinePool":   {"", []machineconfig.Peer{controlPlane, poolInstance}, false},
+		"the cluster knew only another rule": {"firewall", []machineconfig.Peer{controlPlane}, false},
+		"the cluster knew the rule":          {rules.ForNewMachines(), []machineconfig.Peer{controlPlane}, true},
+		"a worker does not run the patch":    {"", []machineconfig.Peer{controlPlane, otherWorker}, true},
+		"the cluster has no node":            {"", nil, true},
+	} {
+		in := worker
+		in.NewerRules, in.Joined = rules.NewerThan(tc.knownRules), tc.joined
+
+		if len(tc.joined) > 0 {
+			in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
+		}
+
+		if config, err := machineconfig.Render(in); tc.rejected {
+			NewWithT(t).Expect(err).To(MatchError(ofRule(rule)), name)
+		} else {
+			NewWithT(t).Expect(config, err).To(HaveField("Warnings", ContainElement(ofRule(rule))), name)
+		}
+	}
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+func TestAPIServerDocumentNeedsItsAuthenticationAndAuthorizers(t *testing.T) {
+	t.Parallel()
+
+	g, in := NewWithT(t), onTalos114(input(t, "v1.13", true), "")
+	server := "deletions: [{kind: Config, path: /cluster/apiServer}], documents: [{kind: KubeAPIServerConfig, " +
+		"kubeAPIServerConfig: {image: 'registry.k8s.io/kube-apiserver:" + in.Machine.KubernetesVersion + "'}}"
+
+	_, err := machineconfig.Render(withPatch(t, in, "", server+"]"))
+	g.Expect(err).To(MatchError(MatchRegexp(`(?s)harm.*without a KubeAuthenticationConfig.*harm.*without a KubeAuthorizerConfig.*required-document`)))
+
+	mustRender(t, withPatch(t, in, "", server+", {kind: KubeAuthenticationConfig, kubeAuthenticationConfig: {configuration: {anonymous: {enabled: false}}}}, "+
+		"{kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: node, type: Node}}, {kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: rbac, type: RBAC}}]"))
+}
+
+func TestNewTagNeedsANewDigest(t *testing.T) {
+	t.Parallel()
+
+	installing := func(tag, digit string) machineconfig.Input {
+		image := "registry.example.com:5000/talos:" + tag + "@sha256:" + strings.Repeat(digit, 64)
+
+		return withPatch(t, input(t, "v1.13", true), "", legacySpec("machine: {install: {image: '"+image+"'}}"))
+	}
+
+	g, running := NewWithT(t), installing("v1.13.1", "a")
+
+	_, err := machineconfig.Render(onNode(t, installing("v1.13.2", "a"), running))
+	g.Expect(err).To(MatchError(MatchRegexp(`harm.*/machine/install/image: changes its tag to v1.13.2 but keeps its digest.*pinned-digest`)))
+
+	g.Expect(mustRender(t, onNode(t, installing("v1.13.2", "b"), running)).Warnings).To(BeEmpty())
+	g.Expect(mustRender(t, onNode(t, running, running)).Warnings).To(BeEmpty())
+}
+
+func TestExtensionThatWaitsForItsConfigIsReported(t *testing.T) {
+	t.Parallel()
+
+	g, in := NewWithT(t), input(t, "v1.13", false)
+	clusterConfig(&in).Spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tools", "siderolabs/multipath-tools"}
+
+	g.Expect(mustRender(t, in).Warnings).To(ConsistOf(And(HavePrefix("ExtensionServiceConfig/multipathd: is missing"), ofRule("extension-config"))))
+
+	configured := withPatch(t, in, "", "documents: [{kind: ExtensionServiceConfig, extensionServiceConfig: {name: multipathd, environment: [A=b]}}]")
+	g.Expect(mustRender(t, configured).Warnings).To(BeEmpty())
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+)
+
+// Provenance records which object set each value of a config, and which values it overrode.
+type Provenance struct {
+	// Leaves are the values of the config, in the order of its documents.
+	Leaves []Leaf `json:"leaves"`
+
+	// Ineffective are the sources that changed nothing, except those that are meant not to.
+	Ineffective []Source `json:"ineffective,omitempty"`
+
+	in        *Input
+	history   map[address][]Setting
+	effective map[Source]bool
+	order     []Source
+}
+
+// Leaf is one value of a config.
+type Leaf struct {
+	// Document is the Talos document, for example "UserVolumeConfig/longhorn".
+	Document string `json:"document"`
+
+	// Path is the value's JSON Pointer within the document.
+	Path string `json:"path"`
+
+	// Value is the printable value. Secrets are masked in every format.
+	Value merge.Value `json:"value"`
+
+	// Secret marks a value that is masked.
+	Secret bool `json:"secret,omitempty"`
+
+	// SetBy is the source that last set the value.
+	SetBy Source `json:"setBy"`
+
+	// Uses lists the machine's values that are part of this one.
+	Uses []UsedValue `json:"uses,omitempty"`
+
+	// Covered lists the overridden settings, most recent first.
+	Covered []Setting `json:"covered,omitempty"`
+}
+
+// UsedValue is a value that replaced a placeholder, such as "host.address".
+type UsedValue struct {
+	Name   string `json:"name"`
+	Source Source `json:"source"`
+}
+
+// Setting is one object's setting of a value.
+type Setting struct {
+	Source Source      `json:"source"`
+	Value  merge.Value `json:"value"`
+}
+
+type address struct {
+	id      merge.ID
+	pointer string
+}
+
+func newProvenance(in *Input) *Provenance {
+	return &Provenance{
+		in:        in,
+		history:   map[address][]Setting{},
+		effective: map[Source]bool{},
+	}
+}
+
+// observer records what a source sets. It is nil, and costs nothing, on a nil Provenance.
+func (p *Provenance) observer(source Source) merge.Observer {
+	if p == nil {
+		return nil
+	}
+
+	p.order = append(p.order, source)
+
+	return func(change merge.Change) {
+		at := address{change.ID, change.Pointer}
+
+		switch change.Op {
+		case merge.OpMove:
+			from := address{change.ID, change.From}
+			p.history[at] = p.history[from]
+			delete(p.history, from)
+		case merge.OpDelete:
+			p.effective[source] = true
+			delete(p.history, at)
+		case merge.OpSet:
+			if !change.Same() {
+				p.effective[source] = true
+			}
+
+			// No step records base values, so take them from the first change that overrides them.
+			if len(p.history[at]) == 0 && change.Old != nil {
+				p.history[at] = append(p.history[at], Setting{originOf(p.in, change.ID, change.Pointer), *change.Old})
+			}
+
+			p.history[at] = append(p.history[at], Setting{source, *change.New})
+		}
+	}
+}
+
+// finish joins the record with the values of the final config.
+func (p *Provenance) finish(merged *merge.Config) {
+	for _, leaf := range merged.Leaves() {
+		history := p.history[address{leaf.ID, leaf.Pointer}]
+		entry := Leaf{Document: leaf.ID.String(), Path: leaf.Pointer, Value: leaf.Value, Secret: leaf.Value.Secret()}
+
+		if len(history) == 0 {
+			entry.SetBy = originOf(p.in, leaf.ID, leaf.Pointer)
+		} else {
+			entry.SetBy = history[len(history)-1].Source
+			entry.Covered = slices.Clone(history[:len(history)-1])
+			slices.Reverse(entry.Covered)
+		}
+
+		p.Leaves = append(p.Leaves, entry)
+	}
+
+	for _, source := range p.order {
+		if !p.effective[source] {
+			p.Ineffective = append(p.Ineffective, source)
+		}
+	}
+
+	// Drop the history, which could leak secrets: fmt does not call the formatting methods of unexported fields.
+	p.history, p.effective = nil, nil
+}
+
+// addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so a leaf is recognized by
+// its step, the name of its field and its content.
+func (p *Provenance) addValues(steps []step) {
+	fields := map[Source][]values.Field{}
+	for _, each := range steps {
+		fields[each.source] = append(fields[each.source], each.fields...)
+	}
+
+	for i := range p.Leaves {
+		leaf := &p.Leaves[i]
+
+		for _, name := range namesOf(p.fieldsBehind(leaf, fields[leaf.SetBy])) {
+			leaf.Uses = append(leaf.Uses, UsedValue{name, p.in.valueSource(leaf.SetBy.Layer, name)})
+		}
+	}
+}
+
+func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(field values.Field) bool {
+		sameText := essence(field.Expand(p.in.value)) == essence(leaf.Value.Reveal())
+
+		return !sameText || fieldName(field.Pointer) != fieldName(leaf.Path)
+	})
+}
+
+// fieldName returns the last token of a pointer that is not an index.
+func fieldName(pointer string) string { return path.Base(strings.TrimRight(pointer, "/0123456789")) }
+
+// essence drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in an IPv6 address.
+func essence(text string) string {
+	if address, err := netip.ParseAddr(text); err == nil {
+		return address.String()
+	}
+
+	if prefix, err := netip.ParsePrefix(text); err == nil {
+		return prefix.String()
+	}
+
+	return strings.ToLower(celLayout.Replace(text))
+}
+
+var celLayout = strings.NewReplacer(" ", "", `"`, "", "'", "", "(", "", ")", "")

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+)
+
+// This file defines what belongs to the infrastructure provider, and so is neither an input of a config nor drift.
+
+// providerLabels are the labels that a provider changes on a running Machine. Cluster API copies them to the Node itself.
+var providerLabels = []string{
+	nodeLabelPrefix + "esxi-host", // Source: cluster-api-provider-vsphere, ESXiHostInfoLabel.
+}
+
+// ownLabels returns the machine's labels without the provider's. One that an earlier release put into the node's config stays while its
+// value is current. After that it must go, or Talos and Cluster API would keep overwriting each other on the Node.
+func (in *Input) ownLabels() map[string]string {
+	labels := in.Machine.Labels
+
+	for _, key := range providerLabels {
+		if value, set := labels[key]; set && in.Machine.Kind == KindMachine && !in.runsLabel(key, value) {
+			labels = maps.Clone(labels)
+			delete(labels, key)
+		}
+	}
+
+	return labels
+}
+
+func (in *Input) runsLabel(key, value string) bool {
+	documents := runningDocuments(in.Running)
+	machine, _ := merge.Legacy(documents)
+	labels := machine.MachineNodeLabels
+
+	if node, found := merge.Find[*k8s.KubeNodeConfigV1Alpha1](documents); found {
+		labels = node.LabelsConfig
+	}
+
+	running, set := labels[key]
+
+	return set && running == value
+}
+
+// Tinkerbell replaces the placeholder everywhere in the bootstrap data. Source: cluster-api-provider-tinkerbell, ensureHardwareUserData.
+var (
+	providerIDPlaceholder = []byte("PROVIDER_ID")
+	substitutedProviderID = regexp.MustCompile(`tinkerbell://[a-z0-9-]+/[a-z0-9.-]+`)
+)
+
+// WithProviderID returns a rendered config as the infrastructure provider would hand it to a node. The Machine's provider ID may be
+// unknown while its node boots, and is then taken from the running config. A node that runs the placeholder itself keeps it.
+func WithProviderID(rendered, running []byte, providerID string) []byte {
+	if !bytes.Contains(rendered, providerIDPlaceholder) || bytes.Contains(running, providerIDPlaceholder) {
+		return rendered
+	}
+
+	source := []byte(providerID)
+	if providerID == "" {
+		source = running
+	}
+
+	if id := substitutedProviderID.Find(source); id != nil {
+		return bytes.ReplaceAll(rendered, providerIDPlaceholder, id)
+	}
+
+	return rendered
+}

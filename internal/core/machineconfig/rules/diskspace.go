@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/cel"
+	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	"github.com/maesh-dev/ichor/internal/core/expression"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+)
+
+// noDiskSpace finds partitions on a system disk that EPHEMERAL fills. Talos creates EPHEMERAL first, with all free space up to its maxSize,
+// whatever the value of grow.
+func (m *Machine) noDiskSpace(documents []config.Document) []Finding {
+	if mode(m.Platform).InContainer() || !ephemeralFillsSystemDisk(documents) {
+		return nil
+	}
+
+	var findings []Finding
+
+	for _, document := range documents {
+		if provisioning := partitionOf(document); provisioning != nil && onSystemDisk(provisioning.DiskSelector().ValueOrZero(), documents) {
+			found := findingf(merge.IDOf(document), "/provisioning/diskSelector", "selects the system disk, which EPHEMERAL fills at the first boot: "+
+				"before the install, set provisioning.maxSize in a VolumeConfig for EPHEMERAL, or select another disk")
+			found.Enforced = true
+			findings = append(findings, found)
+		}
+	}
+
+	return findings
+}
+
+func ephemeralFillsSystemDisk(documents []config.Document) bool {
+	const wholeDisk = 100
+
+	for _, document := range documents {
+		if volume, ok := document.(*block.VolumeConfigV1Alpha1); ok && volume.MetaName == constants.EphemeralPartitionLabel {
+			provisioning, size := volume.Provisioning(), volume.ProvisioningSpec.ProvisioningMaxSize
+			selector, moved := provisioning.DiskSelector().Get()
+			unlimited := size.IsZero() || !size.IsNegative() && provisioning.RelativeMaxSize().ValueOrZero() == wholeDisk
+
+			return unlimited && (!moved || onSystemDisk(selector, documents))
+		}
+	}
+
+	return true
+}
+
+// partitionOf returns nil unless the document creates a partition after the system volumes.
+func partitionOf(document config.Document) config.VolumeProvisioningConfig {
+	switch volume := document.(type) {
+	case *block.UserVolumeConfigV1Alpha1:
+		if kind, set := volume.Type().Get(); !set || kind.String() == "partition" {
+			return volume.Provisioning()
+		}
+	case *block.RawVolumeConfigV1Alpha1:
+		return volume.Provisioning()
+	case *block.SwapVolumeConfigV1Alpha1:
+		return volume.Provisioning()
+	}
+
+	return nil
+}
+
+// onSystemDisk reports whether a selector requires system_disk, or names the same disk as the install settings.
+func onSystemDisk(selector cel.Expression, documents []config.Document) bool {
+	if selector.IsZero() {
+		return false
+	}
+
+	text := selector.String()
+	if !strings.Contains(text, "system_disk") {
+		return slices.Contains(installSelectors(documents), normalSelector(text))
+	}
+
+	parsed, err := expression.ParseBoolean(text, celenv.DiskLocator())
+	if err != nil {
+		return false
+	}
+
+	// Without a disk, the evaluation fails unless system_disk alone decides it.
+	excludes := func(systemDisk bool) bool {
+		matches, err := parsed.EvalBool(celenv.DiskLocator(), map[string]any{"system_disk": systemDisk})
+
+		return err == nil && !matches
+	}
+
+	return excludes(false) && !excludes(true)
+}
+
+// installSelectors returns selectors that can only mean the install disk.
+func installSelectors(documents []config.Document) []string {
+	var selectors []string
+
+	add := func(field, value string) {
+		if value != "" {
+			selectors = append(selectors, normalSelector(fmt.Sprintf("disk.%s == %q", field, value)))
+		}
+	}
+
+	if machine, _ := merge.Legacy(documents); machine.MachineInstall != nil {
+		if selector := machine.MachineInstall.InstallDiskSelector; selector != nil {
+			add("serial", selector.Serial)
+			add("wwid", selector.WWID)
+			add("bus_path", selector.BusPath)
+		} else {
+			add("dev_path", machine.MachineInstall.InstallDisk)
+		}
+	}
+
+	if install, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](documents); ok && !install.ProvisioningSpec.DiskSelector.Match.IsZero() {
+		selector := normalSelector(install.ProvisioningSpec.DiskSelector.Match.String())
+		field, _, _ := strings.Cut(selector, "==")
+
+		// Other selectors may match a second disk.
+		if slices.Contains([]string{"disk.serial", "disk.wwid", "disk.bus_path", "disk.dev_path"}, field) && !strings.Contains(selector, "||") {
+			selectors = append(selectors, selector)
+		}
+	}
+
+	return selectors
+}
+
+var normalSelector = strings.NewReplacer(" ", "", "'", `"`).Replace

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+)
+
+// Ports of CNIs that Talos does not define.
+const (
+	linuxVXLANPort      = 8472
+	flannelUDPPort      = 8285
+	genevePort          = 6081
+	ciliumWireGuardPort = 51871
+	bgpPort             = 179
+)
+
+// neededPort is a port on which a node must accept connections.
+type neededPort struct {
+	protocol nethelpers.Protocol
+	port     int
+	user     string
+
+	// certain is false if the traffic may arrive through KubeSpan or from the node itself, which the firewall does not filter.
+	certain bool
+}
+
+// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check source subnets, which depend
+// on the network.
+func (m *Machine) closedPorts(documents []config.Document) []Finding {
+	firewall, ok := merge.Find[*network.DefaultActionConfigV1Alpha1](documents)
+	if !ok || firewall.Ingress != nethelpers.DefaultActionBlock {
+		return nil
+	}
+
+	var findings []Finding
+
+	manifests := m.manifestConfig(documents)
+
+	for _, each := range m.neededPorts(documents, flannelIn(manifests)) {
+		if !opens(documents, each.protocol, each.port) {
+			found := findingf(merge.IDOf(firewall), "/ingress", "blocks %s port %d, which %s needs", each.protocol, each.port, each.user)
+			found.Advice, found.Enforced = "open it with a NetworkRuleConfig", each.certain
+			findings = append(findings, found)
+		}
+	}
+
+	if flannelIn(manifests) == nil && !hasKubeSpan(documents) && !opensCNIPort(documents) {
+		findings = append(findings, findingf(merge.IDOf(firewall), "/ingress", "blocks the ports that CNIs commonly use between nodes: unless yours "+
+			"routes natively, open its port, such as udp %d for Cilium, or udp %d or tcp %d for Calico", linuxVXLANPort, constants.FlannelDefaultBackendPort, bgpPort))
+	}
+
+	return findings
+}
+
+func (m *Machine) neededPorts(documents []config.Document, flannel *k8s.KubeFlannelCNIConfigV1Alpha1) []neededPort {
+	const tcp, udp = nethelpers.ProtocolTCP, nethelpers.ProtocolUDP
+
+	direct := !hasKubeSpan(documents) && !m.SoleMachine
+	needed := []neededPort{{tcp, constants.ApidPort, "the Talos API", true}, {tcp, constants.KubeletPort, "the kubelet", direct}}
+
+	if m.ControlPlane {
+		_, port := listenPort(documents)
+		needed = append(needed,
+			neededPort{tcp, port, "the API server", true},
+			neededPort{tcp, constants.TrustdPort, "trustd", direct},
+			neededPort{tcp, constants.EtcdClientPort, "etcd", direct && !m.SoleControlPlane},
+			neededPort{tcp, constants.EtcdPeerPort, "etcd", direct && !m.SoleControlPlane},
+		)
+	}
+
+	if flannel == nil {
+		return needed
+	}
+
+	// The other backends do not use backendPort.
+	if fallback, ok := map[string]int{"vxlan": linuxVXLANPort, "udp": flannelUDPPort}[flannel.FlannelBackendType]; ok {
+		needed = append(needed, neededPort{udp, cmp.Or(int(flannel.FlannelBackendPort), fallback), "Flannel", direct})
+	}
+
+	return needed
+}
+
+func opensCNIPort(documents []config.Document) bool {
+	tunnels := []int{linuxVXLANPort, constants.FlannelDefaultBackendPort, genevePort, constants.KubeSpanDefaultPort, ciliumWireGuardPort}
+
+	return opens(documents, nethelpers.ProtocolTCP, bgpPort) ||
+		slices.ContainsFunc(tunnels, func(port int) bool { return opens(documents, nethelpers.ProtocolUDP, port) })
+}
+
+func opens(documents []config.Document, protocol nethelpers.Protocol, port int) bool {
+	return slices.ContainsFunc(merge.FindAll[*network.RuleConfigV1Alpha1](documents), func(rule *network.RuleConfigV1Alpha1) bool {
+		return rule.PortSelector.Protocol == protocol && len(rule.Ingress) > 0 &&
+			slices.ContainsFunc(rule.PortSelector.Ports, func(ports network.PortRange) bool { return int(ports.Lo) <= port && port <= int(ports.Hi) })
+	})
+}
+
+// flannelIn returns the settings of the Flannel that a control-plane config deploys, or nil.
+func flannelIn(documents []config.Document) *k8s.KubeFlannelCNIConfigV1Alpha1 {
+	if document, ok := merge.Find[*k8s.KubeFlannelCNIConfigV1Alpha1](documents); ok {
+		return document
+	}
+
+	_, cluster := merge.Legacy(documents)
+	if cluster.ClusterNetwork == nil || cluster.CNI().CNIName != constants.FlannelCNI {
+		return nil
+	}
+
+	return &k8s.KubeFlannelCNIConfigV1Alpha1{FlannelBackendType: constants.FlannelDefaultBackend, FlannelBackendPort: constants.FlannelDefaultBackendPort}
+}
+
+func hasKubeSpan(documents []config.Document) bool {
+	if all := merge.FindAll[config.NetworkKubeSpanConfig](documents); len(all) > 0 {
+		return all[0].Enabled()
+	}
+
+	machine, _ := merge.Legacy(documents)
+
+	return machine.MachineNetwork != nil && machine.MachineNetwork.NetworkKubeSpan != nil && machine.MachineNetwork.NetworkKubeSpan.Enabled()
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime/extensions"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+)
+
+// retaggedDigests finds an image whose tag changes while its digest stays. A registry is queried only for the digest.
+func (m *Machine) retaggedDigests(documents []config.Document) []Finding {
+	var findings []Finding
+
+	for _, image := range imagesIn(documents) {
+		tag, digest := image.tagAndDigest()
+
+		retagged := slices.ContainsFunc(imagesIn(m.Running), func(running componentImage) bool {
+			runningTag, runningDigest := running.tagAndDigest()
+
+			return runningDigest == digest && runningTag != "" && runningTag != tag
+		})
+
+		// staleDigests checks the Kubernetes components.
+		if digest != "" && tag != "" && retagged && !image.kubernetes {
+			found := findingf(image.id, image.pointer, "changes its tag to %s but keeps its digest, which still selects the old image: "+
+				"use the digest of that tag, or remove the digest", tag)
+			found.Enforced = true
+			findings = append(findings, found)
+		}
+	}
+
+	return findings
+}
+
+// tagAndDigest returns the parts of NAME:TAG@DIGEST. Each may be empty.
+func (i componentImage) tagAndDigest() (tag, digest string) {
+	tagged, digest, _ := strings.Cut(i.image, "@")
+	_, tag, _ = strings.Cut(path.Base(tagged), ":")
+
+	return tag, digest
+}
+
+// waitingServices are the services that do not start without an ExtensionServiceConfig, by extension. Source: "configuration: true" in
+// the service definitions of siderolabs/extensions.
+var waitingServices = map[string]string{
+	"bird2": "bird2", "cloudflared": "cloudflared", "lldpd": "lldpd", "multipath-tools": "multipathd", "nebula": "nebula",
+	"netbird": "netbird", "newt": "newt", "nut-client": "nut-client", "tailscale": "tailscale", "zerotier": "zerotier",
+}
+
+// unconfiguredExtensions finds the extensions of the machine's schematic whose service would wait forever.
+func (m *Machine) unconfiguredExtensions(documents []config.Document) []Finding {
+	var findings []Finding
+
+	for _, extension := range m.Extensions {
+		service, waits := waitingServices[path.Base(extension)]
+		needed := merge.ID{Kind: extensions.ServiceConfigKind, Name: service}
+
+		if waits && !slices.ContainsFunc(documents, func(each config.Document) bool { return merge.IDOf(each) == needed }) {
+			findings = append(findings, findingf(needed, "", "is missing, so the service of extension %s waits for it, and Talos reboots "+
+				"the node when its boot times out: add the document with a patch, or remove the extension from the schematic", extension))
+		}
+	}
+
+	return findings
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// OldForms returns the sorted legacy settings in a document for which the contract has replacements. It returns nil for
+// modern documents.
+func OldForms(contract version.Contract, document config.Document) []modern.Setting {
+	if merge.IDOf(document).Kind != merge.LegacyKind {
+		return nil
+	}
+
+	settings, err := tree(document)
+	if err != nil {
+		return nil
+	}
+
+	var present []modern.Setting
+
+	for _, row := range modern.Settings() {
+		if !contract.Less(row.Since) && isSet(settings, row.Pointer) {
+			present = append(present, row)
+		}
+	}
+
+	var forms []modern.Setting
+
+	for _, row := range deepest(present) {
+		known := func(form modern.Setting) bool { return form.Pointer == row.Pointer }
+
+		// If several rows match a setting, the first one wins.
+		if !slices.ContainsFunc(forms, known) {
+			forms = append(forms, row)
+		}
+	}
+
+	slices.SortFunc(forms, func(a, b modern.Setting) int { return strings.Compare(a.Pointer, b.Pointer) })
+
+	return forms
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+)
+
+// namedPairs finds secret-like variables in the name/value lists of credential providers and containers. Neither list
+// supports references in its entries.
+func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
+	texts := make(map[string]string, len(leaves))
+	for _, leaf := range leaves {
+		texts[leaf.Pointer] = leaf.Value.Reveal()
+	}
+
+	var findings []Finding
+
+	for _, leaf := range leaves {
+		item, found := strings.CutSuffix(leaf.Pointer, "/value")
+		if parent, index := lastTokens(item); !found || !isIndex(index) || !slices.Contains(environments, parent) {
+			continue
+		}
+
+		name := texts[item+"/name"]
+		if !suggestsSecret(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
+			continue
+		}
+
+		remedy := "have the program read it from a file, whose content comes from a Secret (contentFrom, contentsFrom: secretKeyRef)"
+		if strings.Contains(leaf.Pointer, "/spec/") {
+			remedy = "keep the whole pod in a Secret and refer to its key (podFrom, podsFrom: secretKeyRef)"
+		}
+
+		findings = append(findings, findingf(id, leaf.Pointer,
+			"the variable %s appears to hold a secret, which can be read by anyone with access to the patch or the object it references: %s",
+			name, remedy))
+	}
+
+	return findings
+}
+
+// SecretPairs returns the JSON Pointers of the values that namedPairs reports.
+func SecretPairs(leaves []merge.Leaf) []string {
+	var pointers []string
+
+	for _, finding := range namedPairs(merge.ID{}, leaves, nil) {
+		pointers = append(pointers, finding.Field)
+	}
+
+	return pointers
+}
+
+// assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty, a path or a variable.
+var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]*(?i:key|token|secret|pass|credential)[\w.-]*)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
+
+// IsFileContent reports whether a leaf is the content of a file.
+func IsFileContent(leaf merge.Leaf) bool {
+	_, field := lastTokens(leaf.Pointer)
+
+	return field == "content" || leaf.Pointer == "/contents"
+}
+
+// HasCredentialLine reports whether a leaf is the content of a file that assigns a value to a name that suggests a secret.
+func HasCredentialLine(leaf merge.Leaf) bool {
+	if !IsFileContent(leaf) {
+		return false
+	}
+
+	return slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), func(match []string) bool {
+		return match[1] != "key" && suggestsSecret(match[1])
+	})
+}

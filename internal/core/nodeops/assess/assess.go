@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"cmp"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// Subject is one node with everything that determines its desired state.
+type Subject struct {
+	Node    nodeops.Node
+	History nodeops.History
+
+	// Input renders the desired config. InputErr is set if it could not be resolved.
+	Input    machineconfig.Input
+	InputErr error
+
+	// Fingerprint is that of Input. Revision identifies the inputs of the whole cluster.
+	Fingerprint, Revision string
+
+	// Annotations and ProviderID are those of the Machine.
+	Annotations map[string]string
+	ProviderID  string
+
+	// KubeletVersion is the version that the Node reports.
+	KubeletVersion string
+
+	// Path limits the Talos version that the node may get now. Stops replaces it in a forecast, which covers all hops.
+	Path  upgradepath.Path
+	Stops []upgradepath.Versions
+
+	// ReportConfig is true under configChanges: Report.
+	ReportConfig bool
+
+	// Kept returns the configs that the node ran before its last changes. They hold secrets. It is nil if there are none, and called only
+	// if the node is to get another config.
+	Kept func() [][]byte
+
+	// TakeBack is true if the node must return to its last good config.
+	TakeBack bool
+}
+
+// assessor is a Subject with its parsed state.
+type assessor struct {
+	Subject
+	nodeops.Assessment
+
+	running version.Talos
+	active  configchange.Config
+	changes configchange.Changes
+}
+
+// newAssessor sets the Problem if the node's version or config cannot be parsed.
+func newAssessor(subject Subject) *assessor {
+	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]string{}}}
+
+	var err error
+
+	a.running, err = version.ParseTalos(a.Node.Version)
+	if err != nil {
+		a.Problem = nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the node runs an unsupported release; replace the Machine: %v", err)
+
+		return a
+	}
+
+	a.active, err = configchange.Parse(a.Node.Active)
+	if err != nil {
+		a.Problem = nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
+	}
+
+	return a
+}
+
+// Assess compares a node with its desired state. A config change goes before an upgrade, which may depend on it, for example on a
+// registry mirror. If the config is valid only for the new Talos version, the upgrade goes first.
+func Assess(subject Subject) nodeops.Assessment {
+	a := newAssessor(subject)
+	if a.Problem.Blocks() {
+		return a.Assessment
+	}
+
+	upgrade, upgradeProblem := a.upgrade()
+	config, configProblem := a.config()
+	reboot := a.reboot()
+	a.Problem = cmp.Or(upgradeProblem, configProblem)
+	a.Work = a.nextWork(config, upgrade, reboot)
+
+	if a.mustTakeBack() {
+		a.takeBack()
+	}
+
+	if a.Work.Kind != nodeops.KindConfig {
+		a.Config = nil
+	}
+
+	return a.Assessment
+}
+
+// nextWork chooses what the node does first.
+func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
+	armed := a.History.Armed
+	nextBootArmed := armed != nil && armed.BootID == a.Node.BootID
+
+	onlyInstallerChanges := a.changes.OnlyInstallerImage()
+	liveConfigGoesFirst := config.Pending() && !config.Reboots() && !onlyInstallerChanges
+	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges
+
+	switch {
+	case nextBootArmed && !liveConfigGoesFirst:
+		return armed.Work
+	case config.Pending() && !configWaitsForUpgrade:
+		return config
+	case upgrade.Pending():
+		return upgrade
+	default:
+		return reboot
+	}
+}
+
+// mustTakeBack reports whether the node returns to its last good config.
+func (a *assessor) mustTakeBack() bool {
+	mayChangeConfig := !a.ReportConfig
+	superseded := a.Supersedes(nodeops.KindConfig, a.History.Trial.Goal)
+
+	return a.TakeBack && mayChangeConfig && !superseded
+}
+
+func (a *assessor) reboot() nodeops.Work {
+	request, requested := a.Annotations[controlplanev1.RebootAnnotation]
+	if !requested {
+		a.Goals[nodeops.KindReboot] = ""
+
+		return nodeops.Work{}
+	}
+
+	goal := nodeops.Digest(request)
+	a.Goals[nodeops.KindReboot] = goal
+
+	if goal == a.History.Rebooted {
+		return nodeops.Work{}
+	}
+
+	return nodeops.Work{Kind: nodeops.KindReboot, Goal: goal, Key: goal, Signature: goal, Summary: "reboot on request", Impact: nodeops.ImpactReboot}
+}
+
+// render returns the desired config, validated for a Talos version.
+func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
+	if a.InputErr != nil {
+		return machineconfig.Config{}, a.InputErr
+	}
+
+	input := a.Input
+	input.Talos = talos
+	input.Running = a.Node.Active
+
+	// The hash stays that of the rendered config, so that the goal does not depend on the provider.
+	config, err := machineconfig.Render(input)
+	config.Bytes = machineconfig.WithProviderID(config.Bytes, a.Node.Active, a.ProviderID)
+
+	return config, err
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+var caFields = map[secrets.CA]configchange.CAFields{secrets.TalosCA: configchange.TalosCAs, secrets.KubernetesCA: configchange.KubernetesCAs}
+
+// nextStage is configchange.NextStage. During a CA rotation, its CAs change last and alone, so that taking another change back never
+// involves them, and so that they hold up no repair.
+func (a *assessor) nextStage(desired configchange.Config) (configchange.Changes, []byte, error) {
+	fields := caFields[a.Input.CARotation.CA]
+
+	others := a.changes.WithoutCAs(fields)
+	if !a.Input.CARotation.Running() || others.Effect() == configchange.None {
+		return configchange.NextStage(a.active, desired, a.changes)
+	}
+
+	return configchange.NextStage(a.active, desired.WithCAsOf(a.active, fields), others)
+}
+
+// rotatesCA reports whether a stage is a phase of a CA rotation.
+func (a *assessor) rotatesCA(stage configchange.Changes) bool {
+	return a.Input.CARotation.Running() && len(stage.WithoutCAs(caFields[a.Input.CARotation.CA])) == 0
+}
+
+// rotationWork is never a revert, although the last phase empties the accepted CAs again. apid and trustd load new certificates without a
+// restart, but Talos restarts the kubelet and the static pods for new Kubernetes CAs.
+func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeops.Work {
+	ca := a.Input.CARotation.CA
+
+	work := a.configWork(stage, config)
+	work.Summary = "update the " + ca.String() + "s"
+	work.Impact, work.Purpose = nodeops.ImpactLight, nodeops.PurposeRotateCA
+
+	if ca == secrets.KubernetesCA {
+		work.Impact = nodeops.ImpactRestart
+	}
+
+	return work
+}
+
+// withCurrentCAs keeps a config from before a phase of a CA rotation from bringing its CAs back.
+func (a *assessor) withCurrentCAs(kept configchange.Config) configchange.Config {
+	for _, ca := range secrets.RotatableCAs() {
+		if a.Input.CARotation.RequestFor(ca) != "" {
+			kept = kept.WithCAsOf(a.active, caFields[ca])
+		}
+	}
+
+	return kept
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/clock"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+// subjectAt returns a node that runs the config of a bundle Secret.
+func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
+	bundle, rotation := nodeopstest.OpenBundle(secret)
+
+	s := upToDate(bundle)
+	s.Input.CARotation, s.Input.Machine.ControlPlane = rotation, controlPlane
+	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+
+	return s
+}
+
+func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
+	for _, controlPlane := range []bool{true, false} {
+		secret := nodeopstest.NewBundleSecret()
+		s := subjectAt(secret, controlPlane)
+
+		var earlier [][]byte
+
+		for phase := range 3 {
+			secret = nodeopstest.NextCAPhase(secret, "1")
+			s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(secret)
+
+			got := assess.Assess(*s)
+			if work := got.Work; work.Purpose != nodeops.PurposeRotateCA || !work.Light() || work.Reverts() {
+				t.Fatalf("control plane %t, phase %d: work %+v, problem %v", controlPlane, phase+1, work, got.Problem)
+			}
+
+			earlier = append(earlier, s.Node.Active)
+			s.Kept, s.Node.Active = keeping(earlier...), got.Config
+
+			if !assess.Assess(*s).InSync {
+				t.Fatalf("control plane %t, phase %d: one operation is not enough", controlPlane, phase+1)
+			}
+		}
+	}
+}
+
+func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
+	secret := nodeopstest.NewBundleSecret()
+	s := subjectAt(secret, true)
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, "1"), "1"))
+
+	if got := assess.Assess(*s); got.Work.Pending() || got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
+		t.Errorf("work %q, problem %v", got.Work.Summary, got.Problem)
+	}
+}
+
+func withDebug(config []byte) []byte {
+	return bytes.Replace(config, []byte("debug: false"), []byte("debug: true"), 1)
+}
+
+func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
+	secret := nodeopstest.NewBundleSecret()
+	s := subjectAt(secret, false)
+	s.Node.Active = withDebug(s.Node.Active)
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, "1"))
+
+	first := assess.Assess(*s)
+	if first.Work.Purpose == nodeops.PurposeRotateCA || first.Work.Summary != "apply config changes at Config:/debug" {
+		t.Fatalf("first work: %q", first.Work.Summary)
+	}
+
+	s.Node.Active = first.Config
+
+	if second := assess.Assess(*s); second.Work.Purpose != nodeops.PurposeRotateCA {
+		t.Errorf("second work: %q", second.Work.Summary)
+	}
+}
+
+func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
+	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), "1")
+	lastGood := withDebug(subjectAt(accepting, true).Node.Active)
+
+	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), true)
+	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
+	s.Kept, s.TakeBack = keeping(lastGood), true
+
+	got := assess.Assess(*s)
+	newKey := base64.StdEncoding.EncodeToString(s.Input.Bundle.Certs.OS.Key)
+
+	if got.Work.Summary != "take back the config changes at Config:/debug" || !bytes.Contains(got.Config, []byte(newKey)) {
+		t.Errorf("work %q, irreversible %q", got.Work.Summary, got.Irreversible)
+	}
+}
+
+// kubernetesPhases returns a bundle Secret before a rotation of the Kubernetes CA, and in each of its phases.
+func kubernetesPhases() []*corev1.Secret {
+	next := func(secret *corev1.Secret) *corev1.Secret {
+		return must(secrets.AdvanceCARotation(secret, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
+	}
+
+	first := nodeopstest.NewBundleSecret()
+	accept := next(first)
+	issue := next(accept)
+
+	return []*corev1.Secret{first, accept, issue, next(next(issue))}
+}
+
+func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *testing.T) {
+	phases := kubernetesPhases()
+
+	for _, talos := range []string{"v1.13.9", "v1.14.1"} {
+		for _, controlPlane := range []bool{true, false} {
+			between := func(running, desired int) *assess.Subject {
+				s := subjectAt(phases[running], controlPlane)
+				s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
+				s.Input.Contract = must(version.ParseTalos(talos)).Contract()
+				s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+				s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(phases[desired])
+
+				return s
+			}
+
+			// A worker trusts the same CAs in phases 1 and 2. Only one that joins in phase 2 has its config.
+			moves := [][2]int{{0, 1}, {1, 2}, {2, 3}}
+			if !controlPlane {
+				moves[1] = [2]int{1, 3}
+			}
+
+			if inSync := assess.Assess(*between(1, 2)).InSync; inSync == controlPlane {
+				t.Errorf("%s, control plane %t: in sync with phase 2: %t", talos, controlPlane, inSync)
+			}
+
+			for _, move := range moves {
+				phase := move[1]
+				got := assess.Assess(*between(move[0], phase))
+				complete := bytes.Equal(got.Config, between(phase, phase).Node.Active)
+
+				if work := got.Work; !work.RotatesKubernetesCA() || work.Impact != nodeops.ImpactRestart || work.SyncsManifests() || !complete {
+					t.Errorf("%s, control plane %t, phase %d: work %+v, problem %v", talos, controlPlane, phase, work, got.Problem)
+				}
+			}
+
+			if got := assess.Assess(*between(0, 3)); got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
+				t.Errorf("%s, control plane %t: skips phases with %q", talos, controlPlane, got.Work.Summary)
+			}
+
+			s, lastGood := between(3, 3), withDebug(between(1, 1).Node.Active)
+			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
+			s.Kept, s.TakeBack = keeping(lastGood), true
+
+			if got := assess.Assess(*s); got.Work.Summary != "take back the config changes at Config:/debug" || got.Irreversible != "" {
+				t.Errorf("%s, control plane %t: work %q, irreversible %q", talos, controlPlane, got.Work.Summary, got.Irreversible)
+			}
+		}
+	}
+}

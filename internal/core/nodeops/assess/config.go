@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// config returns the next config change that the node needs, or why it cannot have it.
+func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
+	rendered, err := a.render(a.running)
+	if err != nil {
+		// Other nodes must not get ahead of this one in a Kubernetes upgrade.
+		a.Component = configchange.APIServer
+
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
+	}
+
+	a.Goals[nodeops.KindConfig] = nodeops.Digest(rendered.Hash)
+	a.Inputs = rendered.Inputs
+
+	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
+	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == nodeops.Hash(a.Node.Active)
+
+	// A new Ichor release may render the same inputs differently. That alone applies nothing.
+	unchanged := sameInputs && asApplied
+	runsDesired := unchanged || bytes.Equal(a.Node.Active, rendered.Bytes)
+
+	a.InSync = runsDesired && !a.Node.HasStagedConfig()
+	if a.InSync {
+		return nodeops.Work{}, nodeops.Blocker{}
+	}
+
+	desired, err := a.compare(rendered.Bytes)
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to compare the configs: %v", err)
+	}
+
+	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
+	a.Component = a.changes.NextComponent()
+
+	// After a revert, the inputs are the recorded ones again while the node still runs what Ichor sent to it.
+	ownConfig := a.History.Applied == nodeops.Hash(a.Node.Active) && !asApplied
+	a.Drifted = sameInputs && !a.InSync && !ownConfig
+
+	switch obstacle := a.changes.Obstacle(); {
+	case a.InSync:
+		return nodeops.Work{}, nodeops.Blocker{}
+	case obstacle != "":
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s", obstacle)
+	case a.ReportConfig:
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report; set it to Apply", a.summary(a.changes))
+	}
+
+	work, err := a.nextStageWork(desired)
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "cannot %s: %v", a.summary(a.changes), err)
+	}
+
+	return work, nodeops.Blocker{}
+}
+
+// keepsAdoptedConfig reports whether a config that Ichor has never written differs only in its installer image. That is usually outdated,
+// because talosctl upgrade does not change it, and no running node reads it.
+func (a *assessor) keepsAdoptedConfig() bool {
+	status := &a.Input.TalosConfig.Status
+	foreignBootstrapData := status.DataSecretName != "" && status.RenderedHash == ""
+
+	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
+}
+
+// compare sets the changes. If only the persistent config differs, for example after a staged change was withdrawn, overwriting it
+// interrupts nothing.
+func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
+	desired, err := configchange.Parse(rendered)
+	if err != nil {
+		return desired, err
+	}
+
+	a.changes = configchange.Diff(a.active, desired, a.running, a.Node.Facts())
+	if a.changes.Effect() != configchange.None || !a.Node.HasStagedConfig() {
+		return desired, nil
+	}
+
+	persistent, err := configchange.Parse(a.Node.Persistent)
+	if err != nil {
+		return desired, err
+	}
+
+	for _, change := range configchange.Diff(persistent, desired, a.running, a.Node.Facts()).Effective() {
+		a.changes = append(a.changes, configchange.Change{Kind: change.Kind, Name: change.Name, Path: change.Path, Effect: configchange.Immediate})
+	}
+
+	return desired, nil
+}
+
+// nextStageWork returns the work that applies the next stage of the changes that lead to the desired config.
+func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, error) {
+	stage, config, err := a.nextStage(desired)
+	if err != nil {
+		return nodeops.Work{}, err
+	}
+
+	if reboot := a.keyEnrollmentReboot(stage, desired); reboot.Pending() {
+		a.Config = a.Node.Active
+
+		return reboot, nil
+	}
+
+	a.Config = config
+	if a.rotatesCA(stage) {
+		return a.rotationWork(stage, config), nil
+	}
+
+	effect := stage.Effect()
+
+	work := a.configWork(stage, config)
+	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
+	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
+	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
+
+	if health.RiskOf(a.changes, a.Input.Machine.ControlPlane).Placement {
+		a.Placement = configchange.DiffPlacement(a.active, desired)
+	}
+
+	// A revert may skip the preconditions. A Kubernetes upgrade must keep its order, and a reinstall must drain the node.
+	revertible := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
+
+	switch {
+	case revertible && a.reverts(stage, desired):
+		work.Purpose = nodeops.PurposeRevert
+	case work.Light() && stage.OnlyInstallerImage():
+		work.Purpose = nodeops.PurposeInstallerImage
+	}
+
+	if component := stage.NextComponent(); component != configchange.NoComponent {
+		work.Component = component.String()
+		work.Images = map[string]string{}
+		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(stage)
+
+		for each, image := range a.changes.Images(desired) {
+			work.Images[each.String()] = image
+		}
+	}
+
+	if effect == configchange.Reinstall {
+		work.Impact = nodeops.ImpactLegacyUpgrade
+		work.Target = a.Current
+		work.Installer, err = a.installer(config, &work.Target)
+	}
+
+	return work, err
+}
+
+// configWork returns the work that applies one stage.
+func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops.Work {
+	effect := stage.Effect()
+	hash := nodeops.Hash(config)
+	work := nodeops.Work{
+		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], Key: nodeops.Digest(hash, effect.String()), ConfigHash: hash,
+		Signature: nodeops.Digest(append(stage.Paths(), a.Revision)...), Summary: a.summary(stage), Impact: impactOf(effect),
+		Formats: slices.ContainsFunc(stage.Effective(), func(c configchange.Change) bool { return WritesDisk(c.Type, c.String()) }),
+	}
+
+	if a.Input.Machine.ControlPlane {
+		work.Manifests, work.ExtraManifests = stage.Manifests(), a.changedManifests(config)
+	}
+
+	return work
+}
+
+// changedManifests compares with the running config, so that nothing is applied to the cluster unless a manifest changes.
+func (a *assessor) changedManifests(config []byte) []string {
+	// Both configs have been compared, so they parse.
+	running, _ := configchange.Parse(a.Node.Active)
+	next, _ := configchange.Parse(config)
+
+	var ids []string
+	for _, change := range configchange.ChangedManifests(running, next, a.running) {
+		ids = append(ids, change.ID)
+	}
+
+	return ids
+}
+
+func impactOf(effect configchange.Effect) nodeops.Impact {
+	switch {
+	case effect >= configchange.Reboot:
+		return nodeops.ImpactReboot
+	case effect == configchange.Try:
+		return nodeops.ImpactNetwork
+	case effect == configchange.Immediate:
+		return nodeops.ImpactLight
+	default:
+		return nodeops.ImpactRestart
+	}
+}
+
+// diskPaths are the beginnings of the config paths that make Talos write to a disk.
+var diskPaths = []string{"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "LVM", "RAIDArrayConfig", "Config:/machine/disks"}
+
+// WritesDisk reports whether a change at a config path can make Talos format a disk.
+func WritesDisk(change configchange.Type, path string) bool {
+	return change != configchange.Removed && slices.ContainsFunc(diskPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+}
+
+func (a *assessor) summary(changes configchange.Changes) string {
+	summary := "apply config changes at "
+	if a.Drifted {
+		summary = "repair config drift at "
+	}
+
+	summary += prose.Names(changes.Effective().Paths())
+
+	if changes.Effect() >= configchange.Reboot {
+		summary += " with a reboot"
+	}
+
+	return summary + notes(changes)
+}
+
+func notes(changes configchange.Changes) string {
+	if all := changes.Notes(); len(all) > 0 {
+		return " (" + prose.InOrder(all) + ")"
+	}
+
+	return ""
+}
+
+// stateVolume is the ID of the volume that holds the machine config.
+const stateVolume = "STATE"
+
+// keyEnrollmentReboot returns the reboot that must precede a stage that removes a disk encryption key, if the remaining keys may not be enrolled.
+// Talos enrolls keys only when it opens a volume. It opens STATE with the keys of the previous boot, so a key reaches STATE one boot later
+// than the other volumes.
+func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
+	hash := nodeops.Hash(a.Node.Active)
+	id := nodeops.Digest("enroll", hash)
+
+	if done := a.History.Booted == id; done || stage.Effect() != configchange.Reboot {
+		return nodeops.Work{}
+	}
+
+	bootedWithConfig := a.Node.Persistent == nil
+	enrolled := func(volume string) bool { return bootedWithConfig && volume != stateVolume }
+
+	volumes := slices.DeleteFunc(configchange.VolumesLosingKeys(a.active, desired, a.running), enrolled)
+	if len(volumes) == 0 {
+		return nodeops.Work{}
+	}
+
+	return nodeops.Work{
+		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], Key: id, Signature: id, ConfigHash: hash, Impact: nodeops.ImpactReboot,
+		Summary: "reboot to enroll the keys of " + prose.Names(volumes) + " before one is removed",
+	}
+}

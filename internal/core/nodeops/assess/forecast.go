@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"cmp"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// Forecast is what all operations together will do to a node, whereas an Assessment has only the next one.
+type Forecast struct {
+	// Target is the desired image, or the current one if the node needs no upgrade.
+	Target nodeops.System
+
+	// Changes are the differences to the desired config.
+	Changes configchange.Changes
+
+	// Effect is the strongest effect of the changes and the upgrade. It is Impossible if there are Problems.
+	Effect configchange.Effect
+	Reboot bool
+
+	// Problems are the differences that no operation can remove.
+	Problems []nodeops.Blocker
+
+	// Remarks report side effects, and what is known about the releases ahead.
+	Remarks []string
+}
+
+// ForecastOf makes the decisions of Assess for the config change and the upgrade, in the order in which they would run.
+func ForecastOf(subject Subject) Forecast {
+	a := newAssessor(subject)
+	if a.Problem.Blocks() {
+		return Forecast{Target: a.Current, Effect: configchange.Impossible, Problems: []nodeops.Blocker{a.Problem}}
+	}
+
+	config, configProblem := a.config()
+	if config.Pending() {
+		a.KubeletVersion = a.Input.Machine.KubernetesVersion
+	}
+
+	upgrade, upgradeProblem := a.upgrade()
+
+	if needsNewTalos := upgrade.Pending() && configProblem.Reason == controlplanev1.ConfigInvalidReason; needsNewTalos {
+		a.running, _ = version.ParseTalos(a.Target.Version) // the upgrade has checked it
+		config, configProblem = a.config()
+	}
+
+	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect()}
+	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
+	f.Problems = slices.DeleteFunc([]nodeops.Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b nodeops.Blocker) bool { return !b.Blocks() })
+
+	if a.Outdated() {
+		f.Target = a.Target
+		f.Effect = configchange.Reinstall
+	}
+
+	for _, release := range upgradepath.ReleasesAhead(a.Current, f.Target, a.Stops) {
+		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
+			f.Remarks = append(f.Remarks, remark)
+		}
+	}
+
+	if a.Input.Machine.ControlPlane && health.RestartsAPIServerToo(f.Changes) {
+		f.Remarks = append(f.Remarks, "Talos also restarts the API server, which interrupts the Kubernetes API if this is the only control-plane node")
+	}
+
+	if len(f.Problems) > 0 {
+		f.Effect = configchange.Impossible
+	}
+
+	return f
+}
+
+// checkStops returns the first problem that the node would have before the end of its upgrade path.
+func (a *assessor) checkStops() nodeops.Blocker {
+	if a.InputErr != nil || len(a.Stops) == 0 {
+		return nodeops.Blocker{}
+	}
+
+	for _, stop := range a.Stops[:len(a.Stops)-1] {
+		at := *a
+		at.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
+
+		rendered, err := at.render(stop.Talos)
+		if err == nil && a.Outdated() {
+			_, err = at.installer(rendered.Bytes, &nodeops.System{Version: cmp.Or(stop.Talos.String(), a.Node.Version), Schematic: a.Target.Schematic})
+		}
+
+		if err != nil {
+			return nodeops.Blocked(controlplanev1.ConfigInvalidReason, "the upgrade path stops before Talos %s with Kubernetes %s: %v", stop.Talos, stop.Kubernetes, err)
+		}
+	}
+
+	return nodeops.Blocker{}
+}

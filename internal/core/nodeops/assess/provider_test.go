@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+const hostLabel = "node.cluster.x-k8s.io/esxi-host"
+
+// onTalos returns a worker with a Talos version and its contract.
+func onTalos(talos string) *assess.Subject {
+	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
+	s.Input.Contract = must(version.ParseTalos(talos)).Contract()
+	boot(s)
+
+	return s
+}
+
+// boot gives the node the config of a new Machine.
+func boot(s *assess.Subject) {
+	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+}
+
+func fingerprint(s *assess.Subject) string {
+	input := s.Input
+	input.Running = s.Node.Active
+
+	return must(machineconfig.Fingerprint(input))
+}
+
+// expectNoChange requires the running config to be the goal. Another goal would retry a failed change, or cancel a running one.
+func expectNoChange(g Gomega, s *assess.Subject) {
+	got := assess.Assess(*s)
+	g.ExpectWithOffset(1, got.Work.Summary+got.Problem.Message).To(BeEmpty())
+	g.ExpectWithOffset(1, got.Goals).To(HaveKeyWithValue(nodeops.KindConfig, nodeops.Digest(nodeops.Hash(s.Node.Active))))
+}
+
+func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
+	g, s := NewWithT(t), onTalos(target.Version)
+	recorded := fingerprint(s)
+
+	for _, host := range []string{"esx1", "esx2"} {
+		s.Input.Machine.Labels = map[string]string{hostLabel: host}
+		expectNoChange(g, s)
+		g.Expect(fingerprint(s)).To(Equal(recorded))
+	}
+
+	s.Input.Machine.Labels["node.cluster.x-k8s.io/pool"] = "gpu"
+	g.Expect(assess.Assess(*s).Work.Summary).To(And(ContainSubstring("apply config changes"), Not(ContainSubstring("esxi-host"))))
+}
+
+func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
+	for _, talos := range []string{before.Version, target.Version} {
+		g, s := NewWithT(t), onTalos(talos)
+
+		// Earlier releases rendered it like any other label.
+		s.Input.Machine.Labels = map[string]string{hostLabel + "-other": "esx1"}
+		boot(s)
+		s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(hostLabel+"-other"), []byte(hostLabel))
+		s.Input.Machine.Labels = map[string]string{hostLabel: "esx1"}
+		expectNoChange(g, s)
+
+		recorded := fingerprint(s)
+		s.Input.Machine.Labels[hostLabel] = "esx2"
+		g.Expect(fingerprint(s)).NotTo(Equal(recorded))
+
+		removal := assess.Assess(*s)
+		g.Expect(removal.Work.Light()).To(BeTrue(), removal.Work.Summary)
+
+		s.Node.Active, s.Input.Machine.Labels[hostLabel] = removal.Config, "esx1"
+		expectNoChange(g, s)
+	}
+}
+
+func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
+	const id, placeholder = "tinkerbell://tink/host-1.lab", "PROVIDER_ID"
+
+	for name, test := range map[string]struct{ machine, node, want string }{
+		"provisioned":                   {id, id, id},
+		"booting":                       {"", id, id},
+		"edited by hand":                {id, "tinkerbell://tink/other", id},
+		"damaged by an earlier release": {id, placeholder, placeholder},
+		"another provider":              {"vsphere://1", "edited", placeholder},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, s := NewWithT(t), onTalos(before.Version)
+			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID}}}}}`)(s)
+			boot(s)
+
+			s.ProviderID, s.Node.Active = test.machine, bytes.ReplaceAll(s.Node.Active, []byte(placeholder), []byte(test.node))
+			g.Expect(assess.Assess(*s).InSync).To(Equal(test.node == test.want))
+
+			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID, v: "2"}}}}}`)(s)
+			g.Expect(string(assess.Assess(*s).Config)).To(ContainSubstring("provider-id: " + test.want + "\n"))
+		})
+	}
+}
+
+func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
+	const agent = "vmtoolsd-guest-agent"
+
+	allow := func(name string) func(*assess.Subject) {
+		return func(s *assess.Subject) {
+			s.Annotations = map[string]string{controlplanev1.DropExtensionAnnotation: name}
+		}
+	}
+	byID := func(id string) func(*assess.Subject) {
+		return func(s *assess.Subject) {
+			s.Input.ClusterConfig.Spec.Talos.Schematic, s.Input.ClusterConfig.Spec.Talos.SchematicID = bootstrapv1.Schematic{}, id
+		}
+	}
+	pin := func(s *assess.Subject) {
+		s.Input.TalosConfig.Spec.Install.Image = "r.example/" + machineconfig.VanillaSchematic + ":" + target.Version
+	}
+
+	for name, test := range map[string]struct {
+		change func(*assess.Subject)
+		starts bool
+	}{
+		"dropped":               {func(*assess.Subject) {}, false},
+		"no extensions":         {byID(machineconfig.VanillaSchematic), false},
+		"own image without any": {pin, false},
+		"another one allowed":   {allow("tailscale"), false},
+		"allowed":               {allow(agent), true},
+		"listed": {func(s *assess.Subject) {
+			s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions[0] = "siderolabs/" + agent
+		}, true},
+		"same schematic":    {byID(""), true},
+		"unknown schematic": {byID(strings.Repeat("b", 64)), true},
+		"never had it":      {func(s *assess.Subject) { s.Node.Extensions = nil }, true},
+		"another provider":  {func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, true},
+	} {
+		s := onTalos(before.Version)
+		s.Node.Schematic, s.Node.Extensions = strings.Repeat("a", 64), []string{agent}
+		s.Input.Cluster.Spec.InfrastructureRef.Kind = "VSphereCluster"
+		s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{Extensions: []string{"siderolabs/iscsi-tools"}}
+		raise(s)
+		test.change(s)
+
+		if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {
+			t.Errorf("%s: got work %q and problem %q", name, got.Work.Summary, got.Problem.Message)
+		}
+	}
+}
+
+func TestOnlyNewNodesGetTheEndpointsInTheirCertificates(t *testing.T) {
+	for _, talos := range []string{before.Version, target.Version} {
+		g, s := NewWithT(t), onTalos(talos)
+		s.Input.Machine.ControlPlane = true
+		patch(`{kind: Config, config: {machine: {certSANs: [patched.example.com]}}}`)(s)
+		boot(s) // as an earlier release did, whatever the endpoints were
+
+		s.Input.ClusterConfig.Spec.TalosAPI.Endpoints = []string{"lb.example.com", "lb.example.com:50001", "[fd00::1]:50000", "patched.example.com"}
+		expectNoChange(g, s)
+
+		boot(s)
+		expectNoChange(g, s)
+
+		for _, host := range []string{"lb.example.com", "fd00::1", "patched.example.com"} {
+			g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), host)
+		}
+	}
+}

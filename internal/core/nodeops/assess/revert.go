@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+func (a *assessor) kept() [][]byte {
+	if a.Kept == nil {
+		return nil
+	}
+
+	return a.Kept()
+}
+
+// reverts reports whether a stage only puts back values of a kept config. A later stage need not, so that a patch that waits for a reboot
+// does not hold up the deletion of a harmful one.
+func (a *assessor) reverts(stage configchange.Changes, desired configchange.Config) bool {
+	return slices.ContainsFunc(a.kept(), func(kept []byte) bool {
+		previous, err := configchange.Parse(kept)
+
+		return err == nil && stage.Restore(desired, previous)
+	})
+}
+
+// takeBack replaces the work with the next stage toward the node's last good config. It does not depend on the desired config.
+func (a *assessor) takeBack() {
+	trial := &a.History.Trial
+
+	previous, found := a.lastGood()
+	if !found {
+		a.TakenBack = true
+		a.Irreversible = "the whole change, because the Secret with its last good config is missing"
+
+		return
+	}
+
+	target, staying := configchange.Revert(a.active, a.withCurrentCAs(previous), a.running, a.Node.Facts())
+	a.Irreversible = prose.Names(staying.Paths())
+
+	changes := configchange.Diff(a.active, target, a.running, a.Node.Facts())
+
+	a.TakenBack = changes.Effect() == configchange.None
+	if a.TakenBack {
+		return
+	}
+
+	now, config, err := configchange.NextStage(a.active, target, changes)
+	if err != nil {
+		a.Work = nodeops.Work{}
+		a.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "cannot take the change back: %v", err)
+
+		return
+	}
+
+	a.Config = config
+	a.InSync = false
+	a.Work = a.configWork(now, config)
+	a.Work.Goal = trial.Goal
+	a.Work.Purpose = nodeops.PurposeTakeBack
+	a.Work.Signature = nodeops.Digest("take back", a.Work.Signature)
+	a.Work.Summary = "take back the config changes at " + prose.Names(now.Paths())
+
+	if a.Work.Reboots() {
+		a.Work.Summary += " with a reboot"
+	}
+}
+
+func (a *assessor) lastGood() (configchange.Config, bool) {
+	for _, kept := range append([][]byte{a.Node.Active}, a.kept()...) {
+		if nodeops.Hash(kept) == a.History.Trial.Previous {
+			config, err := configchange.Parse(kept)
+
+			return config, err == nil
+		}
+	}
+
+	return configchange.Config{}, false
+}

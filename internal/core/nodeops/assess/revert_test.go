@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+)
+
+func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
+	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	good := withDebug(s.Node.Active)
+
+	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(good)}
+	s.TakeBack = true
+
+	if got := assess.Assess(*s); got.Work.Pending() || !strings.Contains(got.Irreversible, "Secret with its last good config is missing") {
+		t.Errorf("without the kept config: work %q, irreversible %q", got.Work.Summary, got.Irreversible)
+	}
+
+	s.Kept = keeping(good)
+
+	if got := assess.Assess(*s); !got.Work.TakesBack() || got.InSync || !bytes.Equal(got.Config, good) {
+		t.Errorf("with the kept config: work %+v, in sync %t", got.Work, got.InSync)
+	}
+
+	s.Node.Active, s.Node.Persistent = good, good
+
+	if got := assess.Assess(*s); !got.TakenBack || got.Work.GoesBack() {
+		t.Errorf("afterwards: taken back %t, work %+v", got.TakenBack, got.Work)
+	}
+}
+
+func keeping(configs ...[]byte) func() [][]byte { return func() [][]byte { return configs } }

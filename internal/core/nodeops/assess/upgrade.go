@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// upgrade returns the Talos upgrade that the node needs, or why it cannot have it.
+func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
+	settings, err := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels)
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
+	}
+
+	a.UsesISCSI = slices.Contains(a.Node.Extensions, nodeops.ISCSIExtension) || UsesISCSI(settings, a.Node.Active)
+
+	// A node that waits has no goal, so that waiting neither cancels its operation nor clears its failure.
+	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
+	if waits {
+		return nodeops.Work{}, nodeops.Blocker{}
+	}
+
+	a.Target = nodeops.System{Version: cmp.Or(desired, a.Node.Version), Schematic: cmp.Or(settings.SchematicID, a.Node.Schematic)}
+	goal := nodeops.UpgradeGoal(desired, settings.SchematicID)
+
+	if a.InputErr == nil {
+		a.Goals[nodeops.KindUpgrade] = goal
+	}
+
+	if !a.Outdated() {
+		return nodeops.Work{}, nodeops.Blocker{}
+	}
+
+	target, err := a.checkPath()
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "cannot upgrade Talos: %v", err)
+	}
+
+	rendered, err := a.render(target)
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "cannot upgrade Talos until the config is valid for %s: %v", target, err)
+	}
+
+	installer, err := a.installer(rendered.Bytes, &a.Target)
+	if err != nil {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "cannot upgrade Talos: %v", err)
+	}
+
+	if !a.Outdated() {
+		return nodeops.Work{}, nodeops.Blocker{} // the Machine's own installer image overrides the schematic
+	}
+
+	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
+
+	impact := nodeops.ImpactReboot
+	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
+		impact = nodeops.ImpactLegacyUpgrade
+	}
+
+	return nodeops.Work{
+		Kind: nodeops.KindUpgrade, Goal: goal, Key: nodeops.Digest(installer), Signature: goal, Impact: impact,
+		Summary:   describeUpgrade(a.Current, a.Target),
+		Installer: installer, Target: a.Target,
+	}, nodeops.Blocker{}
+}
+
+func describeUpgrade(from, to nodeops.System) string {
+	if from.Schematic == to.Schematic {
+		from.Schematic, to.Schematic = "", ""
+	}
+
+	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
+}
+
+// checkPath verifies what installers before Talos 1.14 do not.
+func (a *assessor) checkPath() (version.Talos, error) {
+	target, err := version.ParseTalos(a.Target.Version)
+	if err != nil {
+		return target, err
+	}
+
+	// The upgrade path has checked each of its hops.
+	if len(a.Stops) > 0 && target.Compare(a.running) > 0 {
+		return target, nil
+	}
+
+	if err := version.CheckTalosUpgrade(a.running, target); err != nil {
+		return target, err
+	}
+
+	if err := version.CheckEtcdUpgrade(a.running, target); err != nil && a.Input.Machine.ControlPlane {
+		return target, err
+	}
+
+	if kubelet, err := version.ParseKubernetes(a.KubeletVersion); err == nil {
+		return target, version.CheckKubernetes(target, kubelet)
+	}
+
+	return target, nil
+}
+
+// installer returns the image that installs a target. The node keeps its platform, Secure Boot state and, unless one is specified,
+// its schematic. An image that the user put into the config overrides all of these, and with them the target's schematic.
+func (a *assessor) installer(config []byte, target *nodeops.System) (string, error) {
+	desired, err := configchange.Parse(config)
+	if err != nil {
+		return "", err
+	}
+
+	settings, err := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels)
+	if err != nil {
+		return "", err
+	}
+
+	switch pinned := PinnedInstallerOf(desired, settings); {
+	case a.Node.Platform == "container":
+		return "", errors.New("a container has no installer; replace the Machine")
+	case pinned.Image != "":
+		if err := pinned.CheckVersion(target.Version); err != nil {
+			return "", err
+		}
+
+		target.Schematic = pinned.Installs.Schematic
+
+		return pinned.Image, a.checkProviderExtension(settings, target.Schematic)
+	case a.Node.SecureBoot && a.Node.Schematic == "" && settings.Installer.Registry == "":
+		// Every Secure Boot image that Sidero signs comes from the Image Factory, and so has a schematic.
+		return "", errors.New("the node uses Secure Boot with its own keys and would not boot Sidero's installer; set install.image to an installer signed with those keys")
+	case target.Schematic == "" && len(a.Node.Extensions) > 0:
+		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematic or schematicID in the TalosClusterConfig")
+	}
+
+	if err := a.checkProviderExtension(settings, target.Schematic); err != nil {
+		return "", err
+	}
+
+	settings.Version = target.Version
+	settings.SchematicID = target.Schematic
+	settings.Installer.Platform = a.Node.Platform
+	if a.Node.SecureBoot {
+		settings.Installer.SecureBoot = bootstrapv1.Enabled
+	}
+
+	return settings.InstallerImage()
+}
+
+// providerExtensions are the extensions through which a provider learns a running node's addresses, by kind of infrastructure cluster.
+var providerExtensions = map[string]string{
+	"VSphereCluster": "vmtoolsd-guest-agent", // Source: cluster-api-provider-vsphere, reconcileNetwork.
+}
+
+// checkProviderExtension returns an error if a schematic is known to drop the extension that the infrastructure provider needs.
+func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schematicID string) error {
+	needed := providerExtensions[a.Input.Cluster.Spec.InfrastructureRef.Kind]
+	mustKeep := slices.Contains(a.Node.Extensions, needed) && a.Annotations[controlplanev1.DropExtensionAnnotation] != needed
+
+	contentKnown := settings.Schematic != nil && settings.SchematicID == schematicID
+	drops := schematicID == machineconfig.VanillaSchematic || contentKnown && !listsExtension(settings.Schematic, needed)
+
+	if !mustKeep || !drops {
+		return nil
+	}
+
+	return fmt.Errorf("the new image lacks the extension through which the infrastructure provider learns the node's addresses; "+
+		"add siderolabs/%s to the schematic in spec.talos of the TalosClusterConfig, or annotate the Machine with %s=%s",
+		needed, controlplanev1.DropExtensionAnnotation, needed)
+}
+
+func listsExtension(schematic *bootstrapv1.Schematic, name string) bool {
+	return schematic != nil && slices.ContainsFunc(schematic.Extensions, func(extension string) bool { return strings.HasSuffix(extension, name) })
+}
+
+// UsesISCSI reports whether a machine's schematic has the iSCSI initiator, or its config prepares for Longhorn. A schematic ID alone does
+// not show its extensions.
+func UsesISCSI(settings machineconfig.Talos, config []byte) bool {
+	return listsExtension(settings.Schematic, nodeops.ISCSIExtension) || bytes.Contains(config, []byte("/longhorn"))
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"bytes"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+// Node is what a Talos node reports about itself.
+type Node struct {
+	System
+
+	// Platform is Talos' platform name, such as metal or nocloud.
+	Platform   string
+	SecureBoot bool
+
+	// UKI is true if the node booted a unified kernel image.
+	UKI bool
+
+	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
+	FailedKeySyncs map[string]int
+
+	// Extensions are the names of the image's system extensions, such as ISCSIExtension.
+	Extensions []string
+
+	BootID string
+
+	// NodeName is the name under which the kubelet registers.
+	NodeName string
+
+	// GoingDown is true during a reboot, shutdown, reset or legacy upgrade.
+	GoingDown bool
+
+	// NotReady is why Talos does not consider the node ready, or empty.
+	NotReady string
+
+	// Active is the running config, and Persistent the one that the next boot reads. They hold secrets. After a boot from
+	// disk, Persistent is nil until a config is persisted. It then equals Active, except in try mode.
+	Active, Persistent []byte
+}
+
+// HasStagedConfig reports whether the next boot reads another config than the running one.
+func (n Node) HasStagedConfig() bool {
+	return n.Persistent != nil && !bytes.Equal(n.Active, n.Persistent)
+}
+
+// Facts returns what the effect of a config change on the node depends on.
+func (n Node) Facts() configchange.Node {
+	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs}
+}
+
+// Assessment is the comparison of one node with its desired state.
+type Assessment struct {
+	// Current is empty if the node could not be polled.
+	Current, Target System
+
+	// Work is the next operation.
+	Work Work
+
+	// Problem reports a difference that no operation can remove. Other work may still be pending.
+	Problem Blocker
+
+	// Goals identify the desired state for each kind of work. A goal that could not be determined is missing.
+	Goals map[Kind]string
+
+	// Component is the next Kubernetes component that the node needs.
+	Component configchange.Component
+
+	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
+	InSync, Drifted bool
+
+	// TakenBack is true if the node was to be taken back, and has gone back as far as it can. Irreversible names what stays.
+	TakenBack    bool
+	Irreversible string
+
+	// UsesISCSI is true if the node has, or is to get, an iSCSI initiator.
+	UsesISCSI bool
+
+	// Placement is what all remaining stages do to the labels and taints of the Node.
+	Placement configchange.PlacementChange
+
+	// Inputs are the objects that the desired config is rendered from.
+	Inputs []machineconfig.Source
+
+	// Config is the config that Work applies. It holds secrets.
+	Config []byte
+}
+
+// Outdated reports whether the node needs a Talos upgrade.
+func (a Assessment) Outdated() bool { return !a.Current.Meets(a.Target) }
+
+// Supersedes reports whether a goal is known to be no longer desired.
+func (a Assessment) Supersedes(kind Kind, goal string) bool {
+	current, known := a.Goals[kind]
+
+	return known && current != goal
+}
+
+// ISCSIExtension is the name of the system extension with the iSCSI initiator.
+const ISCSIExtension = "iscsi-tools"

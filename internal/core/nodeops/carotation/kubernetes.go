@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package carotation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// A pod reads the Kubernetes CA from the ConfigMap kube-root-ca.crt when it starts. Talos gives the controller manager only the issuing
+// CA to publish there, so no pod ever trusts both. Source: Talos, controllers/k8s/render_secrets_static_pod.go.
+
+// restartTimeout is how long a restarted workload holds the rotation. One that is broken for its own reasons must not keep a leaked
+// kubeconfig valid, and dropping the old CA takes nothing more from a pod.
+const restartTimeout = 5 * time.Minute
+
+// Pods is what the pods of a workload cluster trust.
+type Pods struct {
+	// Unreadable is why the Kubernetes API could not be read.
+	Unreadable string
+
+	// Published are the fingerprints of the CAs that new pods get.
+	Published []string
+
+	System []SystemWorkload
+}
+
+// SystemWorkload is a DaemonSet or a Deployment in kube-system that replaces its pods when its template changes.
+type SystemWorkload struct {
+	nodeops.Workload
+
+	HostNetwork bool
+
+	// Restarted is when its last restart was requested. Complete is true if all its pods are available with the current template.
+	Restarted time.Time
+	Complete  bool
+}
+
+// decide returns the zero value once the system's pods trust the new CA.
+func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
+	switch {
+	case p.Unreadable != "":
+		return waitingFor("the workload cluster's API server: " + p.Unreadable)
+	case state.HasReplaced(p.Published):
+		return waitingFor("the controller manager to publish the new CA in ConfigMap kube-system/kube-root-ca.crt")
+	case state.AwaitsSwitch():
+		return advancing("all API servers have the new CA")
+	}
+
+	// kube-proxy and the CNI go first, because other pods need them to start and to be reached.
+	for _, hostNetwork := range []bool{true, false} {
+		stage := slices.DeleteFunc(slices.Clone(p.System), func(w SystemWorkload) bool { return w.HostNetwork != hostNetwork })
+
+		if decision := restart(stage, state.Switched, now); decision.Blocks() {
+			return decision
+		}
+	}
+
+	return Decision{}
+}
+
+func restart(stage []SystemWorkload, switched, now time.Time) Decision {
+	var (
+		due   []nodeops.Workload
+		names []string
+	)
+
+	for _, w := range stage {
+		switch {
+		case w.Restarted.Before(switched):
+			due, names = append(due, w.Workload), append(names, w.String())
+		case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
+			names = append(names, w.String())
+		}
+	}
+
+	if len(names) == 0 {
+		return Decision{}
+	}
+
+	decision := waitingFor("the restart of " + prose.Names(names))
+	decision.Restart = due
+
+	return decision
+}
+
+func stalePodsWarning(state secrets.CARotation) string {
+	if state.StalePods == "" {
+		return ""
+	}
+
+	return "Restart the pods that started with the old Kubernetes CA, if they use the Kubernetes API: " + state.StalePods +
+		". To list those that remain, run " + prose.Command("rotate-ca", "--list-pods")
+}
+
+func controlPlaneUpdated(c *schedule.Input) bool {
+	updated := false
+
+	for i := range c.Machines {
+		if m := &c.Machines[i]; m.ControlPlane {
+			if updated = m.Assessment.InSync && !m.Leased; !updated {
+				return false
+			}
+		}
+	}
+
+	return updated
+}
+
+// unavailableNodes holds a rotation of the Kubernetes CA until every kubelet has shown that it works with the current phase.
+func unavailableNodes(c *schedule.Input, r *Rotation) string {
+	var problems []string
+
+	for i := range c.Machines {
+		if m := &c.Machines[i]; m.Unavailable && r.CA == secrets.KubernetesCA {
+			problems = append(problems, "Machine "+m.Name+": its node is unavailable")
+		}
+	}
+
+	return prose.Named(problems)
+}
+
+// BeforeSwitch reports whether the Kubernetes CA is to be rotated, and no API server uses the new one yet.
+func (r *Rotation) BeforeSwitch() bool {
+	return r.CA == secrets.KubernetesCA && (!r.State.Running() || r.State.Phase == secrets.CAAccept)
+}
+
+// signedKubeletObstacle exists because Talos verifies its own kubelet with the issuing CA alone, but discards the kubelet's certificates
+// only in CADrop. In CAIssue, it would report no static pod and never be ready. Source: Talos, controllers/k8s/kubelet_static_pod.go.
+func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trust) string {
+	var names []string
+
+	for i := range c.Machines {
+		if m := &c.Machines[i]; m.ControlPlane && trust[m.Name].SignedKubelet {
+			names = append(names, m.Name)
+		}
+	}
+
+	if len(names) == 0 || !r.BeforeSwitch() {
+		return ""
+	}
+
+	return "Talos could not check the static pods of " + prose.Names(names) + ", whose kubelets have serving certificates from the old CA; " +
+		"turn off rotate-server-certificates and serverTLSBootstrap on the control plane until the rotation has finished"
+}
+
+// kubernetesLag needs no case for the other phases, because each operation has waited for its components to restart with the config.
+func (t Trust) kubernetesLag(state secrets.CARotation) string {
+	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
+		return "it still accepts the old CA, which must not be in spec.acceptedCAsSecretRef of the TalosClusterConfig"
+	}
+
+	return ""
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// Cluster is the state of a Cluster and its Machines.
+type Cluster struct {
+	Now      time.Time
+	Spec     controlplanev1.NodeOperationsSpec
+	Machines []Machine
+
+	// Disconnected is true if the workload cluster's Nodes could not be read.
+	Disconnected bool
+
+	// Unused is true until the cluster's first API server has responded.
+	Unused bool
+
+	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
+	ControlPlaneChanging bool
+
+	Timing Timing
+	Vitals Vitals
+
+	// Revision identifies the inputs of the whole cluster. Insist is the revision that the user insists on, or empty.
+	Revision, Insist string
+}
+
+// Machine is one Machine of a Cluster.
+type Machine struct {
+	Name, NodeName string
+	Created        time.Time
+
+	ControlPlane, Deleting bool
+
+	// Unavailable is true if the Node is missing, not ready or about to be deleted.
+	Unavailable bool
+
+	// Interruptible is true if the provider may reclaim the node at any time.
+	Interruptible bool
+
+	// NodeDown is true if the Node is known not to be ready.
+	NodeDown bool
+
+	// Unjoined is true if the Machine has no Node, and its node is not ready. It serves nothing that an operation could interrupt.
+	Unjoined bool
+
+	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
+	Unhealthy string
+
+	// OtherCA is true if the node's certificate is not from a CA of the cluster.
+	OtherCA bool
+
+	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move a virtual IP.
+	IsEndpoint, HoldsVIP bool
+
+	// RunsManager is true if the manager's own Pod runs on the node.
+	RunsManager bool
+
+	// Leased is true if the Machine has a lease entry.
+	Leased bool
+
+	// Skew is set if the version skew policy forbids the Machine's Kubernetes upgrade.
+	Skew Blocker
+
+	Settings   Settings
+	State      State
+	Assessment Assessment
+}
+
+// Work returns the running work, or else the next.
+func (m *Machine) Work() *Work {
+	if m.State.Running() {
+		return &m.State.Record.Work
+	}
+
+	return &m.Assessment.Work
+}
+
+// Proof returns the proof that the Machine gives once it is healthy with a change.
+func (m *Machine) Proof(signature string) Proof {
+	return ProofOf(m.ControlPlane, &m.Settings, signature)
+}
+
+// PostponedUntil returns the end of the last postponement of the Machine's work, or the zero time.
+func (m *Machine) PostponedUntil() time.Time {
+	if p := m.State.History.Postponed; p != nil && p.Key == m.Work().Key {
+		return p.Until
+	}
+
+	return time.Time{}
+}
+
+// NeedsSnapshot reports whether the Machine's work upgrades Talos or Kubernetes on the control plane.
+func (m *Machine) NeedsSnapshot() bool {
+	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
+}
+
+// Busy reports whether the Machine's own operation evaluates its health.
+func (m *Machine) Busy() bool {
+	record := &m.State.Record
+	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
+	undone := record.Step == StepRetest || record.Step == StepCompare
+
+	return m.State.Running() && !passed && !undone && !record.Stuck
+}
+
+// SoleControlPlane returns the only control-plane Machine, or nil. While it reboots, workers lose the Kubernetes API, and Ichor loses
+// those that it reaches through that node's apid.
+func (c *Cluster) SoleControlPlane() *Machine {
+	var sole *Machine
+
+	for i := range c.Machines {
+		switch m := &c.Machines[i]; {
+		case !m.ControlPlane:
+		case sole != nil:
+			return nil
+		default:
+			sole = m
+		}
+	}
+
+	return sole
+}
+
+// Vitals are fresh readings of what the whole cluster depends on.
+type Vitals struct {
+	// Endpoint is why the control-plane endpoint does not serve, or empty.
+	Endpoint string
+
+	// NoResponse is true if the manager runs outside the cluster, and has lately reached neither the endpoint nor any node. Its own network
+	// may be down, and it could take nothing back anyway.
+	NoResponse bool
+
+	// Etcd and APIServers are set only if rolloutwatch.NeedsControlPlane holds.
+	Etcd       etcd.Cluster
+	APIServers health.APIServers
+}

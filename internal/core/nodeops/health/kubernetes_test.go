@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health_test
+
+import (
+	"maps"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
+	wanted := health.StaticPod{
+		Image:    "kube-apiserver:v1.35.4",
+		Versions: map[string]string{"talos.dev/config-version": "2", "talos.dev/config-file-version": "1121", "talos.dev/secrets-version": "3"},
+	}
+
+	withStale := func(stale string) health.Check {
+		pod := &corev1.Pod{}
+		pod.Annotations = maps.Clone(wanted.Versions)
+		pod.Annotations[stale] = "1"
+		pod.Spec.Containers = []corev1.Container{{Image: wanted.Image}}
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+
+		found := health.Kubernetes{MirrorPods: map[string]*corev1.Pod{"kube-apiserver": pod}}
+
+		return found.Checks("", map[string]health.StaticPod{"kube-apiserver": wanted}, "", "")[0]
+	}
+
+	for annotation := range wanted.Versions {
+		if got := withStale(annotation); got.Severity != health.Outdated {
+			t.Errorf("a ready pod with an old %s gives %+v", annotation, got)
+		}
+	}
+
+	if got := withStale("kubernetes.io/config.hash"); got.Problem != "" {
+		t.Errorf("a current pod gives %+v", got)
+	}
+}
+
+func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
+	const apiServer = "kube-apiserver"
+
+	upgradeOf := func(component, image string) nodeops.Work {
+		return nodeops.Work{Component: component, Images: map[string]string{component: image}}
+	}
+	unchanged := func(*health.Kubernetes) {}
+
+	for name, test := range map[string]struct {
+		change func(*health.Kubernetes)
+		work   nodeops.Work
+		want   string
+	}{
+		"healthy":     {change: unchanged},
+		"missing pod": {change: func(k *health.Kubernetes) { k.MirrorPods = nil }, want: "kube-apiserver has no pod"},
+		"unready pod": {
+			change: func(k *health.Kubernetes) {
+				k.MirrorPods[apiServer].Status.Conditions[0].Status = corev1.ConditionFalse
+			}, want: "kube-apiserver is not ready",
+		},
+		"unready Node":       {change: func(k *health.Kubernetes) { k.Node.Status.Conditions[0].Status = corev1.ConditionUnknown }, want: "its Node is not ready"},
+		"previous boot":      {change: func(k *health.Kubernetes) { k.Node.Status.NodeInfo.BootID = "earlier" }, want: "its kubelet has not reported since the reboot"},
+		"missing Node":       {change: func(k *health.Kubernetes) { k.Node = nil }, want: "its kubelet has not registered a Node"},
+		"previous image":     {change: unchanged, work: upgradeOf(apiServer, "new"), want: "kube-apiserver does not run new"},
+		"previous kubelet":   {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.41"), want: "its kubelet still runs v1.35.4"},
+		"variant of kubelet": {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.4-fat@sha256:0")},
+	} {
+		pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "old"}}}}
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}, {Type: corev1.PodScheduled, Status: corev1.ConditionTrue}}
+
+		node := &corev1.Node{}
+		node.Status.NodeInfo = corev1.NodeSystemInfo{BootID: "boot", KubeletVersion: "v1.35.4"}
+		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+
+		found := health.Kubernetes{Node: node, MirrorPods: map[string]*corev1.Pod{apiServer: pod}}
+		test.change(&found)
+
+		var got string
+		for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Component, test.work.Images[test.work.Component]) {
+			got += result.Problem
+		}
+
+		check.EqualIn(t, name, test.want, got)
+	}
+}
+
+func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
+	for status, want := range map[corev1.ConditionStatus]string{corev1.ConditionTrue: "its Node reports DiskPressure", corev1.ConditionFalse: ""} {
+		node := &corev1.Node{}
+		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeDiskPressure, Status: status}}
+
+		check.EqualIn(t, "DiskPressure "+string(status), want, health.NodeProblem(node))
+	}
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health_test
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
+	change := func(kind string, path ...string) configchange.Change {
+		return configchange.Change{Kind: kind, Path: path, Effect: configchange.Restart}
+	}
+	apiServer := []string{health.ProbeEndpoint, health.ProbeWrites, health.ProbeKubeletAccess, health.ProbeToken}
+
+	for name, c := range map[string]struct {
+		change       configchange.Change
+		controlPlane bool
+		want         []string
+	}{
+		"a label":                       {change: change("KubeNodeConfig", "labels", "a"), controlPlane: true},
+		"another spelling of a value":   {change: configchange.Change{Kind: "KubeletConfig", Effect: configchange.None}},
+		"the API server, on a worker":   {change: change("Config", "cluster", "apiServer", "certSANs")},
+		"an API server flag":            {change("KubeAPIServerConfig", "extraArgs", "a"), true, apiServer},
+		"the legacy API server port":    {change("Config", "cluster", "controlPlane", "localAPIServerPort"), true, append([]string{health.ProbeAPIPort}, apiServer...)},
+		"the node IP":                   {change("KubeNodeConfig", "nodeIP", "validSubnets"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
+		"the document with the node IP": {change("KubeNodeConfig"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
+		"a legacy mirror":               {change("Config", "machine", "registries", "mirrors", "*"), false, []string{health.ProbeImagePull}},
+		"a worker's firewall":           {change("NetworkRuleConfig"), false, []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
+	} {
+		check.EqualIn(t, name, c.want, health.RiskOf(configchange.Changes{c.change}, c.controlPlane).Probes)
+	}
+}
+
+func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
+	label := configchange.Change{Kind: "KubeNodeConfig", Path: []string{"labels", "a"}, Effect: configchange.Immediate}
+	taint := configchange.Change{Kind: "Config", Path: []string{"machine", "nodeTaints", "a"}, Effect: configchange.Restart}
+	document := func(kind string) configchange.Change {
+		return configchange.Change{Kind: kind, Effect: configchange.Immediate}
+	}
+	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, true) }
+
+	check.Equal(t, health.Risk{}, riskOf())
+	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label, taint))
+	check.Equal(t, health.Risk{Contained: true}, riskOf(document("KmsgLogConfig")))
+	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
+
+	unknown := riskOf(document("FutureConfig"))
+	check.Equal(t, []any{false, true, 18, 2}, []any{unknown.Contained, unknown.Placement, len(unknown.Probes), len(unknown.Elected)})
+}
+
+func TestNodePressureFailsAChangeAtOnce(t *testing.T) {
+	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionFalse}}}}
+	check.EqualIn(t, "calm", health.Check{}, health.Pressure(node))
+
+	node.Status.Conditions[0].Status = corev1.ConditionTrue
+	check.EqualIn(t, "pressure", health.Check{Problem: "its Node reports MemoryPressure", Severity: health.Crashing}, health.Pressure(node))
+}
+
+func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
+	for kind, want := range map[string][]string{
+		"KubeSchedulerConfig":         {"kube-scheduler"},
+		"KubeControllerManagerConfig": {"kube-controller-manager"},
+		"KubeAdmissionControlConfig":  {"kube-controller-manager"},
+		"KubeletConfig":               nil,
+	} {
+		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, true).Elected)
+	}
+}

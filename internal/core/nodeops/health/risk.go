@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+)
+
+// Risk is what a config change can harm, and so how it is checked. The zero value gets the canary pod, the check of the node's workloads
+// and the watch period.
+type Risk struct {
+	// Contained is true if the change alters neither how pods run nor what the cluster depends on. It gets none of those three.
+	Contained bool
+
+	// Placement is true if the change decides which pods the scheduler may put on the node.
+	Placement bool
+
+	// Probes test what it can break while every process stays healthy.
+	Probes []string
+
+	// Elected names the components that it concerns, and that work only on the control-plane node that leads them.
+	Elected []string
+}
+
+var (
+	apiServerSettings = []string{
+		"/cluster/apiServer", "/cluster/controlPlane", "KubeAPIServerConfig", "KubeAuthenticationConfig", "KubeAuthorizerConfig",
+		"KubeServiceAccountConfig",
+	}
+	requestSettings = []string{"KubeAdmissionControlConfig", "KubeAuditPolicyConfig"}
+
+	controllerManager = []string{configchange.ControllerManager.String()}
+	scheduler         = []string{configchange.Scheduler.String()}
+)
+
+// unknownRisk is that of a setting that risks lacks.
+var unknownRisk = Risk{Placement: true, Probes: allProbes, Elected: slices.Concat(controllerManager, scheduler)}
+
+// risks is the table of what each setting can harm. Its locations have the form that configchange.Changes.Touch accepts. A setting has
+// the first contained risk that lists it, or else all risks that do.
+var risks = []struct {
+	risk Risk
+	at   []string
+}{
+	{Risk{Contained: true, Placement: true}, []string{
+		"/machine/nodeLabels", "/machine/nodeAnnotations", "/machine/nodeTaints", "KubeNodeConfig/labels", "KubeNodeConfig/annotations",
+		"KubeNodeConfig/taints", "/cluster/allowSchedulingOnControlPlanes", "/cluster/allowSchedulingOnMasters",
+	}},
+	{Risk{Contained: true}, []string{"/machine/logging", "KmsgLogConfig", "EventSinkConfig", "/cluster/adminKubeconfig"}},
+
+	// The network.
+	{Risk{Probes: []string{ProbeEtcdPorts, ProbeTrustdPort, ProbeAPIPort, ProbeKubeletPort, ProbeFlannelPort, ProbePodTraffic}}, []string{
+		"NetworkDefaultActionConfig", "NetworkRuleConfig",
+	}},
+	{Risk{Probes: []string{ProbeVIP, ProbePodTraffic, ProbeResolver, ProbeTimeServer, ProbeKubeletSpec}}, []string{
+		"/machine/network/interfaces", "/machine/network/kubespan", "BGPInstanceConfig", "BlackholeRouteConfig", "BondConfig", "BridgeConfig",
+		"DHCPv4Config", "DHCPv6Config", "DummyLinkConfig", "EthernetConfig", "HCloudVIPConfig", "KubeSpanConfig", "Layer2VIPConfig",
+		"LinkAliasConfig", "LinkConfig", "RoutingRuleConfig", "VLANConfig", "VRFConfig", "VethConfig", "WireguardConfig",
+	}},
+	{Risk{Probes: []string{ProbeResolver, ProbeImagePull, ProbeTimeServer}}, []string{"/machine/network/nameservers", "/machine/features/hostDNS", "ResolverConfig"}},
+	{Risk{Probes: []string{ProbeImagePull, ProbeTimeServer}}, []string{"/machine/network/extraHostEntries", "StaticHostConfig"}},
+
+	// The host and its kubelet.
+	{Risk{Probes: []string{ProbeTimeServer}}, []string{"/machine/time", "TimeSyncConfig"}},
+	{Risk{Probes: []string{ProbePodTraffic, ProbeSysctls}}, []string{"/machine/sysctls", "SysctlConfig"}},
+	{Risk{Probes: []string{ProbeImagePull}}, []string{
+		"/machine/registries", "RegistryMirrorConfig", "RegistryAuthConfig", "RegistryTLSConfig", "ImageVerificationConfig", "TrustedRootsConfig",
+	}},
+	{Risk{Probes: []string{ProbePressure, ProbeKubeletSpec}}, []string{"/machine/kubelet", "KubeletConfig"}},
+	{Risk{Probes: []string{ProbePressure, ProbeKubeletSpec}, Placement: true}, []string{"KubeNodeConfig"}},
+	{Risk{Probes: []string{ProbeKubePrism}}, []string{"/machine/features/kubePrism", "KubePrismConfig"}},
+
+	// The control plane. An API server gets its requests for new pods only from the controller manager.
+	{Risk{Probes: []string{ProbeAPIPort}}, []string{"/cluster/controlPlane", "KubeAPIServerConfig/apiPort"}},
+	{Risk{Probes: []string{ProbeEndpoint, ProbeWrites, ProbeKubeletAccess, ProbeToken}, Elected: controllerManager}, apiServerSettings},
+	{Risk{Probes: []string{ProbeWrites}, Elected: controllerManager}, requestSettings},
+	{Risk{Elected: controllerManager}, []string{"/cluster/controllerManager", "/machine/controlPlane/controllerManager", "KubeControllerManagerConfig"}},
+	{Risk{Elected: scheduler}, []string{"/cluster/scheduler", "/machine/controlPlane/scheduler", "KubeSchedulerConfig"}},
+
+	// No probe tests these.
+	{Risk{}, []string{
+		// Disks.
+		"/machine/install", "UnattendedInstallConfig", "/machine/systemDiskEncryption", "VolumeConfig", "UserVolumeConfig", "RawVolumeConfig",
+		"SwapVolumeConfig", "ExistingVolumeConfig", "ExternalVolumeConfig", "LVMVolumeGroupConfig", "LVMLogicalVolumeConfig", "RAIDArrayConfig",
+		"FilesystemTrimConfig", "FilesystemScrubConfig", "ZswapConfig",
+		// The kernel and services.
+		"/debug", "/machine/kernel", "KernelModuleConfig", "/machine/sysfs", "SysfsConfig", "/machine/udev", "UdevRulesConfig", "OOMConfig",
+		"WatchdogTimerConfig", "/machine/env", "EnvironmentConfig", "/machine/files", "EtcFileConfig", "ExtensionServiceConfig", "ContainerConfig",
+		"/machine/certSANs", "/cluster/etcd",
+		// Pods and manifests.
+		"/machine/seccompProfiles", "/machine/baseRuntimeSpecOverrides", "CRIBaseRuntimeSpecConfig", "/machine/pods", "KubeStaticPodConfig",
+		"/cluster/inlineManifests", "KubeInlineManifestConfig", "/cluster/extraManifests", "/cluster/extraManifestHeaders",
+		"KubeExternalManifestConfig", "/cluster/externalCloudProvider/manifests", "/cluster/network/cni", "KubeFlannelCNIConfig", "/cluster/proxy",
+		"KubeProxyConfig", "/cluster/coreDNS", "KubeCoreDNSConfig", "/machine/features/kubernetesTalosAPIAccess", "KubeTalosAPIAccessConfig",
+	}},
+}
+
+// RiskOf returns what some changes of a node can harm together.
+func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
+	var parts []Risk
+	for _, change := range changes.Effective() {
+		parts = append(parts, risksOf(change)...)
+	}
+
+	anyPart := func(matches func(Risk) bool) bool { return slices.ContainsFunc(parts, matches) }
+	sum := Risk{
+		Contained: len(parts) > 0 && !anyPart(func(r Risk) bool { return !r.Contained }),
+		Placement: anyPart(func(r Risk) bool { return r.Placement }),
+	}
+
+	for _, probe := range allProbes {
+		applies := controlPlane || !slices.Contains(controlPlaneProbes, probe)
+		if applies && anyPart(func(r Risk) bool { return slices.Contains(r.Probes, probe) }) {
+			sum.Probes = append(sum.Probes, probe)
+		}
+	}
+
+	for _, component := range unknownRisk.Elected {
+		if controlPlane && anyPart(func(r Risk) bool { return slices.Contains(r.Elected, component) }) {
+			sum.Elected = append(sum.Elected, component)
+		}
+	}
+
+	return sum
+}
+
+func risksOf(change configchange.Change) []Risk {
+	// A document that is added or removed as a whole has the effect of its strongest field.
+	mayHaveOtherFields := len(change.Path) == 0 && change.Effect > configchange.Immediate
+
+	var found []Risk
+
+	for _, row := range risks {
+		switch {
+		case !configchange.Changes{change}.Touch(row.at...):
+		case !row.risk.Contained:
+			found = append(found, row.risk)
+		case !mayHaveOtherFields:
+			return []Risk{row.risk}
+		}
+	}
+
+	if len(found) == 0 {
+		return []Risk{unknownRisk}
+	}
+
+	return found
+}
+
+// RestartsAPIServerToo reports whether some changes restart the API server although they do not configure it. Its pod carries the version
+// of the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
+func RestartsAPIServerToo(changes configchange.Changes) bool {
+	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
+}

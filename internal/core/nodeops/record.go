@@ -1,0 +1,370 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Record is the write-ahead record of a running operation.
+type Record struct {
+	// ID is the operation ID of the lease entry.
+	ID   string `json:"id"`
+	Work Work   `json:"work"`
+
+	Step  Step      `json:"step"`
+	Since time.Time `json:"since"`
+
+	// Message reports what the step waits for. Stuck is true once that has exceeded its timeout.
+	Message string `json:"message,omitempty"`
+	Stuck   bool   `json:"stuck,omitempty"`
+
+	// Before is the node's state before the disruption.
+	Before Before `json:"before"`
+
+	// Unconfirmed is true if the installer's result is unknown.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+
+	// LostCalls counts the requests to reboot that had no effect.
+	LostCalls int `json:"lostCalls,omitempty"`
+
+	// Handovers counts the attempts to move a virtual IP.
+	Handovers int `json:"handovers,omitempty"`
+
+	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
+	Cordoned bool `json:"cordoned,omitempty"`
+
+	// Trial is to become the node's once it may run the work's config.
+	Trial *Trial `json:"trial,omitempty"`
+
+	// ProbeFailed is when a probe began to be the only problem in this step.
+	ProbeFailed time.Time `json:"probeFailed,omitzero"`
+
+	// Harm is the worst new problem that the node had while it tried a config.
+	Harm Harm `json:"harm,omitzero"`
+
+	// Healthy is set while the node passes its checks in this step.
+	Healthy Healthy `json:"healthy,omitzero"`
+
+	// Progress is Longhorn's in this step.
+	Progress Progress `json:"progress,omitzero"`
+
+	// Verified is true once the node has proved healthy with the change.
+	Verified bool `json:"verified,omitempty"`
+
+	// Passed is true once the change has passed the node's own checks. Only then do the canary and the wait for the Workloads follow.
+	Passed    bool         `json:"passed,omitempty"`
+	Canary    CanaryRecord `json:"canary,omitzero"`
+	Workloads []Workload   `json:"workloads,omitempty"`
+
+	// Manifests is set only if the work changes manifests.
+	Manifests ManifestProgress `json:"manifests,omitzero"`
+
+	// Storage is the state to which Longhorn must heal.
+	Storage *longhorn.Baseline `json:"storage,omitempty"`
+
+	// StorageNamespace is where Longhorn was found.
+	StorageNamespace string `json:"storageNamespace,omitempty"`
+
+	// Evicting is true if Longhorn may have been asked to evict the node's replicas.
+	Evicting bool `json:"evicting,omitempty"`
+
+	// Hooks is set from before the first hook starts until the second has succeeded.
+	Hooks HookRecord `json:"hooks,omitzero"`
+}
+
+// UnmarshalJSON also reads the records of earlier releases, which have flags in place of Harm and StepRecover.
+func (r *Record) UnmarshalJSON(data []byte) error {
+	type fields Record
+
+	stored := struct {
+		*fields
+
+		Harmed   bool `json:"harmed"`
+		Reverted bool `json:"reverted"`
+	}{fields: (*fields)(r)}
+
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+
+	if stored.Harmed {
+		r.Harm.Problem = "the node became unreachable or unhealthy"
+	}
+
+	if stored.Reverted && r.Step == StepVerify {
+		r.Step = StepRecover
+	}
+
+	return nil
+}
+
+// Cordons reports whether the operation cordons the Node, or has taken a cordon over.
+func (r *Record) Cordons() bool { return r.Cordoned || r.Work.Reboots() && !r.Work.Urgent() }
+
+// Harm is a problem that a config change has caused.
+type Harm struct {
+	Problem  string          `json:"problem"`
+	Severity health.Severity `json:"severity,omitempty"`
+
+	// Check names the check that found it.
+	Check string `json:"check,omitempty"`
+
+	// Probe is true if a probe found it, and the node has not been healthy since.
+	Probe bool `json:"probe,omitempty"`
+}
+
+// HarmOf returns the harm that a failed check has found.
+func HarmOf(check health.Check) Harm {
+	return Harm{Problem: prose.Shorten(check.Problem), Severity: check.Severity, Check: check.Name, Probe: check.Probe}
+}
+
+// Explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
+func (h Harm) Explains(problem health.Check) bool {
+	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
+}
+
+// Healthy is a period in which a node has passed its checks without a restart.
+type Healthy struct {
+	Since time.Time `json:"since"`
+
+	// Runs identifies the processes that have been running.
+	Runs string `json:"runs"`
+
+	// Heartbeat is the kubelet's at the start of the period.
+	Heartbeat string `json:"heartbeat,omitempty"`
+}
+
+// Progress is the furthest that Longhorn has come.
+type Progress struct {
+	Time time.Time `json:"time"`
+
+	// Volumes is the largest number of volumes that were waited for. Remaining is the sum of the percentages left to copy.
+	Volumes   int `json:"volumes"`
+	Remaining int `json:"remaining"`
+}
+
+// Before is the state of a node that the result of an operation is compared with.
+type Before struct {
+	System      System `json:"system"`
+	BootID      string `json:"bootID"`
+	Ready       bool   `json:"ready,omitempty"`
+	EtcdStorage string `json:"etcdStorage,omitempty"`
+
+	// ConfigHash is the SHA-256 of the active config.
+	ConfigHash string `json:"configHash,omitempty"`
+
+	// Failing names the checks that did not pass.
+	Failing []string `json:"failing,omitempty"`
+
+	// WorkloadsUnknown is true if the node's workloads could not be read.
+	WorkloadsUnknown bool `json:"workloadsUnknown,omitempty"`
+
+	// DirectAPI is true if the manager could reach the API servers at their nodes' addresses.
+	DirectAPI bool `json:"directAPI,omitempty"`
+
+	// Manifests describes the work's ExtraManifests.
+	Manifests ManifestState `json:"manifests,omitzero"`
+}
+
+// History is what later operations need to know about earlier ones.
+type History struct {
+	// Last is the ID of the last operation that ended. Its lease entry can be released, and never starts another operation.
+	Last string `json:"last,omitempty"`
+
+	// Verified holds, for each kind of work, the signature of the last change with which the node was healthy.
+	Verified map[Kind]string `json:"verified,omitempty"`
+
+	// Canary is the signature of the last change after which the canary pod passed on the node.
+	Canary string `json:"canary,omitempty"`
+
+	// Applied is the SHA-256 of the last config that was sent to the node. A node that runs it has not drifted.
+	Applied string `json:"applied,omitempty"`
+
+	// Upgraded is the goal of the last successful upgrade. A node that stops meeting it was rolled back.
+	Upgraded string `json:"upgraded,omitempty"`
+
+	// Rebooted is the goal of the last reboot request that was served.
+	Rebooted string `json:"rebooted,omitempty"`
+
+	// Booted is the key of the last config work that rebooted the node.
+	Booted string `json:"booted,omitempty"`
+
+	// Sync is pending until the cluster has the manifests of the node's config.
+	Sync ManifestSync `json:"sync,omitzero"`
+
+	// Armed is the upgrade that the next boot starts. A second install before that would delete the rollback image.
+	Armed *Armed `json:"armed,omitempty"`
+
+	// Postponed is work that was undone before the reboot.
+	Postponed *Postponed `json:"postponed,omitempty"`
+
+	// Retries counts the attempts at one piece of work that ran into a timeout.
+	Retries Retries `json:"retries,omitzero"`
+
+	// Trial is the last config change that the node got.
+	Trial Trial `json:"trial,omitzero"`
+
+	// Changed is when the last operation ended that may have closed a gate by changing the config.
+	Changed time.Time `json:"changed,omitzero"`
+
+	// Warning is what the last operation could not verify.
+	Warning string `json:"warning,omitempty"`
+}
+
+// Retries is the number of consecutive attempts at the work with a key.
+type Retries struct {
+	Key   string `json:"key"`
+	Count int    `json:"count"`
+}
+
+// Armed is an upgrade that was installed during one boot.
+type Armed struct {
+	BootID string `json:"bootID"`
+	Work   Work   `json:"work"`
+
+	// Unconfirmed is true if the installer's result is unknown.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+}
+
+// Postponed delays the next attempt at a piece of work.
+type Postponed struct {
+	Key     string    `json:"key"`
+	Until   time.Time `json:"until"`
+	Message string    `json:"message"`
+
+	// Urgent is true if the work was urgent. Other postponements do not delay urgent work.
+	Urgent bool `json:"urgent,omitempty"`
+}
+
+// Failure stops all work of its kind in the cluster for as long as its goal is desired.
+type Failure struct {
+	Kind    Kind   `json:"kind"`
+	Goal    string `json:"goal"`
+	Message string `json:"message"`
+
+	// Rollout is set if a config change did harm. That rollout is taken back on all nodes.
+	Rollout string `json:"rollout,omitempty"`
+
+	// Check names what found the harm of a config change. Workload is set if that is the check of the workloads.
+	Check    string   `json:"check,omitempty"`
+	Workload Workload `json:"workload,omitzero"`
+
+	// Retest is the zero value until the node has its previous config again, and Check has been repeated.
+	Retest Retest `json:"retest,omitzero"`
+}
+
+// Retest is the result of repeating a failed check with the previous config.
+type Retest struct {
+	Passed bool `json:"passed,omitempty"`
+
+	// Problem is what still failed.
+	Problem string `json:"problem,omitempty"`
+}
+
+// State is everything that node operations store on a Machine. It is kept in annotations, because clusterctl move drops status.
+type State struct {
+	Record  Record
+	History History
+	Failure Failure
+
+	// Abort is true from the user's request to abort the operation until Next has acted on it.
+	Abort bool
+}
+
+// Running reports whether an operation is running.
+func (s State) Running() bool { return s.Record.ID != "" }
+
+// Failed reports whether a failure is recorded.
+func (s State) Failed() bool { return s.Failure != Failure{} }
+
+func (s *State) parts() map[string]any {
+	return map[string]any{
+		controlplanev1.OperationAnnotation:        &s.Record,
+		controlplanev1.OperationHistoryAnnotation: &s.History,
+		controlplanev1.OperationFailedAnnotation:  &s.Failure,
+	}
+}
+
+// StateOf reads the state of a Machine.
+func StateOf(machine *clusterv1.Machine) (State, error) {
+	var state State
+
+	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
+
+	for name, part := range state.parts() {
+		if value, ok := machine.Annotations[name]; ok {
+			if err := json.Unmarshal([]byte(value), part); err != nil {
+				return State{}, fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
+			}
+		}
+	}
+
+	return state, nil
+}
+
+// RemediationSuspended is the value of Cluster API's skip-remediation annotation that tells Ichor's from the user's.
+const RemediationSuspended = "ichor-node-operation"
+
+// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
+func (s State) Store(annotations map[string]string) error {
+	for name, part := range s.parts() {
+		delete(annotations, name)
+
+		if reflect.ValueOf(part).Elem().IsZero() {
+			continue
+		}
+
+		value, err := json.Marshal(part)
+		if err != nil {
+			return fmt.Errorf("encode annotation %s: %w", name, err)
+		}
+
+		annotations[name] = string(value)
+	}
+
+	if !s.Abort {
+		delete(annotations, controlplanev1.AbortOperationAnnotation)
+	}
+
+	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
+
+	if s.Record.Hooks.Open() {
+		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
+	}
+
+	suspend := s.Running() && !s.Record.Step.InService()
+
+	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
+	case suspend && !set:
+		annotations[clusterv1.MachineSkipRemediationAnnotation] = RemediationSuspended
+	case !suspend && value == RemediationSuspended:
+		delete(annotations, clusterv1.MachineSkipRemediationAnnotation)
+	}
+
+	return nil
+}
+
+// OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
+// preconditions, and differs from the IDs of all earlier operations.
+func OperationID(work Work, history History) string {
+	if work.Urgent() {
+		return "revert-" + Digest(work.Key, history.Last)
+	}
+
+	return strings.ToLower(string(work.Kind)) + "-" + Digest(work.Key, history.Last)
+}
+
+// Final reports whether the work must not be reversed.
+func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }

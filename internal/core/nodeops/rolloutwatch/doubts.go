@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
+
+// weighDoubts holds a rollout while a node tests a doubt. An undo does not repair all harm, so a workload that has failed for good on two
+// nodes, each time just after the change, is evidence too.
+func (w *watcher) weighDoubts() {
+	type loss struct{ rollout, workload string }
+
+	lostOn := map[loss]string{}
+
+	for i := range w.Machines {
+		m := &w.Machines[i]
+		trial := &m.State.History.Trial
+
+		if !trial.Doubt.Raised() || !w.suspected(m) {
+			continue
+		}
+
+		awaitsTakeBack := trial.Doubt.Phase == nodeops.DoubtTakingBack && reachable(m)
+		testing := changing(m) && !m.State.Record.Stuck
+
+		if testing || awaitsTakeBack {
+			w.Suspect = cmp.Or(w.Suspect, "on Machine "+m.Name+", "+trial.Doubt.Problem)
+		}
+
+		for _, workload := range trial.Doubt.Unexplained {
+			key := loss{trial.Rollout, workload}
+			if other := lostOn[key]; other != "" && w.watched[trial.Rollout] {
+				w.failRollout(m, workload+" failed after the change on Machine "+other+" and on Machine "+m.Name)
+			}
+
+			lostOn[key] = m.Name
+		}
+	}
+}
+
+// blame takes the rollout back for a lasting symptom, unless the provider may have reclaimed the node. If such a node still responds, it
+// tests the doubt. Otherwise, only the fate of the other changed workers is evidence.
+func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
+	problem := w.Symptoms[key].Problem
+	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
+
+	// A manifest can harm other nodes, but seldom takes their Talos API down. A new node may only be slow to start.
+	otherExcused := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
+		reclaimed := other.Interruptible && !reachable(&other)
+		added := other.Created.After(m.State.History.Trial.Manifests.Since)
+
+		return other.Name == key.Machine && (reclaimed || added)
+	})
+
+	switch {
+	case otherExcused:
+	case !mayBeReclaimed, w.mostWorkersFail(members):
+		w.failRollout(m, problem)
+	case reachable(m):
+		w.doubts[m.Name] = problem
+		w.Suspect = cmp.Or(w.Suspect, problem)
+	}
+}
+
+// mostWorkersFail reports whether several of the changed workers have failed, and more than have not.
+func (w *watcher) mostWorkersFail(members []*nodeops.Machine) bool {
+	workers := slices.DeleteFunc(slices.Clone(members), func(m *nodeops.Machine) bool { return m.ControlPlane })
+	failed := 0
+
+	for _, m := range workers {
+		if symptom := w.Symptoms[SymptomKey{symptomNode, m.Name}]; symptom.New && symptom.Lasting {
+			failed++
+		}
+	}
+
+	return failed > max(1, len(workers)/2)
+}

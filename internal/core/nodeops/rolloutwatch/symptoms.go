@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// Names of symptoms. They are stored in annotations: never rename one.
+const (
+	symptomEndpoint = "endpoint"
+	symptomNode     = "node"
+)
+
+// nodeTolerances is how many times longer than the endpoint a node or an etcd member may fail, so that a service can restart.
+const nodeTolerances = 3
+
+// NeedsControlPlane reports whether Watch needs etcd and the API servers: while the control plane is changing, or while any node may
+// have to go back.
+func NeedsControlPlane(c *nodeops.Cluster) bool {
+	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
+		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
+		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.WatchPeriod(&m.State.History.Trial)
+		changing := m.Leased || due || watched
+		mayGoBack := due && m.Work().GoesBack()
+
+		return mayGoBack || m.ControlPlane && changing
+	})
+}
+
+// SymptomKey identifies a symptom. Machine is empty for one that concerns the whole cluster.
+type SymptomKey struct{ Name, Machine string }
+
+// concernsCluster reports whether the symptom is one of the whole cluster that a Machine's config can cause. A worker's cannot harm etcd.
+func (k SymptomKey) concernsCluster(m *nodeops.Machine) bool {
+	return k.Machine == "" && (k.Name == symptomEndpoint || m.ControlPlane)
+}
+
+// relatesTo reports whether a Machine's last change can have caused the symptom. Only through manifests can it harm another node.
+func (k SymptomKey) relatesTo(m *nodeops.Machine) bool {
+	return k.Machine == m.Name || k.concernsCluster(m) || m.State.History.Trial.Manifests.Explains(k.Machine)
+}
+
+func etcdSymptom(machine string) SymptomKey { return SymptomKey{Name: "etcd member of " + machine} }
+
+// Symptom is a failure that no running operation explains.
+type Symptom struct {
+	Problem string
+	Since   time.Time
+
+	// Lasting is true once it has outlasted its tolerance. New is true if it began during the rollout that is being watched.
+	Lasting, New bool
+}
+
+// Symptoms are those of a cluster.
+type Symptoms map[SymptomKey]Symptom
+
+func (s Symptoms) oldestFirst() []SymptomKey {
+	return slices.SortedFunc(maps.Keys(s), func(a, b SymptomKey) int {
+		return cmp.Or(s[a].Since.Compare(s[b].Since), cmp.Compare(a.Machine, b.Machine), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// observe finds the symptoms.
+func (w *watcher) observe(before Symptoms) {
+	w.Symptoms = Symptoms{}
+
+	if w.Unused {
+		return
+	}
+
+	if w.EndpointFails && !w.endpointMayPause() {
+		key := SymptomKey{Name: symptomEndpoint}
+		w.add(before, key, w.latest, "the control-plane endpoint is down: "+w.Vitals.Endpoint)
+
+		if w.Symptoms[key].Lasting {
+			w.EndpointDown = w.Symptoms[key].Problem
+		}
+	}
+
+	sole := w.SoleControlPlane()
+	workersCutOff := sole != nil && rebooting(sole)
+
+	for i := range w.Machines {
+		m := &w.Machines[i]
+		if m.Deleting || m.Unjoined || m.Busy() || workersCutOff {
+			continue
+		}
+
+		if m.Unhealthy != "" {
+			w.add(before, SymptomKey{symptomNode, m.Name}, m, "Machine "+m.Name+" is unhealthy: "+m.Unhealthy)
+		}
+
+		if w.etcdFails(m) {
+			w.add(before, etcdSymptom(m.Name), w.latest, "the etcd member of Machine "+m.Name+" is unhealthy")
+		}
+	}
+}
+
+// rebooting reports whether the Machine's operation has taken its node down, or waits for it to return.
+func rebooting(m *nodeops.Machine) bool {
+	down := []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRevert, nodeops.StepRecover}
+
+	return m.Busy() && m.Work().Reboots() && slices.Contains(down, m.State.Record.Step)
+}
+
+func (w *watcher) etcdFails(m *nodeops.Machine) bool {
+	read := slices.ContainsFunc(w.Vitals.APIServers, func(server health.APIServer) bool { return server.Machine == m.Name })
+
+	return read && !slices.ContainsFunc(w.Vitals.Etcd.MembersOf(m.Name), etcd.MemberState.Healthy)
+}
+
+// endpointMayPause reports whether Ichor is restarting an API server, which the endpoint may still lead to. A network change gets that
+// benefit only if the endpoint has nowhere else to go.
+func (w *watcher) endpointMayPause() bool {
+	servers := w.Vitals.APIServers
+
+	return slices.ContainsFunc(w.Machines, func(m nodeops.Machine) bool {
+		// Urgent work is the response to an outage, not its cause.
+		if !m.ControlPlane || m.State.Record.Work.Urgent() {
+			return false
+		}
+
+		_, others := servers.Split(m.Name)
+		onlyWay := m.IsEndpoint || !slices.ContainsFunc(others, servers.Serves)
+		mayInterrupt := !m.Work().Light() && (m.Work().Impact != nodeops.ImpactNetwork || onlyWay)
+		restarts := m.Busy() && mayInterrupt
+
+		// A load balancer needs a while to trust its only backend again. The node's own checks wait for that.
+		soleBackend := len(others) == 0 && !m.IsEndpoint
+
+		return restarts && (soleBackend || !servers.ServedBy(m.Name))
+	})
+}
+
+// add records a symptom. It is new unless the trial of the given Machine lists it as an earlier one, or adding or removing a control-plane
+// Machine explains it.
+func (w *watcher) add(before Symptoms, key SymptomKey, trial *nodeops.Machine, problem string) {
+	symptom, known := before[key]
+	if !known {
+		earlier := trial == nil || onTrial(trial) && slices.Contains(trial.State.History.Trial.Failing, key.Name)
+		ofReplacement := key.Machine == "" && w.ControlPlaneChanging
+
+		symptom.Since = w.Now
+		symptom.New = !earlier && !ofReplacement
+	}
+
+	if w.Vitals.NoResponse {
+		symptom.Since = w.Now
+	}
+
+	tolerance := nodeTolerances * w.Timing.Tolerance
+	if key.Name == symptomEndpoint {
+		tolerance = w.Timing.Tolerance
+	}
+
+	symptom.Problem = problem
+	symptom.Lasting = w.Now.Sub(symptom.Since) >= tolerance
+	symptom.New = symptom.New && w.latest != nil
+
+	w.Symptoms[key] = symptom
+}
+
+// SymptomsOf returns the names of the symptoms that a Machine's own config can cause.
+func SymptomsOf(machine string) []string {
+	return []string{symptomNode, symptomEndpoint, etcdSymptom(machine).Name}
+}
+
+// Aftermath returns a symptom that a Machine's last config change can have caused, or "".
+func (v Verdict) Aftermath(m *nodeops.Machine) string {
+	for _, key := range v.Symptoms.oldestFirst() {
+		if key.relatesTo(m) && !slices.Contains(m.State.History.Trial.Failing, key.Name) {
+			return v.Symptoms[key].Problem
+		}
+	}
+
+	return ""
+}

@@ -1,0 +1,398 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// RolloutGap is how long a rollout can pause and still continue as one unit.
+const RolloutGap = time.Hour
+
+// Verdict is what Watch has decided for a cluster. The zero value decides nothing.
+type Verdict struct {
+	// BlamedMachine names the Machine on which Failure is to be stored. That starts taking a rollout back.
+	BlamedMachine string
+	Failure       nodeops.Failure
+
+	// Orders holds those that are not the zero value, by Machine.
+	Orders map[string]Orders
+
+	// Symptoms are the current ones. The next call of Watch needs them.
+	Symptoms Symptoms
+
+	// Watching is true while a rollout can still be taken back. Suspect is a symptom that will have that effect if it lasts.
+	Watching bool
+	Suspect  string
+
+	// Insisted is true if the user insists on the desired configs.
+	Insisted bool
+
+	// Repairing is true if reverting to a kept config has repaired a node. The other nodes then follow it for good.
+	Repairing bool
+
+	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted the tolerance,
+	// unless an operation explains it.
+	EndpointFails bool
+	EndpointDown  string
+
+	// Offline is true if nothing in the cluster responds, although it has several control-plane nodes. No change on one node explains that.
+	Offline bool
+
+	// FailedRollouts holds the rollouts that are to be taken back.
+	FailedRollouts map[string]bool
+
+	// rollouts holds the rollouts that can continue, by both parts of their Change.
+	rollouts map[string]string
+}
+
+// RolloutOf returns the running rollout that a change belongs to, or the empty string.
+func (v Verdict) RolloutOf(change nodeops.Change) string {
+	return cmp.Or(v.rollouts[change.Revision], v.rollouts[change.Paths])
+}
+
+// Baseline returns the names of the symptoms that a change on a Machine is not blamed for.
+func (v Verdict) Baseline(orders Orders) []string {
+	var names []string
+
+	for key := range v.Symptoms {
+		if key.Machine == "" {
+			names = append(names, key.Name)
+		}
+	}
+
+	if orders.Failing {
+		names = append(names, symptomNode)
+	}
+
+	slices.Sort(names)
+
+	return names
+}
+
+// watcher is a Cluster with the state of its rollouts.
+type watcher struct {
+	*nodeops.Cluster
+	Verdict
+
+	// latest is the Machine that last got a change that is still desired, and is nil unless that was within the watch period.
+	latest *nodeops.Machine
+
+	// watched holds the rollouts within the watch period.
+	watched map[string]bool
+
+	// doubts holds the symptoms that a Machine is to test, by its name.
+	doubts map[string]string
+
+	// revertFailed is when a revert that began on a healthy cluster was last worked on, if it has failed.
+	revertFailed time.Time
+}
+
+// Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
+// period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
+func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
+	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, doubts: map[string]string{}}
+	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}}
+	w.EndpointFails = cluster.Vitals.Endpoint != ""
+	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
+	w.Offline = cluster.Vitals.NoResponse && cluster.SoleControlPlane() == nil
+	w.Insisted = cluster.Insist != "" && cluster.Insist == cluster.Revision
+
+	for i := range w.Machines {
+		if m := &w.Machines[i]; !m.Deleting {
+			w.index(m)
+		}
+	}
+
+	w.observe(before)
+
+	if !w.Insisted {
+		w.inheritFailures()
+		w.evaluate()
+		w.weighDoubts()
+	}
+
+	for i := range w.Machines {
+		if orders := w.ordersFor(&w.Machines[i]); orders != (Orders{}) {
+			w.Orders[w.Machines[i].Name] = orders
+		}
+	}
+
+	return w.Verdict
+}
+
+// onTrial reports whether the Machine's last config change is still desired.
+func onTrial(m *nodeops.Machine) bool {
+	trial := &m.State.History.Trial
+
+	return trial.Rollout != "" && !m.Deleting && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal)
+}
+
+// changing reports whether an operation is working on the Machine's trial.
+func changing(m *nodeops.Machine) bool {
+	record := &m.State.Record
+
+	return record.Work.Kind == nodeops.KindConfig && record.Work.Goal == m.State.History.Trial.Goal
+}
+
+func (w *watcher) index(m *nodeops.Machine) {
+	trial := &m.State.History.Trial
+
+	w.indexFailure(m)
+
+	if !onTrial(m) {
+		return
+	}
+
+	age := w.Now.Sub(trial.Time)
+
+	// An unreachable node cannot tell whether its change is still desired.
+	confirmed := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
+
+	if confirmed && trial.Reversible() {
+		w.rollouts[trial.Change.Revision] = trial.Rollout
+		w.rollouts[trial.Change.Paths] = trial.Rollout
+	}
+
+	w.Repairing = w.Repairing || trial.Repaired && confirmed
+
+	inProgress := changing(m) && !m.State.Record.Stuck
+	period := w.Timing.WatchPeriod(trial)
+	watchEnded := period == 0 || age >= period && !inProgress
+
+	if watchEnded || trial.Final {
+		return
+	}
+
+	w.watched[trial.Rollout] = true
+
+	if w.latest == nil || trial.Time.After(w.latest.State.History.Trial.Time) {
+		w.latest = m
+	}
+}
+
+func (w *watcher) indexFailure(m *nodeops.Machine) {
+	failure := &m.State.Failure
+	trial := &m.State.History.Trial
+
+	if failure.Rollout == "" || w.Insisted || m.Assessment.Supersedes(nodeops.KindConfig, failure.Goal) {
+		return
+	}
+
+	w.FailedRollouts[failure.Rollout] = true
+
+	if trial.Reverts && len(trial.Failing) == 0 {
+		w.revertFailed = trial.Time
+	}
+}
+
+// inheritFailures moves the failure of a Machine that is being deleted to another one of its rollout, so that the rollout stays stopped.
+func (w *watcher) inheritFailures() {
+	for i := range w.Machines {
+		deleted := &w.Machines[i]
+		failure := deleted.State.Failure
+
+		if !deleted.Deleting || failure.Rollout == "" || w.FailedRollouts[failure.Rollout] {
+			continue
+		}
+
+		successor := slices.IndexFunc(w.Machines, func(m nodeops.Machine) bool { return onTrial(&m) && m.State.History.Trial.Rollout == failure.Rollout })
+		if successor < 0 {
+			continue
+		}
+
+		failure.Goal = w.Machines[successor].State.History.Trial.Goal
+		failure.Check, failure.Workload, failure.Retest = health.CheckTalos, nodeops.Workload{}, nodeops.Retest{}
+		w.BlamedMachine = w.Machines[successor].Name
+		w.Failure = failure
+		w.FailedRollouts[failure.Rollout] = true
+
+		return
+	}
+}
+
+// suspected reports whether a failure can still take the Machine's change back.
+func (w *watcher) suspected(m *nodeops.Machine) bool {
+	trial := &m.State.History.Trial
+
+	return onTrial(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
+}
+
+// evaluate finds the first symptom that a watched change is to blame for.
+func (w *watcher) evaluate() {
+	var members []*nodeops.Machine
+
+	for i := range w.Machines {
+		m := &w.Machines[i]
+		if !w.suspected(m) {
+			continue
+		}
+
+		trial := &m.State.History.Trial
+
+		if lostInReboot(m) && !trial.MayBeReclaimed() {
+			w.failRollout(m, "the node did not return from its reboot")
+		}
+
+		if w.watched[trial.Rollout] && w.Timing.WatchPeriod(trial) > 0 {
+			members = append(members, m)
+		}
+	}
+
+	w.Watching = len(members) > 0
+
+	for _, key := range w.Symptoms.oldestFirst() {
+		symptom := w.Symptoms[key]
+		if !symptom.New {
+			continue
+		}
+
+		switch blamed := machineToBlame(key, members); {
+		case blamed == nil:
+		case symptom.Lasting:
+			w.blame(blamed, key, members)
+		case w.Suspect == "":
+			w.Suspect = symptom.Problem
+		}
+	}
+}
+
+func lostInReboot(m *nodeops.Machine) bool {
+	return changing(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
+}
+
+// machineToBlame returns the Machine whose change may have caused a symptom, or nil.
+func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
+	var blamed *nodeops.Machine
+
+	for _, m := range members {
+		related := key.relatesTo(m)
+
+		if related && (blamed == nil || m.State.History.Trial.Time.After(blamed.State.History.Trial.Time)) {
+			blamed = m
+		}
+	}
+
+	return blamed
+}
+
+// failRollout has the rollout of the Machine's change taken back. It keeps the first cause.
+func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
+	if w.BlamedMachine != "" {
+		return
+	}
+
+	trial := &m.State.History.Trial
+
+	w.BlamedMachine = m.Name
+	w.Failure = trial.Failure(cause)
+
+	if m.State.Failure.Goal == trial.Goal {
+		w.Failure = m.State.Failure
+	}
+
+	w.Failure.Rollout = trial.Rollout
+}
+
+func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
+	trial := &m.State.History.Trial
+	_, failing := w.Symptoms[SymptomKey{symptomNode, m.Name}]
+
+	return Orders{
+		TakeBack: onTrial(m) && w.TakesBack(trial),
+		Doubt:    w.doubts[m.Name],
+		Urgent:   m.Assessment.Work.GoesBack() && w.urgent(m),
+		Failing:  failing,
+	}
+}
+
+// urgent reports whether work that goes back skips the ordinary steps. A reboot does only on a node that is itself unhealthy. While
+// the user's own revert is watched, a new symptom does not hurry it: the revert may be its cause. Once that revert has failed, a later
+// symptom does not either: the cluster was healthy without the revert, and not with it.
+func (w *watcher) urgent(m *nodeops.Machine) bool {
+	work := &m.Assessment.Work
+	certain := work.TakesBack() || w.Repairing
+
+	established := func(key SymptomKey) bool { return w.established(w.Symptoms[key], certain) }
+	nodeFails := established(SymptomKey{symptomNode, m.Name})
+
+	if work.Reboots() {
+		apiDown := established(SymptomKey{Name: symptomEndpoint}) && !w.Vitals.APIServers.ServedBy(m.Name)
+		nodeDown := nodeFails && m.Unavailable
+		controlPlaneFails := m.ControlPlane && (apiDown || established(etcdSymptom(m.Name)))
+
+		return nodeDown || controlPlaneFails
+	}
+
+	if certain || nodeFails || w.apiServerFlaps(m) {
+		return true
+	}
+
+	for key := range w.Symptoms {
+		if key.concernsCluster(m) && established(key) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// established reports whether a symptom lasts, and cannot be the effect of a revert.
+func (w *watcher) established(symptom Symptom, certain bool) bool {
+	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
+	mayStemFromRevert := symptom.New || afterFailedRevert
+
+	return symptom.Lasting && (certain || !mayStemFromRevert)
+}
+
+// apiServerFlaps reports whether the node's API server is down, after an ordinary attempt had to wait for one. API servers that keep
+// crashing never fail for long, and never all serve for long enough either.
+func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
+	postponed := !m.PostponedUntil().IsZero()
+	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)
+
+	return apiServerDown && postponed && w.revertFailed.IsZero()
+}
+
+// TakesBack reports whether a trial's rollout has failed, or the trial has a doubt that only a take-back can test.
+func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
+	inDoubt := trial.Doubt.Phase == nodeops.DoubtTakingBack && !v.Insisted
+
+	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || inDoubt)
+}
+
+// IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
+func (v Verdict) IsFinal(work *nodeops.Work) bool {
+	return work.TakesBack() || work.Reverts() && v.Repairing
+}
+
+// RunsCanary reports whether the first node of a pool runs the canary for some work. Work that is never reversed does not wait for it.
+func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
+	if settings.Image == "" || work.Kind != nodeops.KindConfig {
+		return settings.Image != "" && work.Kind == nodeops.KindUpgrade
+	}
+
+	final := work.Urgent() || v.IsFinal(work)
+
+	return !final && !work.Contained && !v.Insisted && work.Purpose != nodeops.PurposeRotateCA && work.Purpose != nodeops.PurposeInstallerImage
+}
+
+// Orders are what Watch has decided for one Machine.
+type Orders struct {
+	// TakeBack is true if the node has a change whose rollout has failed, or that is in doubt.
+	TakeBack bool
+
+	// Doubt is a symptom of the node that it is to test by taking its change back.
+	Doubt string
+
+	// Urgent is true if the Machine's work goes back, and the node or the cluster is too unhealthy for the ordinary steps.
+	Urgent bool
+
+	// Failing is true if the Machine has a symptom.
+	Failing bool
+}

@@ -1,0 +1,408 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// Input is everything that Admit decides from.
+type Input struct {
+	nodeops.Cluster
+
+	// GatesOpenAt is when the user's gates were last recorded as open, or zero.
+	GatesOpenAt time.Time
+
+	// Verdict is the result of the rollout watch.
+	Verdict rolloutwatch.Verdict
+
+	// Checks are the results of reading other systems. The zero value blocks nothing, which shows whether they are worth reading.
+	Checks Checks
+}
+
+// Checks are the verdicts of the Image Factory, the user's gates, the etcd snapshot, etcd and Longhorn.
+type Checks struct {
+	Schematics, Gates, Snapshot nodeops.Blocker
+
+	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted.
+	Safety func(m *nodeops.Machine, disrupted []string) nodeops.Blocker
+}
+
+// Admission is the decision for one Machine.
+type Admission struct {
+	Machine *nodeops.Machine
+
+	// Granted is true if the Machine gets a lease entry now.
+	Granted bool
+
+	// Blocker is why its work waits.
+	Blocker nodeops.Blocker
+}
+
+// Admit returns a decision for each Machine, in the order in which they will go.
+func Admit(input Input) []Admission {
+	admissions, _ := AdmitAndQueue(input)
+
+	return admissions
+}
+
+// AdmitAndQueue is Admit that also returns the Queue of those that wait for a slot, or nil if none does.
+func AdmitAndQueue(input Input) ([]Admission, *Queue) {
+	s := newScheduler(&input)
+	admissions := make([]Admission, len(s.queue))
+	queue := &Queue{scheduler: s, waits: map[string]bool{}}
+
+	for i, m := range s.queue {
+		admissions[i] = s.admit(m)
+
+		if admissions[i].Blocker == noFreeSlot {
+			queue.waiting, queue.waits[m.Name] = append(queue.waiting, m), true
+		}
+	}
+
+	if len(queue.waiting) == 0 {
+		return admissions, nil
+	}
+
+	return admissions, queue
+}
+
+func (s *scheduler) admit(m queued) Admission {
+	if m.Leased || m.Deleting || !m.Work().Pending() {
+		return Admission{Machine: m.Machine}
+	}
+
+	if blocker := s.firstBlocker(m); blocker.Blocks() {
+		return Admission{Machine: m.Machine, Blocker: blocker}
+	}
+
+	s.hold(m)
+
+	return Admission{Machine: m.Machine, Granted: true}
+}
+
+// firstBlocker returns the result of the first precondition that blocks the Machine's work, or the zero value.
+func (s *scheduler) firstBlocker(m queued) nodeops.Blocker {
+	applicable := preconditions
+	if m.Work().Urgent() {
+		applicable = urgentPreconditions
+	}
+
+	for _, rule := range applicable {
+		if blocker := rule.check(s, m); blocker.Blocks() {
+			return blocker
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// Tiers order the Machines. Each pool of order.pools has its own tier from tierPools on.
+const (
+	tierControlPlane = iota
+	tierCanary
+	tierPools
+)
+
+type queued struct {
+	*nodeops.Machine
+
+	tier int
+
+	// pending and postponedUntil spare the sort their methods, which copy the work.
+	pending        bool
+	postponedUntil time.Time
+}
+
+// class groups the work that goes in one order. Classes do not wait for each other, so that a config change can unblock a reboot.
+type class struct {
+	kind   nodeops.Kind
+	reboot bool
+}
+
+// usage counts the workers of the cluster or of a pool.
+type usage struct {
+	// stuck counts the holders whose operation is stuck.
+	workers, holders, stuck int
+
+	// unavailable are the unavailable workers without a lease entry.
+	unavailable []string
+}
+
+// scheduler is an Input with the indexes that keep Admit linear.
+type scheduler struct {
+	*Input
+
+	queue []queued
+
+	// first is the Machine of the lowest tier with unfinished work, for each class.
+	first map[class]queued
+
+	// stopped is a Machine with a failed or stuck operation, for each kind. revertsStopped is one that also stops reverts.
+	stopped        map[nodeops.Kind]*nodeops.Machine
+	revertsStopped *nodeops.Machine
+
+	// retryAt is when the last postponement of a reboot ends.
+	retryAt time.Time
+
+	// verified holds the signatures that any node is healthy with.
+	verified map[string]bool
+	proofs   map[nodeops.Proof]bool
+
+	// canaryMachines names the Machine whose canary pod is to give a proof.
+	canaryMachines map[nodeops.Proof]string
+
+	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
+	slowest *nodeops.Machine
+
+	// sole is the only control-plane Machine, or nil.
+	sole *nodeops.Machine
+
+	// Names of Machines that block others.
+	controlPlaneHolder, controlPlaneDown, configHolder string
+
+	// controlPlaneOutdated names a control-plane Machine that may run another config than the desired one.
+	controlPlaneOutdated string
+
+	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
+	controlPlaneRestarting, controlPlaneReverting string
+
+	// light holds the workers that occupy one of the slots for light work.
+	light map[string]bool
+
+	all       usage
+	pools     map[string]*usage
+	disrupted []string
+	windows   map[string]nodeops.Blocker
+}
+
+func newScheduler(input *Input) *scheduler {
+	s := &scheduler{
+		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
+		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
+		light: map[string]bool{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
+	}
+
+	s.sole = s.SoleControlPlane()
+
+	for i := range s.Machines {
+		m := &s.Machines[i]
+		m.Assessment.Work.SetUrgent(s.Verdict.Orders[m.Name].Urgent)
+
+		for _, signature := range m.State.History.Verified {
+			s.verified[signature] = true
+
+			s.proofs[m.Proof(signature)] = true
+		}
+	}
+
+	for i := range s.Machines {
+		m := &s.Machines[i]
+		s.queue[i] = queued{Machine: m, tier: s.tierOf(m), pending: m.Work().Pending(), postponedUntil: m.PostponedUntil()}
+	}
+
+	slices.SortFunc(s.queue, inOrder)
+
+	for _, m := range s.queue {
+		s.count(m)
+
+		if m.ControlPlane && (m.Deleting || !m.Assessment.InSync) {
+			s.controlPlaneOutdated = m.Name
+		}
+
+		if !m.Deleting {
+			s.indexOrder(m)
+			s.indexBlockers(m)
+		}
+	}
+
+	return s
+}
+
+func (s *scheduler) tierOf(m *nodeops.Machine) int {
+	switch {
+	case m.ControlPlane && m.Work().RotatesKubernetesCA():
+		return tierAfterWorkers
+	case m.ControlPlane:
+		return tierControlPlane
+	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:
+		return tierCanary
+	default:
+		return tierPools + m.Settings.PoolRank
+	}
+}
+
+// inOrder puts repairs first. Last in a group go postponed work, so that it starves no other, the holder of the virtual IP, so that the
+// address moves only once, and the manager's own node. The newest Machine goes first, so that one that booted an older image is upgraded
+// before it fills with workloads.
+func inOrder(a, b queued) int {
+	return cmp.Or(
+		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
+		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
+		cmp.Compare(a.Assessment.Component, b.Assessment.Component), trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
+		a.postponedUntil.Compare(b.postponedUntil), trueFirst(b.HoldsVIP, a.HoldsVIP),
+		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
+	)
+}
+
+// awaitsSecondAttempt reports whether the Machine is about to decide a doubt, which should precede the change on any other.
+func (m queued) awaitsSecondAttempt() bool {
+	return m.State.History.Trial.Doubt.Phase == nodeops.DoubtUndone
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	default:
+		return 1
+	}
+}
+
+func (s *scheduler) usages(m queued) [2]*usage {
+	if s.pools[m.Settings.Pool] == nil {
+		s.pools[m.Settings.Pool] = &usage{}
+	}
+
+	return [2]*usage{&s.all, s.pools[m.Settings.Pool]}
+}
+
+func (s *scheduler) count(m queued) {
+	if m.Leased {
+		s.hold(m)
+	}
+
+	if m.ControlPlane {
+		return
+	}
+
+	for _, u := range s.usages(m) {
+		u.workers++
+
+		if m.Unavailable && !m.Leased {
+			u.unavailable = append(u.unavailable, m.Name)
+		}
+	}
+}
+
+// hold accounts for a lease entry.
+func (s *scheduler) hold(m queued) {
+	work := m.Work()
+
+	if m.Deleting || work.Reboots() {
+		s.disrupted = append(s.disrupted, m.NodeName)
+	}
+
+	if work.Kind == nodeops.KindConfig && !m.Deleting && !m.State.Record.Stuck {
+		s.configHolder = m.Name
+	}
+
+	if s.runsCanary(m) {
+		s.canaryMachines[m.Proof(work.Signature)] = m.Name
+	}
+
+	lightAfterCanary := work.Light() && m.tier != tierCanary
+	light := lightAfterCanary || m.urgentWithoutReboot()
+
+	switch {
+	case m.ControlPlane:
+		s.holdControlPlane(m)
+	case light && !m.Deleting:
+		s.light[m.Name] = true
+	default:
+		for _, u := range s.usages(m) {
+			u.holders++
+
+			if m.State.Record.Stuck {
+				u.stuck++
+			}
+		}
+	}
+}
+
+// holdControlPlane lets urgent work pass a holder that waits for the cluster, which that work may have to repair.
+func (s *scheduler) holdControlPlane(m queued) {
+	s.controlPlaneHolder = m.Name
+
+	record := &m.State.Record
+	recovered := record.Step == nodeops.StepRecover && s.Now.Sub(record.Since) > s.Timing.RecoveryTime(record.Work)
+	pastOwnChecks := m.State.Running() && !m.Busy()
+	deletionNeedsEndpoint := m.Deleting && s.Verdict.EndpointDown != ""
+	waitsForCluster := pastOwnChecks || recovered || deletionNeedsEndpoint
+
+	if !waitsForCluster && (m.Deleting || !m.Work().Light()) {
+		s.controlPlaneRestarting = m.Name
+	}
+}
+
+func (s *scheduler) indexOrder(m queued) {
+	enter := func(c class) {
+		if first, ok := s.first[c]; !ok || m.tier < first.tier {
+			s.first[c] = m
+		}
+	}
+
+	work := m.Work()
+
+	active := work.Pending() && !m.Settings.Hold.Blocks()
+	if active {
+		enter(class{work.Kind, work.Reboots()})
+	}
+
+	// Workers never run a newer Talos than the control plane is able to get, even if that is locked.
+	if m.Assessment.Outdated() && (active || m.ControlPlane) {
+		enter(class{nodeops.KindUpgrade, true})
+	}
+}
+
+func (s *scheduler) indexBlockers(m queued) {
+	if m.State.Record.Stuck {
+		s.stop(m, m.State.Record.Work.Kind)
+	}
+
+	if m.State.Failed() {
+		s.stop(m, m.State.Failure.Kind)
+	}
+
+	if until := m.PostponedUntil(); m.Work().Reboots() && until.After(s.retryAt) {
+		s.retryAt = until
+	}
+
+	if !m.ControlPlane {
+		return
+	}
+
+	if m.Work().Urgent() && !m.Settings.Hold.Blocks() {
+		s.controlPlaneReverting = m.Name
+	}
+
+	if m.Unavailable || m.Assessment.Current.Version == "" {
+		s.controlPlaneDown = m.Name
+	}
+
+	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.slowest == nil || needs < s.slowest.Assessment.Component) {
+		s.slowest = m.Machine
+	}
+}
+
+// stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops the reverts of
+// other nodes, unless it has made its node unreachable: that failure cannot clear, and the other nodes still need the revert.
+func (s *scheduler) stop(m queued, kind nodeops.Kind) {
+	s.stopped[kind] = m.Machine
+
+	unreachable := m.Assessment.Current.Version == ""
+	cutOffByChange := unreachable && !m.State.History.Trial.Reverts // A revert that cuts its node off must stop other reverts.
+
+	if kind == nodeops.KindConfig && !cutOffByChange {
+		s.revertsStopped = m.Machine
+	}
+}

@@ -1,0 +1,374 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// Plan reports the node operations of a cluster. Its JSON form is the output of the plan command.
+type Plan struct {
+	Summary
+
+	// Nodes are in the order in which they will go.
+	Nodes []Row `json:"nodes"`
+}
+
+// Summary is the part of a Plan that the TalosControlPlane's status shows.
+type Summary struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+
+	// TalosVersion is the oldest version that a node runs.
+	TalosVersion string `json:"talosVersion,omitempty"`
+
+	UpToDate int `json:"upToDate"`
+	Total    int `json:"total"`
+
+	// Path is what remains of the upgrade path.
+	Path upgradepath.Route `json:"path,omitzero"`
+
+	// Unapplied names the control-plane Machines with a config change that is impossible in place.
+	Unapplied []string `json:"unapplied,omitempty"`
+
+	// TakingBack is true while a failed change is still to be taken back on a node.
+	TakingBack bool `json:"takingBack,omitempty"`
+
+	// Aftermath is the part of the Message that reports how far a failed change is undone.
+	Aftermath string `json:"aftermath,omitempty"`
+
+	// InsistID is the argument of the insist command, if a change is taken back.
+	InsistID string `json:"insistID,omitempty"`
+
+	// EndpointDown is why the control-plane endpoint does not serve.
+	EndpointDown string `json:"endpointDown,omitempty"`
+
+	// Warnings name known problems ahead, and what operations could not verify.
+	Warnings []string `json:"warnings,omitempty"`
+
+	// Settings is the revision of the namespace's settings that the nodes were assessed against. It is not part of the output.
+	Settings string `json:"-"`
+}
+
+// Row reports one node.
+type Row struct {
+	Machine      string `json:"machine"`
+	Node         string `json:"node,omitempty"`
+	ControlPlane bool   `json:"controlPlane"`
+
+	Current nodeops.System `json:"current"`
+	Target  nodeops.System `json:"target"`
+
+	// Operation is the kind of the running or next operation, and Description its summary.
+	Operation   nodeops.Kind `json:"operation,omitempty"`
+	Description string       `json:"description,omitempty"`
+	Step        nodeops.Step `json:"step,omitempty"`
+
+	nodeops.Blocker
+
+	// Failure and Recovery are the parts of a failed operation's Message: the cause, and what Ichor is doing about it, if anything.
+	Failure  string `json:"failure,omitempty"`
+	Recovery string `json:"recovery,omitempty"`
+}
+
+// NewPlan reports the admissions of a cluster.
+func NewPlan(admissions []Admission) Plan {
+	plan := Plan{Nodes: make([]Row, 0, len(admissions))}
+
+	var oldest version.Talos
+
+	for _, admission := range admissions {
+		// A deleted Machine is listed only while it waits for its second hook.
+		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.Open() {
+			continue
+		}
+
+		row := rowOf(admission)
+		row.Message = prose.Shorten(row.Message)
+		plan.Nodes = append(plan.Nodes, row)
+
+		if row.Reason == controlplanev1.PlanUpToDateReason {
+			plan.UpToDate++
+		}
+
+		if row.ControlPlane && row.Reason == controlplanev1.ConfigNotApplicableReason {
+			plan.Unapplied = append(plan.Unapplied, row.Machine)
+		}
+
+		talos, err := version.ParseTalos(row.Current.Version)
+		if err == nil && (oldest.IsZero() || talos.Compare(oldest) < 0) {
+			oldest = talos
+		}
+	}
+
+	plan.Warnings = warningsOf(admissions)
+	plan.Total = len(plan.Nodes)
+	plan.TalosVersion = oldest.String()
+	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
+
+	if plan.Total == 0 {
+		plan.Reason, plan.Message = controlplanev1.NodesUnknownReason, "The Cluster has no Machines"
+	}
+
+	if plan.UpToDate < plan.Total {
+		row := slices.MinFunc(plan.Nodes, func(a, b Row) int { return cmp.Compare(urgency[a.Reason], urgency[b.Reason]) })
+		plan.Reason, plan.Message = row.Reason, row.Sentence()
+	}
+
+	return plan
+}
+
+// maxWarnings keeps the plan of a large cluster readable. The Machines' events have all warnings.
+const maxWarnings = 10
+
+// warningsOf lists each warning once, with its Machines.
+func warningsOf(admissions []Admission) []string {
+	machines := map[string][]string{}
+
+	for _, admission := range admissions {
+		if m := admission.Machine; m.State.History.Warning != "" && !m.Deleting {
+			machines[m.State.History.Warning] = append(machines[m.State.History.Warning], m.Name)
+		}
+	}
+
+	var warnings []string
+	for warning, names := range machines {
+		warnings = append(warnings, "Machine "+prose.Names(names)+": "+warning)
+	}
+
+	slices.Sort(warnings)
+
+	return warnings[:min(len(warnings), maxWarnings)]
+}
+
+// urgency selects the row that a summary reports. All other reasons have the urgency 0.
+var urgency = map[string]int{
+	controlplanev1.OperationFailedReason:      -3,
+	controlplanev1.OperationStuckReason:       -2,
+	controlplanev1.PlanOperationRunningReason: -1,
+	controlplanev1.OperationQueuedReason:      1,
+	controlplanev1.NodesUnknownReason:         2,
+	controlplanev1.PlanUpToDateReason:         3,
+}
+
+func rowOf(admission Admission) Row {
+	m := admission.Machine
+	record := &m.State.Record
+	row := Row{
+		Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Current: m.Assessment.Current, Target: m.Assessment.Target,
+		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step,
+	}
+
+	if m.State.Running() && row.Current.Version == "" {
+		row.Current, row.Target = record.Before.System, cmp.Or(record.Work.Target, record.Before.System)
+	}
+
+	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
+
+	switch {
+	case record.Stuck:
+		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
+	case m.State.Failed() && record.Step == nodeops.StepRetest:
+		row.fail(m, prose.WithCause("Repeating the check with the previous config", record.Message))
+	case m.Leased && m.State.Failed() && recovering:
+		row.fail(m, prose.WithCause("Waiting for the node to recover", m.State.History.Sync.Problem))
+	case m.Leased || admission.Granted:
+		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
+	case m.State.Failed() && m.Work().TakesBack():
+		row.fail(m, "Waiting to take it back: "+admission.Blocker.Message)
+	case m.State.Failed():
+		row.fail(m, "")
+	default:
+		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
+	}
+
+	return row
+}
+
+func (r *Row) fail(m *nodeops.Machine, recovery string) {
+	remedy := "The rollout is stopped: change the target, or run " + prose.Command("retry", m.Name)
+
+	r.Failure, r.Recovery = m.State.Failure.Message, recovery
+	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
+}
+
+// pendingSync keeps a node from counting as up to date while the cluster lacks its manifests.
+func pendingSync(m *nodeops.Machine) nodeops.Blocker {
+	sync := &m.State.History.Sync
+	if !sync.Pending() {
+		return nodeops.Blocker{}
+	}
+
+	message := prose.WithCause("its manifests are still to be applied", sync.Problem)
+
+	return cmp.Or(m.Settings.Hold, nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason, Message: message})
+}
+
+// Sentence describes the row for a condition or an event.
+func (r Row) Sentence() string {
+	sentence := "Machine " + r.Machine
+
+	switch {
+	case r.Reason == controlplanev1.OperationFailedReason:
+	case r.Step != "":
+		sentence = fmt.Sprintf("Machine %s: %s, step %s", r.Machine, r.Description, r.Step)
+	case r.Reason == controlplanev1.PlanOperationRunningReason:
+		sentence = fmt.Sprintf("Machine %s: %s", r.Machine, cmp.Or(r.Description, "finishing its operation"))
+	case r.Description != "":
+		sentence = fmt.Sprintf("Waiting to %s on Machine %s", r.Description, r.Machine)
+	}
+
+	if r.Message != "" {
+		sentence += ": " + r.Message
+	}
+
+	return sentence
+}
+
+// WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would replace.
+func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan {
+	p.Path = path.Route
+
+	var (
+		problems []string
+		lost     []string
+	)
+
+	for i := range machines {
+		m := &machines[i]
+		if !m.ControlPlane && m.Unavailable && !m.Leased {
+			lost = append(lost, m.Name)
+		}
+
+		if !m.Assessment.UsesISCSI || !m.Assessment.Outdated() && len(path.Hops) == 0 {
+			continue
+		}
+
+		for _, release := range upgradepath.ReleasesAhead(m.Assessment.Current, m.Assessment.Target, path.Stops(m.Name)) {
+			if problem := version.ISCSIProblem(release); problem != "" && !slices.Contains(problems, problem) {
+				problems = append(problems, problem)
+			}
+		}
+	}
+
+	slices.Sort(problems)
+
+	if warning := path.LostWorkersWarning(lost); warning != "" {
+		problems = append(problems, warning)
+	}
+
+	p.Warnings = append(problems, p.Warnings...)
+
+	return p
+}
+
+// WithHealth adds to the summary what the rows do not show: how far a failed change has been taken back, unhealthy nodes, and a dead
+// endpoint.
+func (p Plan) WithHealth(c *Input) Plan {
+	p.TakingBack = len(c.Verdict.FailedRollouts) > 0 &&
+		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
+
+	var aftermath []string
+
+	if result := undoResult(c); result != "" && !p.TakingBack {
+		aftermath = append(aftermath, result)
+	}
+
+	aftermath = append(aftermath, takeBackProgress(c)...)
+	if len(aftermath) > 0 {
+		p.Aftermath = strings.Join(aftermath, ". ")
+		p.Message += ". " + p.Aftermath
+	}
+
+	if len(c.Verdict.FailedRollouts) > 0 {
+		p.InsistID = c.Revision
+		p.Message += ". To insist on the change, run " + prose.Command("insist", p.InsistID)
+	}
+
+	if p.Reason == controlplanev1.PlanUpToDateReason {
+		p.Message += unhealthyNodes(c)
+	}
+
+	p.EndpointDown = c.Verdict.EndpointDown
+	if p.EndpointDown == "" {
+		return p
+	}
+
+	p.Message += ". However, " + p.EndpointDown
+
+	if urgency[p.Reason] > 0 {
+		p.Reason = controlplanev1.EndpointDownReason
+	}
+
+	return p
+}
+
+// undoResult reports what is verified about a failed change that no node has any more.
+func undoResult(c *Input) string {
+	i := slices.IndexFunc(c.Machines, func(m nodeops.Machine) bool { return !m.Deleting && m.State.Failure.Retest != nodeops.Retest{} })
+	if i < 0 {
+		return ""
+	}
+
+	m := &c.Machines[i]
+
+	switch retest, symptom := m.State.Failure.Retest, c.Verdict.Aftermath(m); {
+	case m.State.History.Sync.Pending():
+		return prose.WithCause("The previous config is back, but its manifests are still to be applied", m.State.History.Sync.Problem)
+	case symptom != "":
+		return "The previous config is back, but " + symptom
+	case !retest.Passed:
+		return "The previous config is back, but at the last check " + retest.Problem
+	case m.State.History.Trial.Stays != "":
+		return "Ichor undid the change in part, and the node passes its checks again"
+	default:
+		return "Ichor undid the change, and the node passes its checks again"
+	}
+}
+
+func takeBackProgress(c *Input) []string {
+	var pending, sentences []string
+
+	for i := range c.Machines {
+		m := &c.Machines[i]
+
+		if c.Verdict.Orders[m.Name].TakeBack && m.State.Record.Step != nodeops.StepRetest {
+			pending = append(pending, m.Name)
+		}
+
+		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
+			sentences = append(sentences, fmt.Sprintf("Machine %s cannot take back %s", m.Name, trial.Stays))
+		}
+	}
+
+	if len(pending) > 0 {
+		sentences = append(sentences, "The change is still to be taken back on "+prose.Names(pending))
+	}
+
+	return sentences
+}
+
+func unhealthyNodes(c *Input) string {
+	var problems []string
+
+	for i := range c.Machines {
+		if m := &c.Machines[i]; !m.Deleting && m.Unhealthy != "" {
+			problems = append(problems, "Machine "+m.Name+": "+m.Unhealthy)
+		}
+	}
+
+	if len(problems) == 0 {
+		return ""
+	}
+
+	return ", but not all are healthy: " + prose.Named(problems)
+}

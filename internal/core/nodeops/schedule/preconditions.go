@@ -1,0 +1,362 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// MaxLightOperations is how many workers apply a change at once that interrupts nothing.
+const MaxLightOperations = 16
+
+// precondition is a built-in safety rule, with its reason.
+type precondition struct {
+	why   string
+	check func(*scheduler, queued) nodeops.Blocker
+}
+
+// preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
+// repair would otherwise wait for.
+var preconditions = []precondition{
+	{"Activation, mode, strategy and the lock label can limit Ichor to reporting.", (*scheduler).notHeld},
+	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
+	{"A config change waits while it may have caused a failure.", (*scheduler).notSuspected},
+	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
+	{"An operation that was postponed is not retried at once.", (*scheduler).notPostponed},
+	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
+	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
+	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
+	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
+	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
+	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
+	{"The control plane gets new Kubernetes CAs only once every worker has them.", (*scheduler).kubeletsUpdated},
+	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
+	{"The first node of a pool passes the canary pod before a second one starts.", (*scheduler).canaryPassed},
+	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
+	{"The only control-plane node does not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
+	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
+	{"The user's gates are open, unless the work may repair the node that closed them.", (*scheduler).gatesOpen},
+	{"etcd, the other API servers and all volumes survive if the node never returns.", (*scheduler).safe},
+	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
+}
+
+// urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can break for good.
+var urgentPreconditions = []precondition{
+	{"The user can limit Ichor to reporting.", (*scheduler).notHeld},
+	{"Urgent work that had no effect is not retried at once.", (*scheduler).notPostponed},
+	{"Control-plane nodes that still serve go one at a time, and before any worker reboots.", (*scheduler).urgentInTurn},
+	{"The cluster does not depend on the node's API server, etcd member or replicas.", (*scheduler).safe},
+}
+
+func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Hold }
+
+func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
+	work := m.Work()
+	interrupts := work.Reboots() || !work.Light() && s.Vitals.APIServers.Given(s.Verdict.EndpointDown != "").ServedBy(m.Name)
+
+	switch {
+	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
+		return holdsLease(s.controlPlaneRestarting)
+	case work.Reboots() && !m.ControlPlane && s.controlPlaneReverting != "":
+		return goesFirst(s.controlPlaneReverting)
+	case work.Reboots() && !m.ControlPlane && s.Disconnected:
+		return apiUnreachable
+	default:
+		return s.withinBudget(m)
+	}
+}
+
+// blockIf returns the blocker if it applies, and else the zero value.
+func blockIf(applies bool, blocker nodeops.Blocker) nodeops.Blocker {
+	if applies {
+		return blocker
+	}
+
+	return nodeops.Blocker{}
+}
+
+var apiUnreachable = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
+
+func goesFirst(machine string) nodeops.Blocker {
+	return nodeops.Queued("Machine %s goes first", machine)
+}
+
+func holdsLease(machine string) nodeops.Blocker {
+	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
+}
+
+func (s *scheduler) notStopped(m queued) nodeops.Blocker {
+	stopped := s.stopped[m.Work().Kind]
+	if m.Work().Reverts() {
+		stopped = s.revertsStopped
+	}
+
+	if stopped != nil && !s.Verdict.IsFinal(m.Work()) {
+		return nodeops.Queued("the rollout is stopped at Machine %s", stopped.Name)
+	}
+
+	return nodeops.Blocker{}
+}
+
+func (s *scheduler) notSuspected(m queued) nodeops.Blocker {
+	suspect := cmp.Or(s.Verdict.Failure.Message, s.Verdict.Suspect)
+
+	if suspect != "" && m.Work().Kind == nodeops.KindConfig && !m.Work().TakesBack() {
+		return nodeops.Queued("checking whether the change has done harm: %s", suspect)
+	}
+
+	return nodeops.Blocker{}
+}
+
+func (s *scheduler) connected(m queued) nodeops.Blocker {
+	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
+	needsAPI := m.Work().Reboots() && !s.Unused
+
+	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
+}
+
+// notPostponed makes postponed reboots wait for each other, so that blocked drains do not evict pods in turns without a pause.
+func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
+	postponed := m.State.History.Postponed
+	until := m.PostponedUntil()
+
+	switch work := m.Work(); {
+	case until.IsZero(), work.Urgent() && !postponed.Urgent:
+		return nodeops.Blocker{}
+	case work.Reboots() && !work.Urgent():
+		until = s.retryAt
+	}
+
+	if s.Now.Before(until) {
+		return nodeops.Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s", postponed.Message, until.UTC().Format(time.RFC3339))
+	}
+
+	return nodeops.Blocker{}
+}
+
+func (s *scheduler) inWindow(m queued) nodeops.Blocker {
+	if m.Unjoined {
+		return nodeops.Blocker{}
+	}
+
+	blocker, known := s.windows[m.Settings.Pool]
+	if !known {
+		blocker = CheckWindows(m.Settings.Windows, s.Now)
+		s.windows[m.Settings.Pool] = blocker
+	}
+
+	return blocker
+}
+
+func (s *scheduler) schematicRegistered(m queued) nodeops.Blocker {
+	return blockIf(m.Work().Kind == nodeops.KindUpgrade, s.Checks.Schematics)
+}
+
+// CheckSchematics blocks until the schematics of a TalosClusterConfig's current generation are registered. The config may be nil.
+func CheckSchematics(config *bootstrapv1.TalosClusterConfig) nodeops.Blocker {
+	if config == nil || len(schematic.ToRegister(&config.Spec.Talos)) == 0 {
+		return nodeops.Blocker{}
+	}
+
+	registered := meta.FindStatusCondition(config.Status.Conditions, bootstrapv1.SchematicsRegisteredCondition)
+
+	switch {
+	case registered == nil || registered.ObservedGeneration != config.Generation:
+		return nodeops.Blocked(controlplanev1.WaitingForSchematicReason, "the schematics of TalosClusterConfig %s are being registered", config.Name)
+	case registered.Status != metav1.ConditionTrue:
+		return nodeops.Blocked(controlplanev1.WaitingForSchematicReason, "TalosClusterConfig %s: %s", config.Name, registered.Message)
+	default:
+		return nodeops.Blocker{}
+	}
+}
+
+func (s *scheduler) etcdUpgradable(m queued) nodeops.Blocker {
+	if !m.ControlPlane || m.Work().Kind != nodeops.KindUpgrade {
+		return nodeops.Blocker{}
+	}
+
+	target, _ := version.ParseTalos(m.Work().Target.Version) // the assessments report invalid versions
+
+	for i := range s.Machines {
+		if other := &s.Machines[i]; other.ControlPlane {
+			running, _ := version.ParseTalos(other.Assessment.Current.Version)
+			if err := version.CheckEtcdUpgrade(running, target); err != nil {
+				return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "Machine %s: %v", other.Name, err)
+			}
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
+	switch {
+	case m.Work().Component == "":
+		return nodeops.Blocker{}
+	case s.slowest != nil && s.slowest.Assessment.Component < m.Assessment.Component:
+		return nodeops.Queued("%s on Machine %s goes first", s.slowest.Assessment.Component, s.slowest.Name)
+	default:
+		return m.Skew
+	}
+}
+
+func (s *scheduler) inTurn(m queued) nodeops.Blocker {
+	switch first := s.first[class{m.Work().Kind, m.Work().Reboots()}]; {
+	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):
+		return nodeops.Blocker{}
+	case first.tier < m.tier:
+		return goesFirst(first.Name)
+	case m.tier == tierCanary && s.pools[m.Settings.Pool].holders > 0:
+		return nodeops.Queued("the pool's canary goes first")
+	default:
+		return nodeops.Blocker{}
+	}
+}
+
+func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
+	if m.Work().Kind == nodeops.KindConfig && !s.verified[m.Work().Signature] && s.configHolder != "" {
+		return goesFirst(s.configHolder)
+	}
+
+	return nodeops.Blocker{}
+}
+
+func (s *scheduler) canaryPassed(m queued) nodeops.Blocker {
+	if tester := s.canaryMachines[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
+		return goesFirst(tester)
+	}
+
+	return nodeops.Blocker{}
+}
+
+// runsCanary reports whether the Machine's operation runs the canary pod, or would if it started now.
+func (s *scheduler) runsCanary(m queued) bool {
+	if m.State.Running() {
+		return m.State.Record.Canary.Wanted() && !m.Deleting
+	}
+
+	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && s.Verdict.RunsCanary(m.Settings.Canary, m.Work())
+}
+
+func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
+	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
+
+	switch {
+	case m.ControlPlane && s.controlPlaneHolder != "":
+		return holdsLease(s.controlPlaneHolder)
+	case m.Unavailable || m.Work().Light():
+		return nodeops.Blocker{}
+	case s.controlPlaneDown != "":
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable; repair or delete it", s.controlPlaneDown)
+	case m.ControlPlane && s.ControlPlaneChanging && rebootsOrUpgrades:
+		return nodeops.Queued("control-plane Machines are being added, removed or replaced")
+	default:
+		return nodeops.Blocker{}
+	}
+}
+
+func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
+	if s.sole == nil || !s.sole.Work().Reboots() {
+		return nodeops.Blocker{}
+	}
+
+	rebooting := s.controlPlaneHolder != "" && !s.sole.State.Record.Stuck
+
+	switch {
+	case m.ControlPlane && s.configHolder != "":
+		return goesFirst(s.configHolder)
+	case rebooting && m.Work().Kind == nodeops.KindConfig:
+		return holdsLease(s.sole.Name)
+	default:
+		return nodeops.Blocker{}
+	}
+}
+
+var noFreeSlot = nodeops.Queued("other workers go first")
+
+func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
+	if m.ControlPlane {
+		return nodeops.Blocker{}
+	}
+
+	if m.Work().Light() || m.urgentWithoutReboot() {
+		return blockIf(len(s.light) >= MaxLightOperations, noFreeSlot)
+	}
+
+	if blocker := s.all.admits(m, s.Spec.MaxUnavailableWorkers); blocker.Blocks() || m.Settings.PoolMaxUnavailable == nil {
+		return blocker
+	}
+
+	return s.pools[m.Settings.Pool].admits(m, m.Settings.PoolMaxUnavailable)
+}
+
+func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
+	const named = 5
+
+	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
+	limit = max(limit, 1)
+
+	// The config that the work leaves may be why other workers are unavailable.
+	repairs := m.Work().TakesBack() || m.Work().Urgent() || m.revertsLive()
+
+	switch {
+	case repairs && u.holders-u.stuck < limit:
+		return nodeops.Blocker{}
+	case u.holders >= limit:
+		return nodeops.Queued("other workers go first (maxUnavailableWorkers is %d)", limit)
+	case !m.Unavailable && u.holders+len(u.unavailable) >= limit:
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason,
+			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair or delete those Machines, or raise the limit",
+			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), named)]))
+	default:
+		return nodeops.Blocker{}
+	}
+}
+
+func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
+	servesNothing := m.NodeDown || m.Unjoined
+	mayRepairLive := m.Unavailable && !m.Work().Reboots()
+	exempt := servesNothing || mayRepairLive || m.revertsLive() || s.mayReopenGates(m) || s.completesCASwitch(m)
+
+	return blockIf(!exempt, s.Checks.Gates)
+}
+
+// mayReopenGates reports whether work goes back on a node since whose change the gates have stayed closed. Other nodes still wait, because
+// the gates were open with their change, and may now be closed by this node's reboot.
+func (s *scheduler) mayReopenGates(m queued) bool {
+	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
+}
+
+// AwaitsOpenGates reports whether a node has had a config change since the gates were last recorded as open.
+func (c *Input) AwaitsOpenGates() bool {
+	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.Changed.After(c.GatesOpenAt) })
+}
+
+func (s *scheduler) safe(m queued) nodeops.Blocker {
+	if s.Checks.Safety == nil {
+		return nodeops.Blocker{}
+	}
+
+	return s.Checks.Safety(m.Machine, s.disrupted)
+}
+
+func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
+	return blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
+}
+
+func (m queued) revertsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
+
+func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work().Reboots() }

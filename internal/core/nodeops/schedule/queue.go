@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// Queue holds the workers whose light work waits for a slot, in their order. It continues a call of Admit without reading all Machines
+// again, and is valid only while nothing changes but the progress of light work.
+type Queue struct {
+	scheduler *scheduler
+	waiting   []queued
+
+	// waits holds the names in waiting.
+	waits map[string]bool
+}
+
+// Update takes the new state of a Machine. It reports whether the Queue is still valid.
+func (q *Queue) Update(m *nodeops.Machine) bool {
+	hasSlot := q.scheduler.light[m.Name]
+	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
+	troubled := m.Deleting || m.State.Failed() || m.State.Record.Stuck || m.State.History.Trial.Doubt.Untested()
+
+	switch {
+	case m.ControlPlane, q.waits[m.Name], !healthy, troubled:
+		return false
+	case m.Leased:
+		return hasSlot
+	case m.Work().Pending():
+		return false
+	default:
+		delete(q.scheduler.light, m.Name)
+
+		return true
+	}
+}
+
+// HasFreeSlot reports whether Admit can grant anything.
+func (q *Queue) HasFreeSlot() bool { return len(q.scheduler.light) < MaxLightOperations }
+
+// Admit fills the free slots, and reports whether the Queue is still valid. Each Machine passes all preconditions again.
+func (q *Queue) Admit(now time.Time, gates nodeops.Blocker) (granted []Admission, valid bool) {
+	s := q.scheduler
+	s.Now, s.Checks.Gates = now, gates
+	clear(s.windows)
+
+	for len(q.waiting) > 0 && q.HasFreeSlot() {
+		admission := s.admit(q.waiting[0])
+		if !admission.Granted {
+			return granted, false
+		}
+
+		granted, q.waiting = append(granted, admission), q.waiting[1:]
+		delete(q.waits, admission.Machine.Name)
+	}
+
+	return granted, len(q.waiting) > 0
+}

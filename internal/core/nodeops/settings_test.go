@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
+	ofCluster := []metav1.LabelSelector{{MatchLabels: map[string]string{"app": "cluster"}}}
+	ofPool := []metav1.LabelSelector{{MatchLabels: map[string]string{"app": "pool"}}}
+
+	for name, test := range map[string]struct {
+		pool    controlplanev1.DrainSpec
+		timeout time.Duration
+		skip    []metav1.LabelSelector
+	}{
+		"neither":        {controlplanev1.DrainSpec{}, time.Minute, ofCluster},
+		"only timeout":   {controlplanev1.DrainSpec{TimeoutSeconds: 3600}, time.Hour, ofCluster},
+		"only selectors": {controlplanev1.DrainSpec{SkipSelectors: ofPool}, time.Minute, ofPool},
+	} {
+		tcp := &controlplanev1.TalosControlPlane{}
+		tcp.Spec.NodeOperations.Drain = controlplanev1.DrainSpec{TimeoutSeconds: 60, SkipSelectors: ofCluster}
+		tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}, Drain: test.pool}}
+
+		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{})
+		check.EqualIn(t, name, test.timeout, got.DrainTimeout)
+		check.EqualIn(t, name, test.skip, got.SkipSelectors)
+	}
+}
+
+func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
+	type objects struct {
+		spec    *controlplanev1.TalosControlPlaneSpec
+		pool    *controlplanev1.NodeOperationsPool
+		machine *clusterv1.Machine
+	}
+
+	onDelete := func(o objects) { o.spec.Rollout.Strategy.Type = controlplanev1.OnDeleteRollout }
+
+	for name, test := range map[string]struct {
+		change func(objects)
+		hold   string
+	}{
+		"defaults":            {func(objects) {}, ""},
+		"cluster mode":        {func(o objects) { o.spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode }, "spec.nodeOperations.mode is PlanOnly"},
+		"pool mode":           {func(o objects) { o.pool.Mode = controlplanev1.PlanOnlyMode }, "pool all has mode PlanOnly"},
+		"pool strategy":       {func(o objects) { o.pool.Strategy = controlplanev1.ReplacePool }, "pool all has strategy Replace"},
+		"OnDelete and worker": {onDelete, ""},
+		"OnDelete":            {func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, "spec.rollout.strategy.type is OnDelete"},
+		"lock label":          {func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, "the Machine is locked"},
+	} {
+		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
+		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+		tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}}}
+		machine.Labels = map[string]string{}
+		test.change(objects{&tcp.Spec, &tcp.Spec.NodeOperations.Pools[0], machine})
+
+		cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";")
+		check.EqualIn(t, name, test.hold, cause)
+	}
+}
+
+func TestPoolOverridesClusterSettings(t *testing.T) {
+	inPool := map[string]string{"pool": "own"}
+	night, weekend := []controlplanev1.MaintenanceWindow{{Name: "night"}}, []controlplanev1.MaintenanceWindow{{Name: "weekend"}}
+
+	tcp := &controlplanev1.TalosControlPlane{}
+	tcp.Spec.NodeOperations.Windows = night
+	tcp.Spec.NodeOperations.Order.Pools = []string{"own"}
+	tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{
+		Name: "own", MachineSelector: &metav1.LabelSelector{MatchLabels: inPool}, Windows: weekend, ReadyTimeoutSeconds: 60,
+		Strategy: controlplanev1.ReplacePool, ConfigChanges: controlplanev1.ReportConfigChanges, RebootMode: controlplanev1.PowerCycleReboot,
+		Drain: controlplanev1.DrainSpec{WorkloadsTimeoutSeconds: new(int32(0))},
+	}}
+
+	for _, test := range []struct {
+		labels map[string]string
+		want   nodeops.Settings
+	}{
+		{nil, nodeops.Settings{
+			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
+		}},
+		{inPool, nodeops.Settings{
+			Pool: "own", Windows: weekend, DrainTimeout: 30 * time.Minute, ReadyTimeout: time.Minute, Replace: true, ReportConfig: true, PowerCycle: true,
+			Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
+		}},
+	} {
+		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
+		got.Hold = nodeops.Blocker{}
+
+		check.Equal(t, test.want, got)
+	}
+}

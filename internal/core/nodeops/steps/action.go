@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// Action is one change to a node or to the workload cluster. The executor performs it and passes the Result to After.
+//
+//sumtype:decl
+type Action interface{ isAction() }
+
+// These actions can be repeated.
+type (
+	// Pull pulls the images of the work.
+	Pull struct{}
+
+	// EvictReplicas asks Longhorn to move the node's replicas.
+	EvictReplicas struct{}
+
+	// Drain cordons the Node and evicts the pods that are due.
+	Drain struct{}
+
+	// MoveVIP makes the node hand its virtual IPs to another one. WithLeadership first moves etcd leadership, because the election
+	// runs in etcd and favors a leader that its peers cannot reach.
+	MoveVIP struct{ WithLeadership bool }
+
+	// Confirm persists the config that the node is trying.
+	Confirm struct{}
+
+	// Undo ends try mode by applying the node's persistent config.
+	Undo struct{}
+
+	// Revert applies and persists the config of the work, without try mode.
+	Revert struct{}
+
+	// SyncManifests carries out the pending sync.
+	SyncManifests struct{}
+
+	// Restore undoes the changes to the Node and to Longhorn.
+	Restore struct{}
+
+	// StartHook creates a hook's Job. The stored record determines its name, so a second call creates no second Job.
+	StartHook struct{ Hook nodeops.Hook }
+
+	// StopHook deletes the Job of HookBeforeDrain and its Pods.
+	StopHook struct{}
+
+	// StartCanary creates the missing Jobs of the canary's current run.
+	StartCanary struct{ WithoutPeer bool }
+
+	// StopCanary deletes them.
+	StopCanary struct{}
+)
+
+// These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write succeeds calls
+// the node.
+type (
+	// Install installs the image for the next boot.
+	Install struct{}
+
+	// Reboot stages the config, if any, and reboots the node. For legacy work it calls Upgrade.
+	Reboot struct{}
+
+	// Try applies the config in try mode. Talos undoes it after the timeout, even if no manager runs.
+	Try struct{ Timeout time.Duration }
+
+	// Rollback boots the previous image. A second call would boot the new one again.
+	Rollback struct{}
+)
+
+// is reports whether an action has a type.
+func is[T Action](action Action) bool {
+	_, ok := action.(T)
+
+	return ok
+}
+
+func (Pull) isAction()          {}
+func (EvictReplicas) isAction() {}
+func (Drain) isAction()         {}
+func (MoveVIP) isAction()       {}
+func (Confirm) isAction()       {}
+func (Undo) isAction()          {}
+func (Revert) isAction()        {}
+func (SyncManifests) isAction() {}
+func (Restore) isAction()       {}
+func (StartHook) isAction()     {}
+func (StopHook) isAction()      {}
+func (StartCanary) isAction()   {}
+func (StopCanary) isAction()    {}
+func (Install) isAction()       {}
+func (Reboot) isAction()        {}
+func (Try) isAction()           {}
+func (Rollback) isAction()      {}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import "github.com/maesh-dev/ichor/internal/core/nodeops"
+
+// Result is the outcome of an Action. The zero value means that it succeeded.
+type Result struct {
+	// Error is why it failed. It holds no secrets.
+	Error string
+
+	// Rejected is true if the node responded that the call failed. After any other error, the call may or may not have had its effect.
+	Rejected bool
+
+	// Permanent is true if the node would reject the call again.
+	Permanent bool
+}
+
+// After returns the state that follows a decision's action. The Operation has the current time and the stored state, which is the
+// decision's if the action was recorded.
+func After(o Operation, d Decision, result Result) nodeops.State {
+	previous := o.State.Record
+
+	if result.Error == "" {
+		return o.ended(&previous, o.succeeded(d))
+	}
+
+	return o.ended(&previous, o.failed(d, result))
+}
+
+func (o *Operation) failed(d Decision, result Result) nodeops.State {
+	// An attempt that timed out has restarted the kubelet all the same.
+	if is[MoveVIP](d.Action) {
+		o.State.Record.Handovers = d.State.Record.Handovers
+	}
+
+	if is[SyncManifests](d.Action) {
+		o.State = o.syncFailed(d.State, result.Error)
+		if o.State.Record.Step != nodeops.StepSync {
+			return o.State
+		}
+	}
+
+	if is[Pull](d.Action) {
+		return o.postpone("%s", result.Error)
+	}
+
+	if is[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore {
+		return o.skipCanary(result.Error)
+	}
+
+	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
+	// before, and gets another attempt.
+	if is[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
+		o.State.Record.Harm.Problem = "the node did not accept the confirmation: " + result.Error
+	}
+
+	if state, final := o.rejected(d, result); final {
+		return state
+	}
+
+	if !o.State.Running() {
+		return o.State // the call that would have started the operation was not recorded
+	}
+
+	// A rollback is the consequence of a deadline, and only Next may decide on its call.
+	if overdue := o.enforceDeadline(o.wait("%s", result.Error)); overdue.Action == nil {
+		return overdue.State
+	}
+
+	return o.State.Stuck("failed to roll the node back: %s. Repair the node, or delete the Machine", result.Error)
+}
+
+func (o *Operation) succeeded(d Decision) nodeops.State {
+	switch d.Action.(type) {
+	case Pull:
+		return o.State.At(o.afterPull(&o.State.Record), o.Now)
+	case Install:
+		return o.installed(o.State, true)
+	case SyncManifests:
+		return o.synced(d.State)
+	case Restore:
+		return o.restored()
+	case StartHook:
+		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
+	case Reboot, Try, Rollback:
+		return o.State
+	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
+	}
+
+	return d.State
+}
+
+// rejected ends the operation if the node has rejected the call, and repeating it at once would not help.
+func (o *Operation) rejected(d Decision, result Result) (state nodeops.State, final bool) {
+	work := &d.State.Record.Work
+	recorded := o.State.Record.Step == d.State.Record.Step
+	changesNode := is[Reboot](d.Action) || is[Try](d.Action) || is[Revert](d.Action)
+
+	switch {
+	case !result.Rejected:
+	case is[Install](d.Action) && !recorded:
+		return o.postpone("failed to pull %s: %s", work.Installer, result.Error), true
+	case is[Install](d.Action):
+		return o.fail("failed to install %s: %s", work.Installer, result.Error), true
+	case !recorded, !changesNode:
+	case work.Impact == nodeops.ImpactLegacyUpgrade && !result.Permanent:
+		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a passing problem.
+		return o.postpone("Talos rejected the request: %s", result.Error), true
+	default:
+		return o.fail("failed to %s: %s", work.Summary, result.Error), true
+	}
+
+	return nodeops.State{}, false
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// maxCanaryRuns is how many runs in a row must fail after a change. A component that has just restarted may explain one or two.
+const maxCanaryRuns = 3
+
+// CanaryTimeout is how long one run may take. Volumes and the services of a node that has just booted need longer.
+func (o *Operation) CanaryTimeout() time.Duration {
+	if o.State.Record.Work.Kind == nodeops.KindUpgrade {
+		return 3 * o.Settings.Canary.Timeout
+	}
+
+	return o.Settings.Canary.Timeout
+}
+
+var (
+	// A run enforces its own timeout, so only failing requests reach this one.
+	canaryDeadline = Deadline{"`canaryPod.timeoutSeconds` for each run, plus the call grace period", func(o *Operation) time.Duration {
+		return o.CanaryTimeout() + o.Timing.Grace
+	}}
+
+	canarySkipped = Consequence{"The change goes on without the canary", (*Operation).skipCanary}
+
+	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", (*Operation).unserved}
+)
+
+// unserved handles requests for the canary that keep failing. It counts the time anew, because the manager may have been down.
+func (o *Operation) unserved(cause string) nodeops.State {
+	s := o.State
+	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
+		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
+	}
+
+	s.Record.ProbeFailed = cmp.Or(s.Record.ProbeFailed, nodeops.Stamp(o.Now))
+	if o.Now.Sub(s.Record.ProbeFailed) < o.Timing.TryTimeout {
+		return s
+	}
+
+	return o.failInService(s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
+}
+
+func (o *Operation) canaryBefore() Decision {
+	switch {
+	case o.Settings.Canary.Image == "":
+		return store(o.skipCanary(""))
+	case o.Canary.Obstacle != "":
+		return store(o.skipCanary(o.Canary.Obstacle))
+	default:
+		return o.runCanary((*Operation).recordCanary)
+	}
+}
+
+// skipCanary continues the operation without the canary.
+func (o *Operation) skipCanary(why string) nodeops.State {
+	s := o.State
+	s.Record.Canary = nodeops.CanaryRecord{}
+
+	return s.WithWarning("the canary pod could not run", why).At(o.afterCanary(s.Record.Work), o.Now)
+}
+
+// recordCanary keeps what worked before the change. Nothing else counts after it.
+func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+	var worked, problems []string
+
+	for _, check := range result {
+		switch {
+		case check.Problem == "":
+			worked = append(worked, check.Name)
+		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
+			s.Record.Canary.Worked = []string{check.Name} // a node with the change may have become the leader since
+
+			return s.At(o.afterCanary(s.Record.Work), o.Now)
+		case check.Name == nodeops.CanaryStart:
+			return o.skipCanary(check.Problem)
+		default:
+			problems = append(problems, check.Problem)
+		}
+	}
+
+	s.Record.Canary.Worked = worked
+	if slices.Contains(worked, nodeops.CanaryVolume) {
+		s.Record.Canary.StorageClass = o.Canary.StorageClass
+	}
+
+	return s.WithWarning("the canary pod ignores what failed before the change", strings.Join(problems, "; ")).At(o.afterCanary(s.Record.Work), o.Now)
+}
+
+func (o *Operation) canaryAfter() Decision {
+	s := o.State
+
+	// Longhorn starts no instance manager on a Node that the user keeps cordoned, so no volume attaches there after the reboot.
+	cannotAttach := s.Record.Work.Kind == nodeops.KindUpgrade && s.Record.Storage != nil && s.Record.Storage.Cordoned
+
+	switch {
+	case o.mustYieldToRevert(), o.superseded():
+		s.Record.Verified = false
+
+		return store(s.End())
+	case !o.Verdict.RunsCanary(o.Settings.Canary, &s.Record.Work):
+		return store(o.awaitWorkloads(s))
+	case cannotAttach:
+		s.Record.Verified = false
+
+		return store(o.awaitWorkloads(s.WithWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node")))
+	default:
+		return o.repeatCanary((*Operation).evaluateCanary)
+	}
+}
+
+// canaryEvaluation returns the state that follows the result of a run.
+type canaryEvaluation func(*Operation, nodeops.State, []nodeops.CanaryCheck) nodeops.State
+
+// repeatCanary is runCanary with a delay after a failed run.
+func (o *Operation) repeatCanary(ended canaryEvaluation) Decision {
+	canary := &o.State.Record.Canary
+	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
+
+	switch {
+	case o.Canary.Obstacle != "":
+		return o.wait("the canary pod cannot run: %s", o.Canary.Obstacle)
+	case pausing:
+		return o.wait("running the canary pod again: %s", canary.Cause)
+	default:
+		return o.runCanary(ended)
+	}
+}
+
+// evaluateCanary stops the rollout if something that worked before the change keeps failing.
+func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+	canary := &s.Record.Canary
+
+	lost := slices.IndexFunc(result, func(check nodeops.CanaryCheck) bool {
+		return check.Problem != "" && slices.Contains(canary.Worked, check.Name)
+	})
+	if lost < 0 {
+		s.History.Canary = s.Record.Work.Signature
+
+		return o.awaitWorkloads(s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))
+	}
+
+	if canary.Cause == "" {
+		canary.Cause, canary.Lost = result[lost].Problem, result[lost].Name
+	}
+
+	if canary.Runs <= maxCanaryRuns {
+		return s.At(nodeops.StepCanaryAfter, o.Now)
+	}
+
+	return o.failInService(s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
+}
+
+// runCanary advances one run, and passes its result to ended once the run has left nothing behind.
+func (o *Operation) runCanary(ended canaryEvaluation) Decision {
+	s := o.State
+	step := s.Record.Step
+	overdue := o.elapsed() > o.CanaryTimeout()
+
+	switch result := s.Record.Canary.Result; {
+	case result != nil && o.Canary.Exists:
+		return Decision{s, StopCanary{}}
+	case result != nil && o.Canary.Unreleased != "" && !overdue:
+		return o.wait("waiting until the canary pod's volume is deleted")
+	case result != nil:
+		if slices.Contains(result, nodeops.CanaryCheck{Name: nodeops.CanaryVolume}) {
+			result = append(slices.Clone(result), nodeops.CanaryCheck{Name: nodeops.CanaryRelease, Problem: o.Canary.Unreleased})
+		}
+
+		s.Record.Canary.Result = nil
+		s.Record.Canary.Runs++
+
+		return store(ended(o, s, result))
+	case !o.Canary.Exists:
+		return Decision{s.At(step, o.Now), StartCanary{}} // each run gets the whole timeout
+	case o.Canary.Done || overdue:
+		s.Record.Canary.Result = o.Canary.Checks
+
+		return store(s.At(step, o.Now))
+	case o.Canary.Incomplete:
+		// A peer that does not start is no fault of this node.
+		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
+	default:
+		return o.wait("%s", joined("waiting for the canary pod", ", which failed before: ", s.Record.Canary.Cause))
+	}
+}

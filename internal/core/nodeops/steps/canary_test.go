@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+var (
+	defaultCanary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{})
+	kubeletChange = nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "kubelet", Summary: "change it", ConfigHash: nodeops.Hash([]byte("new"))}
+)
+
+// canaryNode is a worker that passes all its own checks, with the Jobs of its canary.
+type canaryNode struct {
+	steps.Operation
+
+	// runs holds what fails in each run, separated by spaces. The last entry repeats. A run whose "start" fails never ends.
+	runs []string
+
+	// before runs ahead of each decision.
+	before func(*canaryNode)
+
+	// forget is the number of the decision after whose action the manager is killed for an hour.
+	forget int
+
+	jobs    map[string]string
+	started int
+	steps   []nodeops.Step
+}
+
+func newCanaryNode(work nodeops.Work, runs ...string) *canaryNode {
+	n := &canaryNode{Operation: *upgradeAt(""), runs: runs, jobs: map[string]string{}, before: func(*canaryNode) {}}
+	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, 5*time.Minute
+	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]string{work.Kind: work.Goal}
+	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
+	n.Node.Active, n.Node.Persistent = []byte("old"), []byte("old")
+
+	return n
+}
+
+func (n *canaryNode) observe() {
+	failing, exists := n.jobs[n.State.Record.CanaryName("w1")]
+	fails := func(name string) bool { return slices.Contains(strings.Fields(failing), name) }
+	n.Canary = nodeops.Canary{Exists: exists, Done: !fails(nodeops.CanaryStart), StorageClass: "longhorn"}
+
+	for _, name := range []string{nodeops.CanaryPlacement, nodeops.CanaryStart, nodeops.CanaryDNS, nodeops.CanaryLog, nodeops.CanaryVolume} {
+		n.Canary.Checks = append(n.Canary.Checks, nodeops.CanaryCheck{Name: name, Problem: map[bool]string{true: name + " fails"}[fails(name)]})
+	}
+
+	if n.started > 0 && n.runs[min(n.started, len(n.runs))-1] == nodeops.CanaryRelease {
+		n.Canary.Unreleased = "release fails"
+	}
+
+	n.before(n)
+}
+
+func (n *canaryNode) perform(action steps.Action) {
+	switch name := n.State.Record.CanaryName("w1"); nameOf(action) {
+	case "StartCanary":
+		n.jobs[name] = n.runs[min(n.started, len(n.runs)-1)]
+		n.started++
+	case "StopCanary":
+		delete(n.jobs, name)
+	case "Try":
+		n.Node.Active = []byte("new")
+	case "Confirm":
+		n.Node.Persistent = n.Node.Active
+	case "Undo":
+		n.Node.Active = n.Node.Persistent
+	case "Revert":
+		n.Node.Active, n.Node.Persistent = []byte("old"), []byte("old")
+	case "Reboot":
+		n.Node.System, n.Node.BootID = target, "second"
+	}
+}
+
+// run drives the operation to its end, through the Machine's annotations, and returns the number of decisions.
+func (n *canaryNode) run(g Gomega) int {
+	for i := 1; i < 2000; i++ {
+		n.observe()
+
+		d := steps.Next(n.Operation)
+		if d.Action != nil {
+			if recordedFirst(d.Action) {
+				n.State = d.State
+			}
+
+			n.perform(d.Action)
+			d.State = steps.After(n.Operation, d, steps.Result{})
+		}
+
+		inCanary := n.State.Record.Step == nodeops.StepCanaryBefore || n.State.Record.Step == nodeops.StepCanaryAfter
+		if i == n.forget && inCanary {
+			n.Now = n.Now.Add(time.Hour)
+
+			continue
+		}
+
+		machine := &clusterv1.Machine{}
+		machine.Annotations = map[string]string{}
+		g.Expect(d.State.Store(machine.Annotations)).To(Succeed())
+
+		if from, to := n.State.Record.Step, d.State.Record.Step; from != to && from != "" && !n.State.Abort {
+			g.Expect(steps.RulesOf(from).Next).To(ContainElement(to), string(from))
+		}
+
+		n.State, n.Now = must(nodeops.StateOf(machine)), n.Now.Add(tick)
+		n.steps = slices.Compact(append(n.steps, n.State.Record.Step))
+
+		if !n.State.Running() || n.State.Record.Stuck {
+			return i
+		}
+	}
+
+	g.Expect(n.State.Running()).To(BeFalse())
+
+	return 0
+}
+
+func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
+	for name, test := range map[string]struct {
+		work             nodeops.Work
+		runs             []string
+		started          int
+		failure, warning string
+	}{
+		"harmless":            {kubeletChange, []string{""}, 2, "", ""},
+		"DNS breaks":          {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it: dns fails", ""},
+		"no pod starts":       {kubeletChange, []string{"", "start"}, 4, "change it: start fails", ""},
+		"a passing failure":   {kubeletChange, []string{"", "dns", "start", ""}, 4, "", ""},
+		"DNS never worked":    {kubeletChange, []string{"dns"}, 2, "", "ignores what failed before the change: dns fails"},
+		"more breaks":         {kubeletChange, []string{"dns", "dns log"}, 4, "change it: log fails", "dns fails"},
+		"no pod ever started": {kubeletChange, []string{"start"}, 1, "", "the canary pod could not run: start fails"},
+		"a good upgrade":      {upgrade, []string{""}, 2, "", ""},
+		"no volume attaches":  {upgrade, []string{"", "volume"}, 4, "since the upgrade to Talos v1.14.1, volume fails", ""},
+		"no volume detaches":  {upgrade, []string{"", "release"}, 4, "release fails", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			for forget, decisions := 0, 1; forget < decisions; forget++ {
+				n := newCanaryNode(test.work, test.runs...)
+				n.forget = forget
+
+				if count := n.run(g); forget == 0 {
+					decisions = count
+				}
+
+				failed := test.failure != ""
+
+				g.Expect(n.State.Running()).To(BeFalse(), "killed at %d", forget)
+				g.Expect(n.jobs).To(BeEmpty(), "killed at %d", forget)
+				g.Expect(n.started).To(Equal(test.started), "killed at %d", forget)
+				g.Expect(n.State.Failed()).To(Equal(failed))
+				g.Expect(n.State.Failure.Message).To(ContainSubstring(test.failure))
+				g.Expect(n.State.Failure.Rollout != "").To(Equal(failed && test.work.Kind == nodeops.KindConfig), "only a config change is taken back")
+				g.Expect(n.State.History.Verified).To(HaveLen(map[bool]int{false: 1}[failed]))
+				g.Expect(n.State.History.Warning).To(cmp.Or(map[bool]OmegaMatcher{true: BeEmpty()}[test.warning == ""], ContainSubstring(test.warning)))
+			}
+		})
+	}
+}
+
+func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
+	for _, cordoned := range []bool{true, false} {
+		g, n := NewWithT(t), newCanaryNode(upgrade, "", "volume")
+		n.before = func(n *canaryNode) {
+			if n.State.Record.Step == nodeops.StepDrain {
+				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
+			}
+		}
+		n.run(g)
+
+		g.Expect(n.State.Running()).To(BeFalse())
+		g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
+		g.Expect(n.State.History.Verified).To(BeEmpty(), "the pool's next node would run no canary")
+		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
+	}
+}
+
+func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
+	for name, change := range map[string]func(*canaryNode){
+		"disabled": func(n *canaryNode) {
+			n.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{Mode: "Disabled"})
+		},
+		"not the first node": func(n *canaryNode) { n.ProvenInPool = true },
+		"insisted":           func(n *canaryNode) { n.Verdict.Insisted = true },
+		"a take-back":        func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeTakeBack },
+		"a CA rotation":      func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeRotateCA },
+		"started by an earlier release": func(n *canaryNode) {
+			n.State.Record = nodeops.Record{ID: n.Granted, Work: kubeletChange, Step: nodeops.StepPull, Since: now}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
+			change(n)
+			n.run(g)
+
+			g.Expect(n.started).To(BeZero())
+			g.Expect(n.Node.Persistent).To(BeEquivalentTo("new"))
+			g.Expect(n.State.History.Warning).To(BeEmpty())
+		})
+	}
+}
+
+func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
+	g := NewWithT(t)
+	unreadableAt := func(step nodeops.Step) *canaryNode {
+		n := newCanaryNode(kubeletChange, "")
+		n.before = func(n *canaryNode) {
+			if n.State.Record.Step == step {
+				n.Canary = nodeops.Canary{Obstacle: "forbidden"}
+			}
+		}
+		n.run(g)
+
+		return n
+	}
+
+	n := unreadableAt(nodeops.StepCanaryBefore)
+	g.Expect(n.State.Outcome(kubeletChange)).To(Equal("Succeeded"))
+	g.Expect(schedule.NewPlan([]schedule.Admission{{Machine: &nodeops.Machine{Name: "w1", State: n.State}}}).Warnings).
+		To(ConsistOf("Machine w1: the canary pod could not run: forbidden"))
+
+	for name, exit := range map[string]func(*canaryNode){
+		"Succeeded": func(n *canaryNode) { n.Settings.Canary = nodeops.CanarySettings{} },
+		"Failed":    func(n *canaryNode) { n.State.Abort = true },
+		"Abandoned": func(n *canaryNode) { n.Assessment.Goals[nodeops.KindConfig] = "other" },
+	} {
+		n = unreadableAt(nodeops.StepCanaryAfter)
+		g.Expect(n.State.Record).To(And(HaveField("Stuck", true), HaveField("Message", ContainSubstring("canaryPod.mode"))))
+
+		exit(n)
+		n.run(g)
+		g.Expect(n.State.Running()).To(BeFalse())
+		g.Expect(n.State.Outcome(kubeletChange)).To(Equal(name))
+	}
+}
+
+func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
+	const unplaced = "placement start"
+
+	for name, test := range map[string]struct {
+		runs             []string
+		passedElsewhere  bool
+		untested         []string
+		failure, warning string
+	}{
+		"the changed leader fails":         {runs: []string{"", unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"a changed node already leads":     {runs: []string{unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"it failed before any node had it": {runs: []string{unplaced}, warning: "the canary pod could not run: start fails"},
+		"no changed node ever leads": {
+			runs: []string{""}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
+		},
+	} {
+		work := kubeletChange
+		work.Elected = []string{"kube-scheduler"}
+
+		g, n := NewWithT(t), newCanaryNode(work, test.runs...)
+		n.ProvenInPool = true
+		n.before = func(n *canaryNode) { n.Canary.PassedElsewhere, n.Canary.Untested = test.passedElsewhere, test.untested }
+		n.run(g)
+
+		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
+		g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
+	}
+}
+
+func TestCanaryRequestThatFailsAfterTheManagerWasDownTakesNothingBack(t *testing.T) {
+	work := kubeletChange
+	work.Elected = []string{"kube-scheduler"}
+
+	for failures, failed := range map[int]bool{2: false, 100: true} {
+		n := newCanaryNode(work, "")
+		resumed := false
+		n.before = func(n *canaryNode) {
+			if n.State.Record.Step != nodeops.StepCanaryAfter || failures == 0 {
+				return
+			}
+
+			if !resumed {
+				n.Now, resumed = n.Now.Add(time.Hour), true
+			}
+
+			n.Canary = nodeops.Canary{Obstacle: "not connected"}
+			failures--
+		}
+
+		g := NewWithT(t)
+		n.run(g)
+		g.Expect(n.State.Failed()).To(Equal(failed))
+	}
+}
+
+func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
+	g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
+	n.before = func(n *canaryNode) {
+		switch record := &n.State.Record; {
+		case record.Step != nodeops.StepTry:
+			n.Health = nil
+
+			if record.Step == nodeops.StepUndo {
+				n.Node.Active = n.Node.Persistent
+			}
+		case record.ProbeFailed.IsZero():
+			n.Health = health.Checks{{Name: health.ProbeVIP, Probe: true, Problem: "the virtual IP is gone"}}
+		default:
+			n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "a pod does not respond"}}
+		}
+	}
+	n.run(g)
+
+	g.Expect(n.State.Failure.Message).To(HaveSuffix("the virtual IP is gone"))
+	g.Expect(n.steps).NotTo(ContainElement(nodeops.StepCanaryAfter))
+}
+
+// tick is the time between two decisions.
+const tick = 5 * time.Second
+
+func nameOf(action steps.Action) string { return reflect.TypeOf(action).Name() }
+
+func recordedFirst(action steps.Action) bool {
+	return slices.Contains([]string{"Install", "Reboot", "Try", "Rollback"}, nameOf(action))
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// prepare repeats the checks, because the pull may have taken long.
+func (o *Operation) prepare() Decision {
+	if o.Node.Platform == "container" {
+		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
+	}
+
+	if unsafe := o.unsafe(); unsafe != "" {
+		return o.wait("%s", unsafe)
+	}
+
+	s := o.withWorkloads(o.withBaseline(), recreatable(o.Workloads))
+	d := o.Disruption
+
+	checksStorage := d.Longhorn != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
+	if checksStorage && d.Longhorn.Installed() {
+		s.Record.Storage = new(d.Longhorn.Baseline(d.Request.Node))
+		s.Record.StorageNamespace = d.Longhorn.Namespace()
+	}
+
+	if d.Evicts() {
+		s.Record.Evicting = true
+
+		return store(s.At(nodeops.StepEvict, o.Now))
+	}
+
+	return store(s.At(nodeops.StepDrain, o.Now))
+}
+
+func (o *Operation) evict() Decision {
+	if !o.Disruption.Evicts() {
+		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
+	}
+
+	switch verdict := o.Disruption.Longhorn.Evacuation(o.Disruption.Request); {
+	case verdict.OK():
+		// The eviction may have taken hours since the other systems agreed.
+		if others := o.Disruption.OtherStorage.Reboot(o.Disruption.Request); !others.OK() {
+			return o.wait("%s", others.Message())
+		}
+
+		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}
+	case verdict.Eviction == storage.EvictionInfeasible:
+		return store(o.postpone("%s", verdict.Message()))
+	default:
+		return Decision{o.tracking(verdict).WithMessage("%s", verdict.Message()), EvictReplicas{}}
+	}
+}
+
+func (o *Operation) drain() Decision {
+	switch {
+	case o.Uncordoned:
+		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
+	case o.podsRemain():
+		return o.evictPods()
+	default:
+		return store(o.State.At(nodeops.StepStopStorage, o.Now))
+	}
+}
+
+func (o *Operation) podsRemain() bool { return o.Undrained != "" }
+
+// evictPods keeps the last message once the drain is overdue, because only a rejected eviction names the PodDisruptionBudget.
+func (o *Operation) evictPods() Decision {
+	overdue := o.elapsed() > o.Settings.DrainTimeout
+	causeRecorded := o.State.Record.Message != ""
+
+	if overdue && causeRecorded {
+		return store(o.State)
+	}
+
+	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
+}
+
+// stopStorage evicts Longhorn's pods only while the node's replicas can be spared.
+func (o *Operation) stopStorage() Decision {
+	switch {
+	case o.Uncordoned:
+		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
+	case o.unsafe() != "":
+		return o.awaitSafety()
+	case o.podsRemain():
+		return o.evictPods()
+	}
+
+	s := o.State
+	s.Record.Before.BootID = o.Node.BootID
+	s.Record.Before.EtcdStorage = o.EtcdStorage
+
+	if o.installsBeforeReboot() {
+		return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
+	}
+
+	return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+}
+
+// installsBeforeReboot reports whether the installer has yet to run as a step of its own.
+func (o *Operation) installsBeforeReboot() bool {
+	work := o.State.Record.Work
+	hasInstaller := work.Installer != ""
+	installsWhileRebooting := work.Impact == nodeops.ImpactLegacyUpgrade
+	alreadyInstalled := o.armed()
+
+	return hasInstaller && !installsWhileRebooting && !alreadyInstalled
+}
+
+func (o *Operation) awaitSafety() Decision {
+	if o.armed() {
+		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.unsafe(), o.State.Record.Work.Target)
+	}
+
+	return o.wait("the reboot is not safe: %s", o.unsafe())
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+var (
+	hookDeadline = Deadline{"`hooks.timeoutSeconds`, or at once if the Job fails", func(o *Operation) time.Duration {
+		if o.awaitedJob().Phase == nodeops.JobFailed {
+			return -1
+		}
+
+		return o.Settings.HookTimeout()
+	}}
+
+	hookStuck = Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
+		remedy := "Resolve that, or abort the operation"
+
+		if phase := o.awaitedJob().Phase; phase == nodeops.JobFailed || phase == nodeops.JobRunning {
+			remedy = "Delete the Job to run it again, or abort the operation"
+		}
+
+		return stuck(remedy).apply(o, cause)
+	}}
+)
+
+// awaitedJob returns the Job whose result the running step needs.
+func (o *Operation) awaitedJob() nodeops.Job {
+	if o.State.Record.Step == nodeops.StepBeforeHook {
+		return o.Jobs[nodeops.HookBeforeDrain]
+	}
+
+	return o.Jobs[nodeops.HookAfterReboot]
+}
+
+// beforeDrainHook precedes StepPrepare, so that the checks before the drain are as fresh after a slow Job as without one.
+func (o *Operation) beforeDrainHook() Decision {
+	switch {
+	case !o.State.Record.Hooks.Open():
+		return o.openHooks()
+	case o.hookDone(nodeops.HookBeforeDrain):
+		return store(o.State.At(nodeops.StepPrepare, o.Now))
+	default:
+		return o.awaitHook(nodeops.HookBeforeDrain)
+	}
+}
+
+// openHooks needs both templates, so that the first Job starts only if the second can be created too.
+func (o *Operation) openHooks() Decision {
+	s := o.State
+
+	switch {
+	case o.Disruption.Unused, !o.Settings.HasHooks():
+		return store(s.At(nodeops.StepPrepare, o.Now))
+	case o.TemplateProblem != "":
+		return o.wait("%s", o.TemplateProblem)
+	}
+
+	s.Record.Hooks = nodeops.HookRecord{
+		Started: nodeops.Stamp(o.Now), Kind: s.Record.Work.Kind,
+		BeforeDrain: o.Settings.Hooks.BeforeDrain, AfterReboot: o.Settings.Hooks.AfterReboot,
+	}
+
+	return store(s.At(nodeops.StepBeforeHook, o.Now))
+}
+
+// afterRebootHook waits until the first Job has no Pods left, which could otherwise redo what the second undoes.
+func (o *Operation) afterRebootHook() Decision {
+	if o.State.Record.Hooks.BeforeDrain.IsDefined() {
+		switch first := o.Jobs[nodeops.HookBeforeDrain]; first.Phase {
+		case nodeops.JobRunning:
+			return Decision{o.State.WithMessage("stopping Job %s", first.Name), StopHook{}}
+		case nodeops.JobUnknown, nodeops.JobTerminating:
+			return o.awaitHook(nodeops.HookBeforeDrain)
+		case nodeops.JobAbsent, nodeops.JobFailed, nodeops.JobSucceeded:
+		}
+	}
+
+	if !o.hookDone(nodeops.HookAfterReboot) {
+		return o.awaitHook(nodeops.HookAfterReboot)
+	}
+
+	closed := *o
+	closed.State.Record.Hooks = nodeops.HookRecord{}
+
+	return store(closed.restored())
+}
+
+func (o *Operation) hookDone(hook nodeops.Hook) bool {
+	return !o.State.Record.Hooks.Template(hook).IsDefined() || o.Jobs[hook].Phase == nodeops.JobSucceeded
+}
+
+func (o *Operation) awaitHook(hook nodeops.Hook) Decision {
+	job := o.Jobs[hook]
+
+	switch job.Phase {
+	case nodeops.JobAbsent:
+		return Decision{o.State, StartHook{hook}}
+	case nodeops.JobTerminating:
+		return o.wait("waiting until Job %s is deleted", job.Name)
+	case nodeops.JobFailed:
+		return o.wait("%s", joined("Job "+job.Name+" failed", ": ", job.Detail))
+	case nodeops.JobUnknown:
+		return o.wait("failed to read Job %s: %s", job.Name, job.Detail)
+	case nodeops.JobRunning, nodeops.JobSucceeded:
+	}
+
+	return o.wait("%s", joined("waiting for Job "+job.Name, ": ", job.Detail))
+}

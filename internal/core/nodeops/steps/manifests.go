@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// A sync is pending from the moment that a node keeps a config with other manifests, until it has succeeded. New manifests are applied in
+// StepSync, after the node has passed its checks. Restored ones cannot wait for that, because the node may need them to recover.
+
+// PendingSync returns what a sync has to do now.
+func (o *Operation) PendingSync() nodeops.ManifestSync { return o.withPendingSync().History.Sync }
+
+// withPendingSync records what the running work has done to the node's manifests.
+func (o *Operation) withPendingSync() nodeops.State {
+	s := o.State
+	record, work := &s.Record, &s.Record.Work
+	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), Introduced: s.History.Trial.Manifests.Since}
+
+	switch {
+	case !work.SyncsManifests(), record.Manifests.Noted == work.Key:
+	case o.applied(), record.Step == nodeops.StepSync:
+		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
+		if work.TakesBack() {
+			sync.Withdrawn, sync.Before.Objects = sync.Before.Objects, nil
+		}
+
+		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
+		s.History.Sync = sync.Including(s.History.Sync)
+	case o.Proven: // The objects belong to the node that had the change first.
+	case o.runsWork() && len(o.Manifests.Objects) > 0:
+		record.Manifests.Tried = o.Manifests.Objects
+	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
+		sync.Withdrawn, record.Manifests.Tried = record.Manifests.Tried, nil
+		s.History.Sync = sync.Including(s.History.Sync)
+	}
+
+	return s
+}
+
+// syncDue reports whether to attempt a pending sync outside StepSync.
+func (o *Operation) syncDue() bool {
+	sync := &o.State.History.Sync
+	if !sync.Pending() || o.Now.Before(sync.Retry) {
+		return false
+	}
+
+	prevented := o.Deleting || o.State.Abort || o.Unreachable != "" || o.Settings.Hold.Blocks()
+	rendering := len(sync.Manifests) > 0 && o.Now.Sub(sync.Since) < o.Timing.Settle
+	downloading := len(o.unchangedDownloads()) > 0 && o.Now.Sub(sync.Since) < downloadPeriod
+
+	return o.keepsConfig() && !prevented && !rendering && !downloading
+}
+
+// keepsConfig reports whether the node's config is one to stay, as opposed to one that is outdated, on trial or has failed.
+func (o *Operation) keepsConfig() bool {
+	switch s := &o.State; s.Record.Step {
+	case nodeops.StepRecover, nodeops.StepRetest:
+		return true
+	case nodeops.StepVerify:
+		return s.Record.Final()
+	case nodeops.StepEnd:
+		return s.History.Trial.TakenBack || o.Assessment.InSync && !s.Failed()
+	default:
+		return false
+	}
+}
+
+func (o *Operation) syncManifests() Decision {
+	if o.mustYieldToRevert() {
+		return store(o.abandon(o.State))
+	}
+
+	if unchanged := o.unchangedDownloads(); len(unchanged) > 0 && o.elapsed() < downloadPeriod {
+		return o.wait("waiting for Talos to download manifest %s", prose.Names(unchanged))
+	}
+
+	return o.attemptSync(o.withManifestWorkloads(o.State))
+}
+
+func (o *Operation) attemptSync(s nodeops.State) Decision {
+	if unchanged := prose.Names(o.unchangedDownloads()); unchanged != "" {
+		s = s.WithWarning("manifest "+unchanged+" has a new URL, but its old content", "if they differ, Talos has failed to download it")
+	}
+
+	return Decision{s, SyncManifests{}}
+}
+
+// synced continues after a successful sync.
+func (o *Operation) synced(s nodeops.State) nodeops.State {
+	s.History.Sync = nodeops.ManifestSync{}
+
+	switch s.Record.Step {
+	case nodeops.StepSync:
+		return o.returnToService(s)
+	case nodeops.StepRecover:
+		return s.At(nodeops.StepRecover, o.Now) // The recovery may only begin now.
+	default:
+		return s
+	}
+}
+
+// syncFailed keeps what the next attempt needs. This one may have updated some workloads.
+func (o *Operation) syncFailed(attempted nodeops.State, problem string) nodeops.State {
+	s := o.State
+	s.Record.Workloads, s.Record.Manifests = attempted.Record.Workloads, attempted.Record.Manifests
+	s.History.Sync = attempted.History.Sync
+
+	if s.Record.Step != nodeops.StepSync {
+		s.History.Sync.Problem = prose.Shorten(problem)
+		s.History.Sync.Retry = nodeops.Stamp(o.Now.Add(o.Timing.Tolerance))
+	}
+
+	return s
+}
+
+// downloadPeriod is how long Talos may take to replace the content of a manifest whose URL has changed.
+const downloadPeriod = 30 * time.Second
+
+// unchangedDownloads names the manifests that Talos may not have downloaded again. It keeps the old content until that succeeds, which
+// looks the same as a new URL with equal content.
+func (o *Operation) unchangedDownloads() []string {
+	var names []string
+
+	for name, digest := range o.Manifests.Downloads {
+		if o.State.History.Sync.Before.Downloads[name] == digest {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+
+	return names
+}
+
+// withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
+func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
+	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
+		s.Record.Workloads = slices.Concat(s.Record.Workloads, o.Workloads)
+	}
+
+	return s
+}
+
+// manifestTrial adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
+// node that it has not reached.
+func (o *Operation) manifestTrial(work nodeops.Work, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
+	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
+	if !earlier.Since.IsZero() || !work.SyncsManifests() || onlyUpgrades {
+		return earlier
+	}
+
+	trial := nodeops.ManifestTrial{Since: nodeops.Stamp(o.Now)}
+
+	for machine, orders := range o.Verdict.Orders {
+		if orders.Failing {
+			trial.Unhealthy = append(trial.Unhealthy, machine)
+		}
+	}
+
+	slices.Sort(trial.Unhealthy)
+
+	return trial
+}

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+)
+
+var cniObjects = []nodeops.ObjectRef{{Kind: "DaemonSet", Name: "cni"}}
+
+// manifestWorkAt returns an operation whose node keeps the config of a work that changes a manifest.
+func manifestWorkAt(step nodeops.Step, purpose nodeops.Purpose) *steps.Operation {
+	o := &steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Granted: "id"}
+	o.Settings.ReadyTimeout = 15 * time.Minute
+	o.Node.Active, o.Node.Persistent = []byte("config"), []byte("config")
+	o.State.Record = nodeops.Record{ID: "id", Step: step, Since: now, Work: nodeops.Work{
+		Kind: nodeops.KindConfig, Key: "key", Goal: "goal", Purpose: purpose, Impact: nodeops.ImpactLight,
+		ConfigHash: nodeops.Hash(o.Node.Active), ExtraManifests: []string{"99-cni"},
+	}}
+	o.State.Record.Before.Manifests = nodeops.ManifestState{Objects: cniObjects, Downloads: map[string]string{"cni": "old"}}
+
+	return o
+}
+
+// attemptsSync takes one decision. A sync ends with the given error.
+func attemptsSync(o *steps.Operation, failure string) bool {
+	d := steps.Next(*o)
+
+	attempted := d.Action == steps.SyncManifests{}
+	if attempted {
+		d.State = steps.After(*o, d, steps.Result{Error: failure})
+	}
+
+	o.State = d.State
+
+	return attempted
+}
+
+func TestTakeBackRestoresManifestsBeforeTheNodeIsHealthy(t *testing.T) {
+	for _, check := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} {
+		g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
+		o.Health, o.Now = health.Checks{check}, now.Add(time.Minute)
+
+		g.Expect(attemptsSync(o, "")).To(BeTrue())
+		g.Expect(o.State.Record).To(And(HaveField("Step", nodeops.StepRecover), HaveField("Since", BeTemporally("==", o.Now))))
+
+		for o.Health = nil; o.State.Running(); o.Now = o.Now.Add(tick) {
+			g.Expect(attemptsSync(o, "")).To(BeFalse())
+		}
+
+		g.Expect(o.State.History.Sync).To(BeZero())
+	}
+}
+
+func TestPendingSyncOutlivesItsOperation(t *testing.T) {
+	g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
+	o.Health = health.Checks{{Problem: "its Node is not ready"}}
+
+	for range 200 {
+		attemptsSync(o, "no response")
+		o.Now = o.Now.Add(time.Second)
+	}
+
+	g.Expect(o.State.Running()).To(BeFalse())
+	g.Expect(o.State.History.Sync).To(And(HaveField("Problem", "no response"), HaveField("ExtraManifests", ConsistOf("99-cni"))))
+
+	o.Assessment.InSync = true // The user has deleted the edit.
+	g.Expect(attemptsSync(o, "")).To(BeTrue())
+	g.Expect(o.State.History.Sync).To(BeZero())
+	g.Expect(o.State.Record).To(BeZero())
+}
+
+func TestWhenAPendingSyncIsAttempted(t *testing.T) {
+	type edit = func(*steps.Operation)
+
+	at := func(step nodeops.Step, purpose nodeops.Purpose) edit {
+		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
+	}
+	later := func(d time.Duration) edit { return func(o *steps.Operation) { o.Now = now.Add(d) } }
+	downloaded := func(digest string) edit {
+		return func(o *steps.Operation) { o.Manifests.Downloads = map[string]string{"cni": digest} }
+	}
+	own := func(o *steps.Operation) { o.State.History.Sync.Manifests = []string{"05-flannel"} }
+	failed := func(o *steps.Operation) { o.State.Failure.Message = "aborted" }
+	retry := func(o *steps.Operation) { o.State.History.Sync.Retry = now.Add(time.Second) }
+	inStep := at(nodeops.StepSync, nodeops.PurposeUpdate)
+
+	for name, test := range map[string]struct {
+		edits           []edit
+		attempts, warns bool
+	}{
+		"idle":                          {attempts: true},
+		"nothing is pending":            {edits: []edit{func(o *steps.Operation) { o.State.History.Sync = nodeops.ManifestSync{} }}},
+		"the config is outdated":        {edits: []edit{func(o *steps.Operation) { o.Assessment.InSync = false }}},
+		"the config has failed":         {edits: []edit{failed}},
+		"it was taken back":             {edits: []edit{failed, func(o *steps.Operation) { o.State.History.Trial.TakenBack = true }}, attempts: true},
+		"deleted":                       {edits: []edit{func(o *steps.Operation) { o.Deleting = true }}},
+		"aborted":                       {edits: []edit{func(o *steps.Operation) { o.State.Abort = true }}},
+		"unreachable":                   {edits: []edit{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
+		"locked":                        {edits: []edit{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
+		"before the retry":              {edits: []edit{retry}},
+		"at the retry":                  {edits: []edit{retry, later(time.Second)}, attempts: true},
+		"Talos renders its own":         {edits: []edit{own}},
+		"Talos has rendered them":       {edits: []edit{own, later(10 * time.Second)}, attempts: true},
+		"Talos downloads":               {edits: []edit{downloaded("old")}},
+		"Talos has downloaded":          {edits: []edit{downloaded("new")}, attempts: true},
+		"the content stays":             {edits: []edit{downloaded("old"), later(30 * time.Second)}, attempts: true, warns: true},
+		"a change is being verified":    {edits: []edit{at(nodeops.StepVerify, nodeops.PurposeUpdate)}},
+		"a take-back is being verified": {edits: []edit{at(nodeops.StepVerify, nodeops.PurposeTakeBack)}, attempts: true},
+		"a check is being repeated":     {edits: []edit{at(nodeops.StepRetest, nodeops.PurposeTakeBack)}, attempts: true},
+		"a change is being tried":       {edits: []edit{at(nodeops.StepTry, nodeops.PurposeUpdate)}},
+		"a change has passed":           {edits: []edit{inStep}, attempts: true},
+		"it waits for a download":       {edits: []edit{inStep, downloaded("old")}},
+		"it has waited":                 {edits: []edit{inStep, downloaded("old"), later(30 * time.Second)}, attempts: true, warns: true},
+		"it has failed elsewhere":       {edits: []edit{inStep, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
+	} {
+		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
+		o.State.History.Sync = o.PendingSync()
+		o.State, o.Assessment.InSync = o.State.End(), true
+
+		for _, edit := range test.edits {
+			edit(o)
+		}
+
+		g.Expect(attemptsSync(o, "")).To(Equal(test.attempts), name)
+		g.Expect(o.State.History.Warning != "").To(Equal(test.warns), name)
+	}
+}
+
+func TestOnlyATakeBackWithdrawsObjects(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeRevert).PendingSync()).To(And(HaveField("Before.Objects", cniObjects), HaveField("Withdrawn", BeEmpty())))
+	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("Withdrawn", cniObjects)))
+}
+
+func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
+	for name, test := range map[string]struct {
+		objects []nodeops.ObjectRef
+		proven  bool
+		want    nodeops.ManifestSync
+	}{
+		"the first node": {cniObjects, false, nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, Withdrawn: cniObjects}},
+		"a later node":   {objects: cniObjects, proven: true},
+		"no objects":     {},
+	} {
+		g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
+		o.Node.Persistent, o.Proven, o.State.History.Trial.Manifests.Since = []byte("previous"), test.proven, now
+
+		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} {
+			o.Manifests.Objects = seen
+			g.Expect(attemptsSync(o, "")).To(BeFalse(), name)
+			g.Expect(o.PendingSync()).To(BeZero(), name)
+		}
+
+		o.Node.Active, o.State.Record.Step = o.Node.Persistent, nodeops.StepRecover
+		g.Expect(o.PendingSync()).To(Equal(test.want), name)
+		g.Expect(attemptsSync(o, "")).To(Equal(test.want.Pending()), name)
+		g.Expect(o.PendingSync()).To(BeZero(), name)
+	}
+}
+
+func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
+	g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
+	g.Expect(attemptsSync(o, "")).To(BeFalse())
+
+	for _, generation := range []int64{1, 2} {
+		o.Workloads = []nodeops.Workload{{Name: "cni", InManifests: true, Generation: generation}}
+		g.Expect(attemptsSync(o, "rejected")).To(BeTrue())
+		g.Expect(o.State.Record).To(And(HaveField("Message", "rejected"), HaveField("Workloads", ConsistOf(HaveField("Generation", int64(1))))))
+	}
+}
+
+func TestTrialOfManifestsRecordsTheUnhealthyMachines(t *testing.T) {
+	ids := []string{"id"}
+	fresh, earlier := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}, nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
+
+	for name, test := range map[string]struct {
+		work          nodeops.Work
+		earlier, want nodeops.ManifestTrial
+	}{
+		"no manifest":          {},
+		"an inline manifest":   {work: nodeops.Work{ExtraManifests: ids}, want: fresh},
+		"one of Talos":         {work: nodeops.Work{Manifests: ids}, want: fresh},
+		"a Kubernetes upgrade": {work: nodeops.Work{Manifests: ids, Component: "kubelet"}},
+		"both":                 {work: nodeops.Work{ExtraManifests: ids, Component: "kubelet"}, want: fresh},
+		"a later stage":        {work: nodeops.Work{ExtraManifests: ids}, earlier: earlier, want: earlier},
+	} {
+		test.work.Kind, test.work.Goal, test.work.Key = nodeops.KindConfig, "goal", "key"
+
+		o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Assessment: nodeops.Assessment{Work: test.work}}
+		o.State.History.Trial = nodeops.Trial{Goal: "goal", Time: now, Manifests: test.earlier}
+		o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
+
+		NewWithT(t).Expect(steps.Next(o).State.Record.Trial.Manifests).To(Equal(test.want), name)
+	}
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
+	for name, test := range map[string]struct {
+		work                       nodeops.Work
+		contained, proven, inPool  bool
+		settles, canaryAndWorkload bool
+	}{
+		"a label":                      {work: sysctlChange, contained: true},
+		"a taint restarts the kubelet": {work: kubeletChange, contained: true, settles: true},
+		"a sysctl":                     {work: sysctlChange, settles: true, canaryAndWorkload: true},
+		"a sysctl in the next pool":    {work: sysctlChange, proven: true, settles: true, canaryAndWorkload: true},
+		"a sysctl on the next node":    {work: sysctlChange, proven: true, inPool: true},
+	} {
+		var settles, readsWorkloads bool
+
+		test.work.Contained = test.contained
+
+		n := newCanaryNode(test.work, "")
+		n.Proven, n.ProvenInPool = test.proven, test.inPool
+		n.before = func(n *canaryNode) {
+			settles = settles || n.State.Record.Healthy.Since != time.Time{}
+			readsWorkloads = readsWorkloads || n.Reads().Has(steps.ReadsWorkloads)
+		}
+		n.run(NewWithT(t))
+
+		check.EqualIn(t, name, []bool{test.settles, test.canaryAndWorkload, test.canaryAndWorkload, test.contained},
+			[]bool{settles, n.started > 0, readsWorkloads, n.State.History.Trial.Contained})
+	}
+}
+
+func TestChangeThatStrandsAWorkloadStartsOnlyIfTheUserInsists(t *testing.T) {
+	const stranded = "with the new labels and taints, no Node can run these workloads: ingress"
+
+	for name, test := range map[string]struct {
+		stranded         []string
+		unknown          string
+		insisted         bool
+		failure, warning string
+	}{
+		"all keep a Node":  {},
+		"one does not":     {stranded: []string{"ingress"}, failure: "failed to change it: " + stranded},
+		"the user insists": {stranded: []string{"ingress"}, insisted: true, warning: stranded},
+		"the API is down":  {unknown: "timeout", warning: "the new labels and taints are not checked: timeout"},
+	} {
+		n := newCanaryNode(kubeletChange)
+		n.Stranded, n.PlacementUnknown, n.Verdict.Insisted = test.stranded, test.unknown, test.insisted
+		check.EqualIn(t, name, true, n.StartsChange())
+
+		n.State = steps.Next(n.Operation).State
+		check.EqualIn(t, name, []any{test.failure, test.warning, test.failure == "", false},
+			[]any{n.State.Failure.Message, n.State.History.Warning, n.State.Running(), n.StartsChange()})
+	}
+
+	check.EqualIn(t, "an upgrade", false, upgradeAt("").StartsChange())
+}

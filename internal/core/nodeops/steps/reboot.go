@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import "github.com/maesh-dev/ichor/internal/core/nodeops"
+
+// maxLostCalls is how often a reboot is requested again after a call that had no effect.
+const maxLostCalls = 3
+
+func (o *Operation) rebooted() bool {
+	return o.Unreachable == "" && o.Node.BootID != o.State.Record.Before.BootID
+}
+
+func (o *Operation) armed() bool {
+	return o.State.History.Armed != nil && o.State.History.Armed.BootID == o.Node.BootID
+}
+
+// stillUp reports whether the node shows no sign of a reboot.
+func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
+
+// install runs only if the installer's stream was lost. The call is never repeated; the reboot shows its result.
+func (o *Operation) install() Decision {
+	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
+
+	switch {
+	case o.rebooted():
+		return store(o.booted(o.installed(o.State, false)))
+	case installerEnded:
+		return store(o.installed(o.State, false))
+	case o.elapsed() > o.Settings.ReadyTimeout:
+		return o.wait("the installer has not ended after %s", o.Settings.ReadyTimeout)
+	default:
+		return store(o.State) // a write would conflict with the manager that may still hold the stream
+	}
+}
+
+func (o *Operation) recheck() Decision {
+	switch {
+	case o.rebooted():
+		return store(o.booted(o.State))
+	case o.Uncordoned:
+		return store(o.State.At(nodeops.StepDrain, o.Now)) // for example, the user uncordoned the node during a pause
+	case o.unsafe() != "":
+		return o.awaitSafety()
+	default:
+		return Decision{o.State.At(nodeops.StepReboot, o.Now), Reboot{}}
+	}
+}
+
+func (o *Operation) reboot() Decision {
+	s := o.State
+	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
+
+	switch {
+	case o.rebooted():
+		return store(o.booted(s))
+	case !callLost:
+		return store(s)
+	case s.Record.LostCalls == maxLostCalls:
+		return store(o.fail("%s", joined("the node does not act on requests to reboot", ": ", s.Record.Message)))
+	}
+
+	s.Record.LostCalls++
+
+	if s.Record.Work.Urgent() {
+		return store(s.At(nodeops.StepRevert, o.Now))
+	}
+
+	return store(s.At(nodeops.StepRecheck, o.Now))
+}
+
+func (o *Operation) booted(s nodeops.State) nodeops.State {
+	if armed := s.History.Armed; armed != nil {
+		s.Record.Unconfirmed = armed.Unconfirmed
+		s.History.Armed = nil
+	}
+
+	switch work := &s.Record.Work; work.Kind {
+	case nodeops.KindReboot:
+		s.History.Rebooted = work.Goal
+	case nodeops.KindConfig:
+		s.History.Booted = work.Key
+	case nodeops.KindUpgrade:
+	}
+
+	if s.Record.Work.Urgent() {
+		return s.At(nodeops.StepRecover, o.Now)
+	}
+
+	return s.At(nodeops.StepVerify, o.Now)
+}
+
+func (o *Operation) rollback() Decision {
+	if o.rebooted() {
+		return store(o.State.At(nodeops.StepRecover, o.Now))
+	}
+
+	return store(o.State)
+}
+
+// installed returns the state after the installer has ended without a known failure.
+func (o *Operation) installed(s nodeops.State, confirmed bool) nodeops.State {
+	s.History.Armed = &nodeops.Armed{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
+
+	return s.At(nodeops.StepRecheck, o.Now)
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// A change counts as undone only once the check that it failed passes again.
+
+var (
+	retestDeadline = Deadline{"The restart timeout, and the end of a canary pod's run", func(o *Operation) time.Duration {
+		if o.State.Record.Canary.Wanted() {
+			return max(o.Timing.RestartTimeout, canaryDeadline.of(o))
+		}
+
+		return o.Timing.RestartTimeout
+	}}
+
+	stillBroken = Consequence{"The operation ends, and the plan reports what still fails", func(o *Operation, cause string) nodeops.State {
+		return retested(o.State, cmp.Or(o.remainingProblem(), o.State.Record.Canary.Cause, cause))
+	}}
+)
+
+// mustRetest reports whether the operation has left the node without the change that failed on it.
+func (o *Operation) mustRetest(s nodeops.State) bool {
+	failedHere := s.Failure.Check != "" && s.Failure.Goal == s.Record.Work.Goal
+
+	return failedHere && o.wentBack(&s) && !o.State.Abort && !o.superseded()
+}
+
+// wentBack reports whether the node is as close to its last good config as it can get.
+func (o *Operation) wentBack(s *nodeops.State) bool {
+	if withoutTrial := s.Record.Trial == nil && !s.Record.Work.TakesBack(); withoutTrial {
+		return o.Node.Active != nil && !o.runsWork()
+	}
+
+	return o.Assessment.TakenBack || nodeops.Hash(o.Node.Active) == cmp.Or(s.Record.Trial, &s.History.Trial).Previous
+}
+
+// startRetest adds the failed check to those that every node passes.
+func (o *Operation) startRetest(s nodeops.State) nodeops.State {
+	s.Failure.Retest = nodeops.Retest{}
+	s.Record.Work.Probes = nil
+	s.Record.Canary = nodeops.CanaryRecord{}
+	s.Record.Workloads = recreatable(s.Record.Workloads)
+
+	switch failure := &s.Failure; {
+	case health.IsProbe(failure.Check):
+		s.Record.Work.Probes = []string{failure.Check}
+	case nodeops.IsCanaryCheck(failure.Check):
+		s.Record.Canary.Started = nodeops.Stamp(o.Now)
+	case failure.Workload.Kind != "" && !slices.Contains(s.Record.Workloads, failure.Workload):
+		s.Record.Workloads = append(s.Record.Workloads, failure.Workload)
+	}
+
+	return s.At(nodeops.StepRetest, o.Now)
+}
+
+func (o *Operation) retest() Decision {
+	s := o.State
+	withdrawn := !s.Failed() || o.superseded() || o.Verdict.Insisted
+	canaryDisabled := s.Record.Canary.Wanted() && o.Settings.Canary.Image == ""
+
+	switch problem := o.remainingProblem(); {
+	case withdrawn, canaryDisabled, o.mustYieldToRevert():
+		return store(s.End())
+	case problem != "":
+		s.Record.Workloads = o.Outages.Workloads() // in a busy cluster, they are seldom all available at once
+
+		return store(s.WithMessage("%s", problem))
+	case o.Health.Skipped() != "":
+		return store(retested(s, "the check could not be repeated: "+o.Health.Skipped()))
+	case s.Record.Canary.Wanted():
+		return o.repeatCanary((*Operation).evaluateRetest)
+	default:
+		return store(retested(s, ""))
+	}
+}
+
+// remainingProblem also counts an outage that the operation does not explain, because that may be what it has left behind.
+func (o *Operation) remainingProblem() string {
+	if problem := o.problem().Problem; problem != "" || len(o.Outages) == 0 {
+		return problem
+	}
+
+	return o.Outages[0].String()
+}
+
+func (o *Operation) evaluateRetest(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+	if slices.Contains(result, nodeops.CanaryCheck{Name: s.Failure.Check}) {
+		return retested(s, "")
+	}
+
+	canary := &s.Record.Canary
+	canary.Cause = "the canary pod could not repeat its check"
+
+	// Nothing is checked in a pod that does not start.
+	explains := func(check nodeops.CanaryCheck) bool {
+		return check.Problem != "" && (check.Name == s.Failure.Check || check.Name == nodeops.CanaryStart)
+	}
+
+	if i := slices.IndexFunc(result, explains); i >= 0 {
+		canary.Cause = result[i].Problem
+	}
+
+	if o.Now.Sub(canary.Started) > o.Timing.RestartTimeout {
+		return retested(s, canary.Cause)
+	}
+
+	return s.At(nodeops.StepRetest, o.Now)
+}
+
+// retested ends the operation with what still fails, if anything.
+func retested(s nodeops.State, problem string) nodeops.State {
+	s.Failure.Retest = nodeops.Retest{Passed: problem == "", Problem: prose.Shorten(problem)}
+
+	return s.End()
+}

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// Urgent work goes back to a config that the node has run before. It needs only the node's Talos API, and is never taken back.
+
+func (o *Operation) revert() Decision {
+	work := &o.State.Record.Work
+
+	switch unsafe := o.unsafe(); {
+	case o.applied():
+		return store(o.State.At(nodeops.StepRecover, o.Now))
+	case unsafe != "":
+		return o.wait("%s", unsafe)
+	}
+
+	s := o.withBaseline()
+
+	switch {
+	case work.Reboots():
+		s.Record.Before.BootID = o.Node.BootID
+
+		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+	case work.Impact == nodeops.ImpactNetwork && !work.TakesBack():
+		return o.startTry(s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
+	default:
+		return Decision{s.WithMessage("putting the previous config back"), Revert{}}
+	}
+}
+
+// goBack leaves the running work for the work that goes back. A drained node stays drained. For any other, the scheduler decides.
+func (o *Operation) goBack(s nodeops.State) nodeops.State {
+	s.Record.Verified = false
+	s.Record.Passed = false
+	s.Record.Canary = nodeops.CanaryRecord{}
+
+	if !s.Record.Cordons() || o.Settings.Hold.Blocks() {
+		return o.abandon(s)
+	}
+
+	work := o.Assessment.Work
+	work.SetUrgent(true)
+	work.Probes = nil
+
+	s.Record.Work = work
+	s.Record.Trial = o.trialOf(work)
+	s.Record.Cordoned = true
+	s.Record.Harm = nodeops.Harm{}
+	s.Record.LostCalls = 0
+
+	return s.At(nodeops.StepRevert, o.Now)
+}
+
+// mustGoBack reports whether the running step waits for something that the work that goes back has to repair, or has made pointless.
+func (o *Operation) mustGoBack() bool {
+	record := &o.State.Record
+	next := &o.Assessment.Work
+	due := next.TakesBack() || next.Reverts() && o.Orders.Urgent
+
+	switch record.Step {
+	case nodeops.StepRecover:
+		return due && !record.Work.Urgent()
+	case nodeops.StepVerify:
+		return due && next.Key != record.Work.Key
+	case nodeops.StepRestore, nodeops.StepAfterHook:
+		justTried := record.Work.Urgent() && next.Key == record.Work.Key && o.elapsed() < o.Timing.Backoff
+		urgentlyDue := due && o.Orders.Urgent
+
+		return urgentlyDue && !justTried && !o.Settings.Hold.Blocks()
+	default:
+		return false
+	}
+}
+
+// mustYieldToRevert reports whether a step that follows the uncordon should end, because the node has to go back.
+func (o *Operation) mustYieldToRevert() bool {
+	next := &o.Assessment.Work
+	mustRevert := next.Reverts() && (o.Orders.Urgent || o.State.Record.Stuck)
+
+	return next.TakesBack() || mustRevert
+}
+
+// repaired records whether the revert to a kept config has ended a failure of this node.
+func (o *Operation) repaired(s nodeops.State) nodeops.State {
+	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
+
+	if trial := &s.History.Trial; s.Record.Work.Reverts() {
+		trial.Repaired = trial.Repaired || slices.ContainsFunc(trial.Failing, func(name string) bool { return slices.Contains(own, name) })
+	}
+
+	return s
+}
+
+// trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
+func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
+	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
+		return nil
+	}
+
+	trial := nodeops.Trial{
+		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
+		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
+		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible,
+	}
+
+	last := o.State.History.Trial
+	laterStage := last.Goal == work.Goal && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
+
+	// After a final stage, the config before it is the harmful one, and no later stage may go back to it.
+	if laterStage && (!last.Final || trial.Final) {
+		trial.Rollout = last.Rollout
+		trial.Previous = last.Previous
+		trial.Inputs = last.Inputs
+		trial.Repaired = last.Repaired
+		trial.Manifests = last.Manifests
+		trial.Contained = trial.Contained && last.Contained
+	}
+
+	if continuesDoubt(&last, &work, laterStage) {
+		trial.Doubt = last.Doubt
+		trial.Doubt.Phase = nodeops.DoubtRepeated
+	}
+
+	trial.Manifests = o.manifestTrial(work, trial.Manifests)
+
+	return &trial
+}
+
+// continuesDoubt reports whether work is the first or a later stage of the second attempt at a trial.
+func continuesDoubt(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
+	if last.Doubt.Phase == nodeops.DoubtUndone {
+		return last.Goal == work.Goal
+	}
+
+	return last.Doubt.Phase == nodeops.DoubtRepeated && laterStage
+}
+
+// TakesBack reports whether the node's change is to be taken back. The orders can be older than the state.
+func (o *Operation) TakesBack() bool {
+	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
+}
+
+// Keeps reports whether the active config becomes the last good one, which must be stored before the decision's action.
+func (o *Operation) Keeps(d Decision) bool {
+	trial := d.State.Record.Trial
+	appliesConfig := is[Try](d.Action) || is[Reboot](d.Action)
+
+	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
+}
+
+// canTakeBack reports whether harm that the running work does can be taken back.
+func (o *Operation) canTakeBack() bool {
+	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
+}
+
+// harmed stops the rollout of the running work, and has it taken back on all nodes.
+func (o *Operation) harmed(s nodeops.State, harm nodeops.Harm) nodeops.State {
+	s = o.failedCheck(s, harm)
+	if o.canTakeBack() {
+		s.Failure.Rollout = s.Record.Trial.Rollout
+	}
+
+	return s
+}
+
+// failedCheck stops the rollout of the running work, and records what StepRetest is to repeat.
+func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.State {
+	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, harm.Problem)
+	if s.Failure.Check != "" {
+		return s
+	}
+
+	s.Failure.Check = cmp.Or(harm.Check, health.CheckTalos)
+
+	if outage, found := o.symptoms().Worst(); found && harm.Check == health.CheckWorkloads {
+		s.Failure.Workload = outage.Workload
+	}
+
+	return s
+}
+
+// takenBack closes the node's trial. The change no longer counts as proven by the node.
+func (o *Operation) takenBack(s nodeops.State) nodeops.State {
+	s.History.Trial.TakenBack = true
+	s.History.Trial.Stays = o.Assessment.Irreversible
+	s.History.Canary = ""
+	s.History.Verified = maps.Clone(s.History.Verified)
+	delete(s.History.Verified, nodeops.KindConfig)
+
+	return s
+}

@@ -1,0 +1,414 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// Reads is the set of things that a step decides from, beside the node's poll and assessment.
+type Reads uint
+
+const (
+	// ReadsControlPlane is etcd and the API servers, for a control-plane node.
+	ReadsControlPlane Reads = 1 << iota
+
+	// ReadsStorage is Longhorn.
+	ReadsStorage
+
+	// ReadsDrain is the Node's cordon, pods and volumes.
+	ReadsDrain
+
+	// ReadsInstaller is whether an installer is running.
+	ReadsInstaller
+
+	// ReadsHealth is the node's health checks. They need ReadsControlPlane.
+	ReadsHealth
+
+	// ReadsVIP is whether the node holds a virtual IP.
+	ReadsVIP
+
+	// ReadsHooks is the Jobs of the record's hooks, or the templates if the record has none yet. A deleted Machine reads them too.
+	ReadsHooks
+
+	// ReadsCanary is the canary's current run.
+	ReadsCanary
+
+	// ReadsWorkloads is the available workloads that the step is about to affect.
+	ReadsWorkloads
+
+	// ReadsOutages is which of the record's workloads are unavailable.
+	ReadsOutages
+)
+
+// Has reports whether the set includes another.
+func (r Reads) Has(other Reads) bool { return r&other != 0 }
+
+// Rules are everything that defines a step.
+type Rules struct {
+	Step nodeops.Step
+
+	// Purpose describes run, which decides what to do now.
+	Purpose string
+	run     func(*Operation) Decision
+
+	Reads Reads
+
+	// Cancelable is true if the node is unchanged so far, so that the operation ends once its work is no longer wanted or allowed.
+	Cancelable bool
+
+	// Deadline is how long the step may wait, and Overdue what follows.
+	Deadline Deadline
+	Overdue  Consequence
+
+	// Next are the steps that may follow. Deleting the Machine or aborting the operation can also lead to StepRestore or StepEnd.
+	Next []nodeops.Step
+}
+
+// Deadline is a time limit with its description.
+type Deadline struct {
+	Text string
+	of   func(*Operation) time.Duration
+}
+
+// Consequence is what follows a deadline, with its description. Its cause is what the step was waiting for.
+type Consequence struct {
+	Text  string
+	apply func(o *Operation, cause string) nodeops.State
+}
+
+// First are the steps with which an operation can start.
+var First = []nodeops.Step{nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepTry, nodeops.StepRevert}
+
+// All is the state machine of an operation. docs/node-operations.md is generated from it.
+var All = []Rules{{
+	Step: nodeops.StepPull, run: (*Operation).pull,
+	Purpose:    "Pull the installer or the new Kubernetes images. If a pull fails or takes more than 25 minutes, the work is postponed.",
+	Cancelable: true,
+	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
+	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepCanaryBefore, run: (*Operation).canaryBefore,
+	Purpose:    "If the node is to run the [canary pod](how-to/canary.md), run it and record what works.",
+	Reads:      ReadsControlPlane | ReadsCanary,
+	Cancelable: true,
+	Deadline:   canaryDeadline, Overdue: canarySkipped,
+	Next: []nodeops.Step{nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepBeforeHook, run: (*Operation).beforeDrainHook,
+	Purpose:    "With [hooks](how-to/hooks.md), check their CronJobs, and wait until the Job of `hooks.beforeDrain` has succeeded.",
+	Reads:      ReadsHooks,
+	Cancelable: true,
+	Deadline:   hookDeadline, Overdue: hookStuck,
+	Next: []nodeops.Step{nodeops.StepPrepare, nodeops.StepAfterHook, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepPrepare, run: (*Operation).prepare,
+	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth | ReadsWorkloads,
+	Cancelable: true,
+	Deadline:   noWait, Overdue: postponedBriefly,
+	Next: []nodeops.Step{nodeops.StepEvict, nodeops.StepDrain, nodeops.StepAfterHook, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepEvict, run: (*Operation).evict,
+	Purpose:    "With TalosStorage `reboot.strategy: Evict`, move the node's replicas.",
+	Reads:      ReadsStorage,
+	Cancelable: true,
+	Deadline:   noProgress, Overdue: stuck("Longhorn makes no progress; check its rebuilds, or abort the operation"),
+	Next: []nodeops.Step{nodeops.StepDrain, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepDrain, run: (*Operation).drain,
+	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach.",
+	Reads:      ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainTimeout, Overdue: drainUndone,
+	Next: []nodeops.Step{nodeops.StepStopStorage, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepStopStorage, run: (*Operation).stopStorage,
+	Purpose:    "Check again, then evict Longhorn's pods.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainedWait, Overdue: drainUndone,
+	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepDrain, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepInstall, run: (*Operation).install,
+	Purpose:  "Install the image for the next boot. If the installer fails, the rollout stops.",
+	Reads:    ReadsInstaller,
+	Deadline: readyTimeout, Overdue: stuck("Check the node's console, or delete the Machine"),
+	Next: []nodeops.Step{nodeops.StepRecheck, nodeops.StepVerify, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepRecheck, run: (*Operation).recheck,
+	Purpose:    "Check again before the reboot.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainedWait, Overdue: drainUndone,
+	Next: []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepDrain, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepReboot, run: (*Operation).reboot,
+	Purpose:  "Move etcd leadership, reboot, and wait for a new boot ID.",
+	Deadline: readyTimeout, Overdue: notBooted,
+	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepApply, run: (*Operation).apply,
+	Purpose:    "Before a live change, check the other control-plane nodes, and record the node's health and workloads.",
+	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP | ReadsWorkloads,
+	Cancelable: true,
+	Deadline:   noWait, Overdue: postponedBriefly,
+	Next: []nodeops.Step{nodeops.StepMoveVIP, nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepMoveVIP, run: (*Operation).moveVIP,
+	Purpose:    "Hand the virtual IP to another control-plane node. If it returns twice, the change is taken back.",
+	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
+	Cancelable: true,
+	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
+	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepRetest, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepTry, run: (*Operation).try,
+	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy and kept its workloads.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
+	Deadline: confirmation, Overdue: undone,
+	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepUndo, run: (*Operation).undo,
+	Purpose:  "Put the previous config back, or wait until Talos has.",
+	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
+	Next: []nodeops.Step{nodeops.StepRecover, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepRevert, run: (*Operation).revert,
+	Purpose:    "Revert to an earlier config through the Talos API alone, unless the cluster depends on the node.",
+	Reads:      ReadsControlPlane | ReadsStorage,
+	Cancelable: true,
+	Deadline:   tryTimeout, Overdue: postponedBriefly,
+	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepVerify, run: (*Operation).verify,
+	Purpose:  "Wait until the node runs the target and has stayed healthy.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
+	Deadline: verification, Overdue: rolledBackOrStuck,
+	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepRollback, run: (*Operation).rollback,
+	Purpose:  "Boot the previous image.",
+	Deadline: rollbackTimeout, Overdue: notRolledBack,
+	Next: []nodeops.Step{nodeops.StepRecover},
+}, {
+	Step: nodeops.StepRecover, run: (*Operation).recover,
+	Purpose:  "Restore the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
+	Reads:    ReadsControlPlane | ReadsHealth,
+	Deadline: recovery, Overdue: notRecovered,
+	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepSync, run: (*Operation).syncManifests,
+	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
+	Reads:    ReadsWorkloads,
+	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
+	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepRestore, run: (*Operation).restore,
+	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
+	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
+	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepAfterHook, run: (*Operation).afterRebootHook,
+	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
+	Reads:    ReadsHooks,
+	Deadline: hookDeadline, Overdue: hookStuck,
+	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepHeal, run: (*Operation).heal,
+	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
+		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
+	Reads:    ReadsStorage,
+	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
+	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepCanaryAfter, run: (*Operation).canaryAfter,
+	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
+	Reads:    ReadsControlPlane | ReadsCanary,
+	Deadline: canaryDeadline, Overdue: canaryUnserved,
+	Next: []nodeops.Step{nodeops.StepWorkloads, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepWorkloads, run: (*Operation).workloads,
+	Purpose:  "Wait until the [workloads](how-to/probes.md#workloads) that the operation has affected are as available as before.",
+	Reads:    ReadsOutages,
+	Deadline: workloadsDeadline, Overdue: workloadsLost,
+	Next: []nodeops.Step{nodeops.StepEnd},
+}, {
+	Step: nodeops.StepCompare, run: (*Operation).compare,
+	Purpose:  "Once a config change that is [in doubt](how-to/take-back.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
+	Reads:    ReadsOutages,
+	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", (*Operation).compared},
+	Next: []nodeops.Step{nodeops.StepEnd},
+}, {
+	Step: nodeops.StepRetest, run: (*Operation).retest,
+	Purpose:  "Once a failed config change is off the node, repeat the check that it failed.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages | ReadsCanary,
+	Deadline: retestDeadline, Overdue: stillBroken,
+	Next: []nodeops.Step{nodeops.StepEnd},
+}}
+
+// The deadlines count from the start of the step, or from its last progress.
+var (
+	noWait = Deadline{"None: the step does not wait", func(*Operation) time.Duration { return -1 }}
+
+	pullTimeout = Deadline{"1 hour", func(*Operation) time.Duration { return time.Hour }}
+
+	drainTimeout = Deadline{"`drain.timeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.DrainTimeout }}
+
+	readyTimeout = Deadline{"`readyTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.ReadyTimeout }}
+
+	noProgress = Deadline{"`readyTimeoutSeconds` without progress", readyTimeout.of}
+
+	restartTimeout = Deadline{"The restart timeout", func(o *Operation) time.Duration { return o.Timing.RestartTimeout }}
+
+	tryTimeout = Deadline{"The try timeout", func(o *Operation) time.Duration { return o.Timing.TryTimeout }}
+
+	// A confirmation that arrived after Talos' own timer would apply the config again, without a check.
+	confirmation = Deadline{"The try or restart timeout, less the call grace period", func(o *Operation) time.Duration {
+		return o.tryTimeout() - o.Timing.Grace
+	}}
+
+	undoTimeout = Deadline{"The try or restart timeout, plus `readyTimeoutSeconds`", func(o *Operation) time.Duration {
+		return o.tryTimeout() + o.Settings.ReadyTimeout
+	}}
+
+	// Volumes take a moment to reattach, but recovery may need this node's replicas or another Machine's deletion.
+	drainedWait = Deadline{
+		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
+		func(o *Operation) time.Duration {
+			switch {
+			case o.unsafe() == "":
+				return o.Settings.DrainTimeout
+			case o.DeletionWaits:
+				return o.Timing.Grace
+			default:
+				return min(o.Settings.DrainTimeout, o.Timing.Backoff)
+			}
+		},
+	}
+
+	readyUnlessWithdrawn = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the target", func(o *Operation) time.Duration {
+		if o.superseded() {
+			return min(o.Settings.ReadyTimeout, o.Timing.TryTimeout)
+		}
+
+		return o.Settings.ReadyTimeout
+	}}
+
+	verification = Deadline{
+		readyUnlessWithdrawn.Text + ". The restart timeout if a config change crashes a component or takes the endpoint down",
+		func(o *Operation) time.Duration {
+			noAPI := o.Disruption.ControlPlane && o.Verdict.EndpointFails
+
+			if o.canTakeBack() && (noAPI || o.problem().Severity == health.Crashing) {
+				return min(readyUnlessWithdrawn.of(o), o.Timing.RestartTimeout)
+			}
+
+			return readyUnlessWithdrawn.of(o)
+		},
+	}
+
+	// The next change must not start while the components still restart, or its checks would excuse them.
+	recovery = Deadline{
+		"`readyTimeoutSeconds`, or the restart timeout once you have changed the target. After `Revert`, the try or restart timeout",
+		func(o *Operation) time.Duration {
+			switch work := o.State.Record.Work; {
+			case work.Urgent():
+				return o.Timing.RecoveryTime(work)
+			case o.superseded():
+				return min(o.Settings.ReadyTimeout, o.Timing.RestartTimeout)
+			default:
+				return o.Settings.ReadyTimeout
+			}
+		},
+	}
+
+	rollbackTimeout = Deadline{"`readyTimeoutSeconds`, or the call grace period if the node does not go down", func(o *Operation) time.Duration {
+		if o.stillUp() {
+			return o.Timing.Grace
+		}
+
+		return o.Settings.ReadyTimeout
+	}}
+)
+
+// The consequences of a deadline. A stuck operation keeps its lease and stops the rollout, and continues once its step succeeds.
+var (
+	postponedBriefly = Consequence{"Postponed for the call grace period", func(o *Operation, cause string) nodeops.State {
+		return o.postponeFor(o.State, o.Timing.Grace, "%s", cause)
+	}}
+
+	drainUndone = Consequence{"The drain is undone, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
+		if o.unsafe() != "" {
+			return o.postpone("the drain was undone: %s", cause)
+		}
+
+		return o.backOff("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+			o.Settings.DrainTimeout, cause)
+	}}
+
+	notBooted = Consequence{"Stuck", func(o *Operation, _ string) nodeops.State {
+		if o.Unreachable != "" {
+			return o.State.Stuck("the node has not returned after %s; check its console and power-cycle it, or delete the Machine", o.Settings.ReadyTimeout)
+		}
+
+		return o.State.Stuck("the reboot still hangs after %s; check talosctl dmesg for a stuck mount, and power-cycle the node", o.Settings.ReadyTimeout)
+	}}
+
+	notRolledBack = Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
+		if o.stillUp() {
+			// Talos switches the boot entry before it reboots, so a second rollback would select the failed image again.
+			return o.State.Stuck("the node did not reboot for the rollback; run talosctl reboot, and talosctl rollback only if it then "+
+				"still runs Talos %s, or delete the Machine", o.State.Record.Work.Target)
+		}
+
+		return notBooted.apply(o, cause)
+	}}
+
+	undone = Consequence{"The change is undone. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}
+
+	rolledBackOrStuck = Consequence{
+		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",
+		(*Operation).notReady,
+	}
+
+	// A node may need the other nodes to go back too.
+	notRecovered = Consequence{"Stuck until you correct the change. After `Revert`, the operation ends", func(o *Operation, cause string) nodeops.State {
+		if o.State.Record.Work.Urgent() {
+			return o.abandon(o.State)
+		}
+
+		return stuckUnlessCorrected("Repair the node, or delete the Machine").apply(o, cause)
+	}}
+)
+
+func postponed(what string) Consequence {
+	return Consequence{"Postponed for the retry delay", func(o *Operation, cause string) nodeops.State { return o.postpone("%s", joined(what, ": ", cause)) }}
+}
+
+func stuck(remedy string) Consequence {
+	return Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
+		return o.State.Stuck("%s", joined(cause, ". ", remedy))
+	}}
+}
+
+// stuckUnlessCorrected gives the lease to the next operation if that may repair the node.
+func stuckUnlessCorrected(remedy string) Consequence {
+	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) nodeops.State {
+		if o.mayBeRepaired() {
+			return o.fail("%s", cause)
+		}
+
+		return stuck(remedy).apply(o, cause)
+	}}
+}
+
+func joined(first, separator, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+
+	return first + separator + second
+}

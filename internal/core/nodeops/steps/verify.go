@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// health returns all checks of the node.
+func (o *Operation) health() health.Checks {
+	checks := slices.Clone(o.Health)
+
+	if d := &o.Disruption; d.ControlPlane {
+		checks = append(checks, d.APIServers.Check(d.Machine, o.State.Record.Before.DirectAPI))
+	}
+
+	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, o.workloadsCheck())
+}
+
+// withBaseline returns the state with the node's health and config before the change.
+func (o *Operation) withBaseline() nodeops.State {
+	s := o.State
+	s.Record.Before.Failing = o.health().Failing()
+	s.Record.Before.DirectAPI = o.Disruption.APIServers.Direct()
+	s.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active)
+	s.Record.Before.Manifests = o.Manifests
+
+	return s
+}
+
+// required returns the checks that the node must pass. A config change does not have to repair what was already failing.
+func (o *Operation) required() health.Checks {
+	switch record := &o.State.Record; {
+	case record.Work.Urgent() && record.Step == nodeops.StepTry:
+		return nil // only the loss of the Talos API undoes it
+	case record.Work.Urgent():
+		return o.health()
+	case record.Work.Kind == nodeops.KindConfig:
+		return o.health().Except(record.Before.Failing)
+	default:
+		return o.health()
+	}
+}
+
+// problem returns the worst of the required checks.
+func (o *Operation) problem() health.Check {
+	if o.Unreachable != "" {
+		return health.Check{Problem: o.Unreachable}
+	}
+
+	return o.required().Worst()
+}
+
+// healthyPeriod is how long the node must pass its checks without a restart.
+func (o *Operation) healthyPeriod() time.Duration {
+	// The first node of a pool has other workloads than the node that has proved the change.
+	proven := o.Proven && !o.State.Record.Canary.Wanted()
+
+	switch work := &o.State.Record.Work; {
+	case o.secondAttempt():
+		return o.Timing.Stability // the symptom may take longer to show than it did the first time
+	case work.Light() && (work.Contained || proven):
+		return 0
+	case work.Urgent() && o.State.Record.Step == nodeops.StepTry:
+		return o.Timing.Settle
+	case o.Disruption.ControlPlane && !work.Light():
+		return o.Timing.Stability
+	case work.Reboots():
+		return 0
+	case o.checksStaticPods() && !work.Light():
+		return o.Timing.Stability // the kubelet has yet to fetch them
+	default:
+		return o.Timing.Settle
+	}
+}
+
+// stayedHealthy records that the node passes its checks, and reports whether it has for long enough.
+func (o *Operation) stayedHealthy() (nodeops.State, bool) {
+	s := o.State
+
+	period := o.healthyPeriod()
+	if period == 0 {
+		return s, true
+	}
+
+	checks := o.required()
+	if runs := nodeops.Digest(checks.Runs()...); s.Record.Healthy.Runs != runs {
+		s.Record.Healthy = nodeops.Healthy{Since: nodeops.Stamp(o.Now), Runs: runs, Heartbeat: checks.Heartbeat()}
+	}
+
+	if o.Now.Sub(s.Record.Healthy.Since) < period {
+		return s.WithMessage("checking that the node stays healthy for %s", period), false
+	}
+
+	if heartbeat := checks.Heartbeat(); heartbeat != "" && heartbeat == s.Record.Healthy.Heartbeat {
+		s.Record.Harm = nodeops.Harm{Problem: "its kubelet has not reached the Kubernetes API since the change"}
+
+		return s.WithMessage("%s", s.Record.Harm.Problem), false
+	}
+
+	return s, true
+}
+
+// passed continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
+func (o *Operation) passed(s nodeops.State) nodeops.State {
+	s.Record.Passed = !s.Record.Work.Urgent()
+	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
+	unexplained := o.secondAttempt() && len(s.Record.Trial.Doubt.Unexplained) > 0
+	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked && !unexplained
+
+	if !s.Record.Cordons() {
+		s.Record.Workloads = o.Outages.Workloads()
+	}
+
+	alreadySynced := s.Record.Manifests.Noted == s.Record.Work.Key && !s.History.Sync.Pending()
+
+	apiReachable := !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Severity == health.Unreadable })
+	if apiReachable && s.Record.Work.SyncsManifests() && !alreadySynced {
+		return s.At(nodeops.StepSync, o.Now)
+	}
+
+	return o.returnToService(s)
+}
+
+func (o *Operation) verify() Decision {
+	record := &o.State.Record
+	problem := o.problem().Problem
+
+	// A wrong version is conclusive before the node is ready. A wrong schematic is not, because extensions load later.
+	upgrade := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == ""
+	wrongVersion := upgrade && o.Node.Version != record.Work.Target.Version
+
+	switch {
+	case problem != "" && !wrongVersion:
+		return store(o.unhealthy("waiting for the node to become ready: %s", problem))
+	case upgrade && !o.Node.Meets(record.Work.Target):
+		return store(o.notUpgraded())
+	case record.Work.Kind == nodeops.KindConfig && !o.applied() && !o.Assessment.InSync:
+		return store(o.returnToService(o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
+	}
+
+	s, longEnough := o.stayedHealthy()
+	if longEnough {
+		return store(o.passed(s))
+	}
+
+	return store(s)
+}
+
+// notUpgraded stops the rollout, unless the installer may never have run.
+func (o *Operation) notUpgraded() nodeops.State {
+	s := o.State
+	if !s.Record.Unconfirmed {
+		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log", o.Node.System, s.Record.Work.Target)
+	}
+
+	return s.At(nodeops.StepRecover, o.Now)
+}
+
+func (o *Operation) recover() Decision {
+	if problem := o.problem().Problem; problem != "" {
+		return store(o.unhealthy("waiting for the node to recover: %s", problem))
+	}
+
+	switch s, longEnough := o.stayedHealthy(); {
+	case !longEnough:
+		return store(s)
+	case s.Record.Work.Urgent() && o.applied():
+		return store(o.passed(o.repaired(s)))
+	default:
+		return store(o.returnToService(s))
+	}
+}
+
+// notReady handles a node that did not pass StepVerify in time.
+func (o *Operation) notReady(cause string) nodeops.State {
+	problem := o.problem().Problem
+	if problem == "" {
+		return o.State.Stuck("%s", cause)
+	}
+
+	switch obstacle := o.rollbackObstacle(); {
+	case obstacle == "":
+		s := o.State.WithFailure("the node was not ready on Talos %s and was rolled back: %s", o.State.Record.Work.Target, problem)
+		s.Record.Before.BootID = o.Node.BootID
+
+		return s.At(nodeops.StepRollback, o.Now)
+	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
+		return o.goBack(o.State)
+	case o.canTakeBack() && !o.superseded():
+		return o.suspect(o.State, nodeops.HarmOf(o.problem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
+	case o.mayBeRepaired():
+		return o.fail("the node did not become ready: %s", problem)
+	default:
+		return o.State.Stuck("the node is not ready: %s. %s", problem, obstacle)
+	}
+}
+
+// mayBeRepaired reports whether the user has changed something that the next operation would bring to the node.
+func (o *Operation) mayBeRepaired() bool {
+	next := o.Assessment.Work
+
+	return next.Pending() && (o.superseded() || next.Kind != o.State.Record.Work.Kind)
+}
+
+// rollbackObstacle explains why Ichor does not call Rollback, and what to do instead.
+func (o *Operation) rollbackObstacle() string {
+	const remedy = "Repair the node, correct the change, or delete the Machine"
+
+	record := &o.State.Record
+	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
+	knownUnhealthy := o.problem().Severity != health.Unreadable
+
+	switch {
+	case !upgraded, !record.Before.Ready, !knownUnhealthy:
+		return remedy
+	case o.Disruption.ControlPlane && !o.etcdReadable():
+		return "It is not rolled back, because etcd's storage version may have risen above what the previous Talos can read. " + remedy
+	case o.Disruption.CheckEtcd().Blocks():
+		return "It is not rolled back, because " + o.Disruption.CheckEtcd().Message
+	default:
+		return ""
+	}
+}
+
+// etcdReadable reports whether the previous image is certain to read etcd's data.
+func (o *Operation) etcdReadable() bool {
+	record := &o.State.Record
+	if o.EtcdStorage != "" && record.Before.EtcdStorage != "" {
+		return o.EtcdStorage == record.Before.EtcdStorage
+	}
+
+	before, _ := version.ParseTalos(record.Before.System.Version)
+	after, _ := version.ParseTalos(record.Work.Target.Version)
+
+	return version.EtcdOf(before) == version.EtcdOf(after)
+}
+
+// unhealthy records what the step waits for, and restarts the period for which the node must stay healthy.
+func (o *Operation) unhealthy(format string, args ...any) nodeops.State {
+	s := o.State
+	s.Record.Healthy = nodeops.Healthy{}
+
+	return s.WithMessage(format, args...)
+}

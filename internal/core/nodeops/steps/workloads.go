@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+var (
+	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
+
+	workloadsLost = Consequence{
+		"If the operation explains an outage, the rollout stops, or a config change is first [tested](how-to/take-back.md#when-only-an-application-fails). " +
+			"Otherwise the plan names the workloads",
+		(*Operation).giveUpOnWorkloads,
+	}
+)
+
+// checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
+func (o *Operation) checksWorkloads() bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
+
+// workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod
+// can start. Otherwise it is awaited once the node has passed, so that busy applications cannot keep a node from ever being healthy.
+func (o *Operation) workloadsCheck() health.Check {
+	return checkOf(slices.DeleteFunc(o.symptoms(), func(outage nodeops.Outage) bool {
+		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
+
+		return !stalledInTry && !outage.Conclusive()
+	}))
+}
+
+// confirmWithWorkloads confirms the change on a node that has stayed healthy, once each workload has been available with it.
+func (o *Operation) confirmWithWorkloads(s nodeops.State) Decision {
+	symptoms := o.symptoms()
+
+	switch {
+	case len(symptoms) == 0:
+		return Decision{s, Confirm{}}
+	case o.superseded():
+		return store(s.At(nodeops.StepUndo, o.Now))
+	}
+
+	s.Record.Workloads = o.Outages.Workloads()
+	s.Record.Harm = nodeops.HarmOf(checkOf(symptoms))
+
+	return store(s.WithMessage("%s", s.Record.Harm.Problem))
+}
+
+// checkOf fails for the worst outage. A pod that is starting gets as much time as the node's own services.
+func checkOf(outages nodeops.Outages) health.Check {
+	check := health.Check{Name: health.CheckWorkloads}
+	if outage, found := outages.Worst(); found {
+		check.Problem, check.Probe = outage.String(), outage.Stalled
+	}
+
+	return check
+}
+
+// checksStaticPods reports whether the node has static pods of the user.
+func (o *Operation) checksStaticPods() bool {
+	return slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
+}
+
+// recreatable leaves out the Pods that nothing is known to create again.
+func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
+	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod && w.Operator == "" })
+}
+
+// withWorkloads records what must be available after the change.
+func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload) nodeops.State {
+	s.Record.Workloads = workloads
+	s.Record.Before.WorkloadsUnknown = o.WorkloadsUnknown
+	s = o.withSuspects(s)
+
+	if o.WorkloadsUnknown {
+		return s.WithWarning("the node's workloads are not checked", "failed to read them before the change")
+	}
+
+	return s
+}
+
+func namesOf(outages nodeops.Outages) string { return prose.Names(outages.Names()) }
+
+// awaitWorkloads ends the operation, by way of StepWorkloads if any workload may be unavailable.
+func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
+	s.Record.Canary = nodeops.CanaryRecord{}
+
+	if len(s.Record.Workloads) == 0 || o.Settings.WorkloadsTimeout == 0 {
+		return s.End()
+	}
+
+	return s.At(nodeops.StepWorkloads, o.Now)
+}
+
+func (o *Operation) workloads() Decision {
+	s := o.State
+
+	switch {
+	case len(o.Outages) == 0, o.Settings.WorkloadsTimeout == 0:
+		return store(s.End())
+	case o.mustYieldToRevert(), o.mayRepairWorkloads():
+		s.Record.Verified = false
+
+		return store(s.End())
+	}
+
+	s.Record.Workloads = o.Outages.Workloads()
+
+	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
+}
+
+// mayRepairWorkloads reports whether the user has withdrawn a change that explains an outage.
+func (o *Operation) mayRepairWorkloads() bool {
+	return len(o.symptoms()) > 0 && o.superseded()
+}
+
+// giveUpOnWorkloads lets the rollout continue if a workload fails for its own reasons. Its PodDisruptionBudget protects it from the next drain.
+func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
+	s := o.State
+	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
+
+	if check := checkOf(o.symptoms()); check.Problem != "" && !neverStopped {
+		return o.failInService(s, nodeops.HarmOf(check))
+	}
+
+	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unread }) {
+		s.Record.Verified = false
+	}
+
+	// No attempt is left to test these, so the next node does.
+	if doubt := &s.History.Trial.Doubt; o.secondAttempt() {
+		doubt.Unexplained = sets.List(sets.New(doubt.Unexplained...).Insert(o.Outages.Known().Names()...))
+		s.Record.Verified = false
+	}
+
+	return s.WithWarning("workloads did not become available again", namesOf(o.Outages)).End()
+}

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Stamp rounds a time so that it survives being stored.
+func Stamp(now time.Time) time.Time { return now.UTC().Truncate(time.Millisecond) }
+
+// At returns the state at the start of a step.
+func (s State) At(step Step, now time.Time) State {
+	s.Record.Step = step
+	s.Record.Since = Stamp(now)
+	s.Record.Message = ""
+	s.Record.Stuck = false
+	s.Record.Healthy = Healthy{}
+	s.Record.Progress = Progress{}
+	s.Record.ProbeFailed = time.Time{}
+
+	// From these steps on, the node may run the work's config.
+	mayRun := step == StepTry || step == StepReboot || step == StepRevert
+
+	if hash := s.Record.Work.ConfigHash; hash != "" && mayRun {
+		s.History.Applied = hash
+	}
+
+	if trial := s.Record.Trial; trial != nil && mayRun {
+		s.History.Trial = *trial
+	}
+
+	return s.WatchedFrom(now, s.Record.Work)
+}
+
+// WatchedFrom restarts the watch period if the work belongs to the node's trial.
+func (s State) WatchedFrom(now time.Time, work Work) State {
+	if work.Kind == KindConfig && work.Goal == s.History.Trial.Goal {
+		s.History.Trial.Time = Stamp(now)
+	}
+
+	return s
+}
+
+// WithMessage returns the state with a message about what the step waits for.
+func (s State) WithMessage(format string, args ...any) State {
+	s.Record.Message = prose.Shorten(fmt.Sprintf(format, args...))
+
+	return s
+}
+
+// Stuck returns the state of an operation that has passed its deadline and keeps waiting.
+func (s State) Stuck(format string, args ...any) State {
+	s.Record.Stuck = true
+
+	return s.WithMessage(format, args...)
+}
+
+// WithRetry counts another attempt at the work.
+func (s State) WithRetry(work Work) State {
+	if s.History.Retries.Key != work.Key {
+		s.History.Retries = Retries{Key: work.Key}
+	}
+
+	s.History.Retries.Count++
+
+	return s
+}
+
+// maxDoublings limits the delay between attempts to 64 times the retry delay.
+const maxDoublings = 6
+
+// Delay doubles with each attempt after the first.
+func (r Retries) Delay(first time.Duration) time.Duration {
+	return first << min(r.Count-1, maxDoublings)
+}
+
+// WithFailure stops the rollout. The first failure of an operation is the cause of any later one, so it stays.
+func (s State) WithFailure(format string, args ...any) State {
+	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
+		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...))}
+	}
+
+	return s
+}
+
+// WithWarning records what the operation could not verify, unless there is no detail.
+func (s State) WithWarning(what, detail string) State {
+	if detail != "" {
+		s.History.Warning = prose.Shorten(strings.TrimPrefix(s.History.Warning+"; "+what+": "+detail, "; "))
+	}
+
+	return s
+}
+
+// End removes the record, after which the scheduler releases the lease entry.
+func (s State) End() State {
+	if work := s.Record.Work; s.Record.Verified {
+		verified := map[Kind]string{}
+		maps.Copy(verified, s.History.Verified)
+		verified[work.Kind] = work.Signature
+		s.History.Verified = verified
+		s.History.Retries = Retries{}
+
+		if work.Kind == KindUpgrade {
+			s.History.Upgraded = work.Goal
+		}
+	}
+
+	s.History.Last = s.Record.ID
+	s.Record = Record{}
+
+	return s
+}
+
+// OutcomeSucceeded is the outcome of work with which the node is healthy.
+const OutcomeSucceeded = "Succeeded"
+
+// Outcome names the result of the work that has just ended.
+func (s State) Outcome(work Work) string {
+	switch {
+	case (work.TakesBack() || work.Urgent()) && s.History.Postponed == nil:
+		return "Reverted"
+	case s.Failure.Goal == work.Goal:
+		return "Failed"
+	case s.History.Postponed != nil:
+		return "Postponed"
+	case s.History.Verified[work.Kind] == work.Signature:
+		return OutcomeSucceeded
+	default:
+		return "Abandoned"
+	}
+}

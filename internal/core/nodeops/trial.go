@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Change identifies a config change across nodes.
+type Change struct {
+	// Revision identifies the inputs of the whole cluster, and Paths the locations that change on the node.
+	Revision string `json:"revision"`
+	Paths    string `json:"paths"`
+}
+
+// Trial is a config change on one node, as part of a rollout. All stages toward one goal share it.
+type Trial struct {
+	// Rollout is equal on all nodes that are taken back together.
+	Rollout string `json:"rollout"`
+	Change  Change `json:"change"`
+
+	Goal    string `json:"goal"`
+	Summary string `json:"summary"`
+
+	// Previous is the SHA-256 of the last good config, which the node ran before the first stage.
+	Previous string `json:"previous"`
+
+	// Inputs is the Machine's running-inputs annotation from before the first stage.
+	Inputs string `json:"inputs,omitempty"`
+
+	// Time is that of the last step of an operation for the change.
+	Time time.Time `json:"time"`
+
+	// Failing names the symptoms that the cluster had before the change.
+	Failing []string `json:"failing,omitempty"`
+
+	// Manifests is the zero value unless the change concerns manifests.
+	Manifests ManifestTrial `json:"manifests,omitzero"`
+
+	// Reverts is true if the change puts back values of a kept config. Repaired is true if that made an unhealthy node healthy.
+	Reverts  bool `json:"returns,omitempty"`
+	Repaired bool `json:"repaired,omitempty"`
+
+	// Final is true if the change is never reversed, because the config before it is the harmful one.
+	Final bool `json:"final,omitempty"`
+
+	// TakenBack is true once the change has been taken back. Stays names the parts that could not be.
+	TakenBack bool   `json:"undone,omitempty"`
+	Stays     string `json:"stays,omitempty"`
+
+	// Contained is true if all stages so far were. See health.Risk.
+	Contained bool `json:"contained,omitempty"`
+
+	// Interruptible is true for a worker that its provider may reclaim at any time.
+	Interruptible bool `json:"interruptible,omitempty"`
+
+	Doubt Doubt `json:"doubt,omitzero"`
+}
+
+// Reversible reports whether the node has a change that can be taken back.
+func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
+
+// MayBeReclaimed reports whether a failure of the node is no evidence against the change: the node is interruptible, and has not failed
+// with the change before.
+func (t Trial) MayBeReclaimed() bool {
+	failedBefore := t.Doubt.Phase == DoubtRepeated && t.Doubt.Key == ""
+
+	return t.Interruptible && !failedBefore
+}
+
+// Failure returns the failure that has the trial's rollout taken back.
+func (t Trial) Failure(cause string) Failure {
+	message := prose.Shorten(fmt.Sprintf(HarmFormat, t.Summary, cause))
+
+	return Failure{Kind: KindConfig, Goal: t.Goal, Message: message, Rollout: t.Rollout, Check: health.CheckTalos}
+}
+
+// HarmFormat is the message of a Failure that a config change has caused. It takes the summary of the change and the cause.
+const HarmFormat = "failed to %s: %s"
+
+// KeptSecretName returns the name of the Secret with the configs that a Machine's node ran before its last changes.
+func KeptSecretName(machine string) string { return machine + "-last-good-config" }

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package upgradepath
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// Of derives the path of a Cluster from its Machines, so that all controllers and the CLI find the same hop. The config may be nil.
+func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machines []clusterv1.Machine) Path {
+	if !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+		return Path{}
+	}
+
+	nodes := make([]Node, 0, len(machines))
+
+	for i := range machines {
+		n := pathNodeOf(tcp, config, &machines[i])
+		if n.ControlPlane || machines[i].DeletionTimestamp.IsZero() {
+			nodes = append(nodes, n)
+		}
+	}
+
+	// The order of a cache's list must not change the messages.
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
+
+	return New(&tcp.Spec, nodes)
+}
+
+// KubernetesOf returns the Kubernetes version that a Machine specifies. One without a version, such as an adopted worker, follows its
+// control plane. The control plane may be nil.
+func KubernetesOf(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) string {
+	if tcp == nil {
+		return machine.Spec.Version
+	}
+
+	return cmp.Or(machine.Spec.Version, tcp.Spec.Version)
+}
+
+// ReportedVersions returns the versions in a Machine's status.
+func ReportedVersions(machine *clusterv1.Machine) Versions {
+	var reported Versions
+
+	if info := machine.Status.NodeInfo; info != nil {
+		// The OS image has the form "Talos (v1.14.1)".
+		reported.Talos, _ = version.ParseTalos(strings.Trim(strings.TrimPrefix(info.OSImage, "Talos "), "()"))
+		reported.Kubernetes, _ = version.ParseKubernetes(info.KubeletVersion)
+	}
+
+	return reported
+}
+
+func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machine *clusterv1.Machine) Node {
+	// A move drops the status, but keeps the provider ID.
+	n := Node{Name: machine.Name, Runs: ReportedVersions(machine), Unreported: machine.Spec.ProviderID != "" && machine.Status.NodeInfo == nil}
+
+	if ref := machine.Spec.Bootstrap.ConfigRef; ref.APIGroup != bootstrapv1.GroupVersion.Group || ref.Kind != machineconfig.KindTalosConfig {
+		return n // node operations do not cover it, so only its kubelet's skew counts
+	}
+
+	// The assessment of the node reports invalid settings and annotations.
+	settings, _ := machineconfig.TalosFor(config, machine.Labels)
+	state, _ := nodeops.StateOf(machine)
+
+	n.Wants.Talos, _ = version.ParseTalos(settings.Version)
+	n.Wants.Kubernetes, _ = version.ParseKubernetes(KubernetesOf(tcp, machine))
+
+	work, runs := &state.Record.Work, n.Runs.Talos.String()
+	verifying := work.Kind == nodeops.KindUpgrade && work.Target.Version == runs
+	failed := state.Failure.Kind == nodeops.KindUpgrade && state.Failure.Goal == nodeops.UpgradeGoal(runs, settings.SchematicID)
+
+	n.TalosUnverified = verifying || failed
+	n.ConfigUnverified = work.Component != "" || state.Failure.Kind == nodeops.KindConfig
+
+	if _, n.ControlPlane = machine.Labels[clusterv1.MachineControlPlaneLabel]; n.ControlPlane {
+		n.followControlPlane(tcp, machine)
+	}
+
+	return n
+}
+
+// followControlPlane sets the Kubernetes versions of a control-plane node. An update in place changes its spec.version last.
+func (n *Node) followControlPlane(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) {
+	specified, _ := version.ParseKubernetes(machine.Spec.Version)
+	hop, _ := version.ParseKubernetes(machine.Annotations[controlplanev1.KubernetesHopAnnotation])
+
+	n.Entering = slices.MaxFunc([]version.Kubernetes{specified, hop}, version.Kubernetes.Compare)
+	n.Wants.Kubernetes, _ = version.ParseKubernetes(tcp.Spec.Version)
+
+	if n.Runs.Kubernetes.IsZero() || specified.Compare(n.Runs.Kubernetes) < 0 {
+		n.Runs.Kubernetes = specified
+	}
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package upgradepath_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
+	recent, old := nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.12.11", "v1.30.4")
+	newest, modest := nodeopstest.Versions("v1.14.1", "v1.37.0"), nodeopstest.Versions("v1.14.1", "v1.33.1")
+
+	for name, test := range map[string]struct {
+		runs, wants upgradepath.Versions
+		change      func(*nodeopstest.Journey)
+		want        string
+	}{
+		"up to date":  {newest, newest, nil, `^$`},
+		"no opt-in":   {recent, newest, func(j *nodeopstest.Journey) { j.Spec.NodeOperations.UpgradePath.Mode = "" }, `^$`},
+		"Talos first": {recent, newest, nil, `^Talos v1.13.9 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
+		"interleaved": {old, modest, nil, `^Kubernetes v1.31.14 -> Talos v1.13.9 -> Kubernetes v1.32.11 -> Talos v1.14.1 -> Kubernetes v1.33.1$`},
+		"explicit releases": {recent, newest, func(j *nodeopstest.Journey) {
+			j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.4", "v1.14.0"}
+			j.Spec.NodeOperations.UpgradePath.KubernetesVersions = []string{"1.36.1"}
+		}, `^Talos v1.13.4 -> Talos v1.14.1 -> Kubernetes v1.36.1 -> Kubernetes v1.37.0$`},
+		"a begun Kubernetes hop goes first": {nodeopstest.Versions("v1.13.9", "v1.35.4"), newest, func(j *nodeopstest.Journey) {
+			j.ControlPlane.Entering = must(version.ParseKubernetes("v1.36.3"))
+		}, `^Kubernetes v1.36.3 -> Talos v1.14.1 -> Kubernetes v1.37.0$`},
+		"etcd is too old for Talos 1.14": {nodeopstest.Versions("v1.13.0", "v1.33.1"), modest, nil, `^Talos v1.13.9 -> Talos v1.14.1$`},
+		"a worker has no etcd": {nodeopstest.Versions("v1.13.1", "v1.33.1"), modest, func(j *nodeopstest.Journey) {
+			j.Worker.Runs = nodeopstest.Versions("v1.13.0", "v1.33.1")
+		}, `^Talos v1.14.1$`},
+		"a hop whose etcd is too old": {recent, nodeopstest.Versions("v1.14.1", "v1.35.4"), func(j *nodeopstest.Journey) {
+			j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.0"}
+		}, `blocked: .*talosVersions: the etcd of Talos v1.13.0`},
+		"workers catch up": {nodeopstest.Versions("v1.14.1", "v1.36.3"), newest, func(j *nodeopstest.Journey) {
+			j.Worker.Runs.Kubernetes = recent.Kubernetes
+		}, `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
+		"Talos does not support the target": {
+			recent, nodeopstest.Versions("v1.13.9", "v1.37.0"), nil,
+			`^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: cp: .*only supports Kubernetes 1.31 to 1.36`,
+		},
+		"a worker lags too far": {nodeopstest.Versions("v1.14.1", "v1.33.1"), newest, func(j *nodeopstest.Journey) {
+			j.Worker.Wants = j.Worker.Runs
+		}, `Kubernetes v1.36.3 -> blocked: w: kubelet v1.33.1 is too old`},
+		"a worker asks for more than the control plane": {modest, modest, func(j *nodeopstest.Journey) { j.Worker.Wants = newest }, `^blocked: w: .*raise spec.version`},
+		"replacements would skip Talos hops":            {old, modest, func(j *nodeopstest.Journey) { j.Spec.Rollout.Strategy.Type = "" }, `^blocked: .*to InPlace$`},
+	} {
+		j := nodeopstest.NewJourney(test.runs, test.wants)
+		if test.change != nil {
+			test.change(j)
+		}
+
+		NewWithT(t).Expect(j.Path().String()).To(MatchRegexp(test.want), name)
+	}
+}
+
+func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
+	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.34.3"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
+	path := j.Path()
+
+	g.Expect(path.ControlPlaneSpec(&j.Spec, "v1.34.3").Version).To(Equal("v1.34.3"))
+	g.Expect(path.ControlPlaneSpec(&j.Spec, "").Version).To(Equal("v1.34.3"), "a new Machine")
+	g.Expect(path.KubeletFor(j.Worker.Runs, "v1.37.0")).To(Equal("v1.34.3"))
+	g.Expect(path.Waiting("w")).To(And(HaveField("Reason", controlplanev1.OperationQueuedReason), HaveField("Message", ContainSubstring("Talos v1.13.9"))))
+	g.Expect(j.Spec.Version).To(Equal("v1.37.0"))
+}
+
+func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
+	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
+
+	controlPlane, _ := j.Path().TalosFor(j.ControlPlane.Runs.Talos, "v1.14.1", true)
+	_, workerWaits := j.Path().TalosFor(j.Worker.Runs.Talos, "v1.14.1", false)
+
+	g.Expect(controlPlane).To(Equal("v1.13.9"))
+	g.Expect(workerWaits).To(BeTrue())
+}

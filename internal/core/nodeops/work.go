@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+// Kind is the kind of an operation.
+type Kind string
+
+// Kinds of operations. A Kubernetes upgrade is a series of config changes.
+const (
+	KindUpgrade Kind = "Upgrade"
+	KindConfig  Kind = "Config"
+	KindReboot  Kind = "Reboot"
+)
+
+// System identifies an installed Talos image.
+type System struct {
+	Version string `json:"version"`
+
+	// Schematic is empty for an image that no Image Factory built.
+	Schematic string `json:"schematic,omitempty"`
+}
+
+func (s System) String() string {
+	if s.Schematic == "" || s.Schematic == machineconfig.VanillaSchematic {
+		return s.Version
+	}
+
+	return fmt.Sprintf("%s (schematic %.8s)", s.Version, s.Schematic)
+}
+
+// Meets reports whether the system is the target. A target without a schematic accepts any.
+func (s System) Meets(target System) bool {
+	return s.Version == target.Version && (target.Schematic == "" || target.Schematic == cmp.Or(s.Schematic, machineconfig.VanillaSchematic))
+}
+
+// Impact is what work interrupts on the node.
+type Impact int
+
+const (
+	// ImpactRestart is a live change that may restart services or static pods.
+	ImpactRestart Impact = iota
+
+	// ImpactLight is a live change that interrupts nothing.
+	ImpactLight
+
+	// ImpactNetwork is a live change that may cut the node off the network.
+	ImpactNetwork
+
+	// ImpactReboot drains and reboots the node.
+	ImpactReboot
+
+	// ImpactLegacyUpgrade is ImpactReboot through Talos' Upgrade call, which installs and reboots in one step.
+	ImpactLegacyUpgrade
+)
+
+// Purpose is why a node gets work.
+type Purpose int
+
+const (
+	// PurposeUpdate brings the node to a new desired state.
+	PurposeUpdate Purpose = iota
+
+	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never taken back.
+	PurposeInstallerImage
+
+	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
+	PurposeRotateCA
+
+	// PurposeRevert applies a desired config that only puts back values of a kept one, as it does after a patch is deleted.
+	PurposeRevert
+
+	// PurposeTakeBack leaves the desired config for the last good one, because its rollout has failed.
+	PurposeTakeBack
+
+	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover of a virtual IP.
+	PurposeUrgentRevert
+
+	// PurposeUrgentTakeBack is a take-back that skips the same steps.
+	PurposeUrgentTakeBack
+)
+
+// Work is what one operation does. It holds no config values.
+type Work struct {
+	Kind Kind `json:"kind"`
+
+	// Goal identifies the desired state, and Key the part of it that this operation achieves.
+	Goal string `json:"goal"`
+	Key  string `json:"key"`
+
+	// Signature is equal on all nodes that get the same change.
+	Signature string `json:"signature"`
+
+	// Summary describes the work: "upgrade Talos from v1.13.9 to v1.14.1".
+	Summary string `json:"summary"`
+
+	// Impact and Purpose are stored as flags. See MarshalJSON.
+	Impact  Impact  `json:"-"`
+	Purpose Purpose `json:"-"`
+
+	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
+	Formats bool `json:"formats,omitempty"`
+
+	// Installer is the image that installs Target.
+	Installer string `json:"installer,omitempty"`
+	Target    System `json:"target,omitzero"`
+
+	// ConfigHash is the SHA-256 of the config to apply.
+	ConfigHash string `json:"configHash,omitempty"`
+
+	// Component is the Kubernetes component to upgrade. Images are those of all components that remain to be upgraded, by name.
+	Component string            `json:"component,omitempty"`
+	Images    map[string]string `json:"images,omitempty"`
+
+	// Change identifies the inputs and the paths of a config change.
+	Change Change `json:"change,omitzero"`
+
+	// Contained is true if the change needs neither the canary pod, nor the check of workloads, nor the watch. See health.Risk.
+	Contained bool `json:"contained,omitempty"`
+
+	// Probes name the checks that test what the change may break while every process stays healthy.
+	Probes []string `json:"probes,omitempty"`
+
+	// Elected names the components that the change concerns, and that work only on the control-plane node that leads them.
+	Elected []string `json:"elected,omitempty"`
+
+	// Manifests are the IDs of the Talos manifests to apply afterwards.
+	Manifests []string `json:"manifests,omitempty"`
+
+	// ExtraManifests are the IDs of the inline and extra manifests that the config adds, changes or removes.
+	ExtraManifests []string `json:"extraManifests,omitempty"`
+}
+
+// Pending reports whether there is any work.
+func (w Work) Pending() bool { return w.Kind != "" }
+
+// SyncsManifests reports whether the work changes objects in the cluster.
+func (w Work) SyncsManifests() bool { return len(w.Manifests)+len(w.ExtraManifests) > 0 }
+
+// Light reports whether the work interrupts nothing.
+func (w Work) Light() bool { return w.Impact == ImpactLight }
+
+// Reboots reports whether the work reboots the node.
+func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
+
+// RotatesKubernetesCA reports whether the work is a phase of that rotation. A phase of the Talos CA's is light.
+func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
+
+// Reverts reports whether the work is a revert, urgent or not.
+func (w Work) Reverts() bool { return w.Purpose == PurposeRevert || w.Purpose == PurposeUrgentRevert }
+
+// TakesBack reports whether the work is a take-back, urgent or not.
+func (w Work) TakesBack() bool {
+	return w.Purpose == PurposeTakeBack || w.Purpose == PurposeUrgentTakeBack
+}
+
+// Urgent reports whether the work is an urgent revert or take-back.
+func (w Work) Urgent() bool {
+	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack
+}
+
+// GoesBack reports whether the work leads to a config that the node has run before.
+func (w Work) GoesBack() bool { return w.Reverts() || w.TakesBack() }
+
+// SetUrgent sets the urgency of a revert or a take-back. No other work can be urgent.
+func (w *Work) SetUrgent(urgent bool) {
+	switch {
+	case w.TakesBack() && urgent:
+		w.Purpose = PurposeUrgentTakeBack
+	case w.TakesBack():
+		w.Purpose = PurposeTakeBack
+	case w.Reverts() && urgent:
+		w.Purpose = PurposeUrgentRevert
+	case w.Reverts():
+		w.Purpose = PurposeRevert
+	}
+}
+
+// Hash returns the SHA-256 of a config in hex.
+func Hash(config []byte) string {
+	sum := sha256.Sum256(config)
+
+	return hex.EncodeToString(sum[:])
+}
+
+// Digest returns a short identifier for a list of strings.
+func Digest(parts ...string) string { return Hash([]byte(strings.Join(parts, "\x00")))[:16] }
+
+// UpgradeGoal returns the goal of a Talos upgrade.
+func UpgradeGoal(talos, schematic string) string { return Digest(talos, schematic) }

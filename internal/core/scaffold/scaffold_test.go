@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold_test
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/scaffold"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+)
+
+const (
+	address = "192.0.2.11"
+
+	unique      = "4c4c4544-0039-3510-8052-b7c04f4e3732"
+	placeholder = "03000200-0400-0500-0006-000700080009"
+)
+
+type (
+	disk  = infrastructurev1.HostDisk
+	disks = []disk
+)
+
+var (
+	nvme  = disk{Path: "/dev/nvme0n1", Transport: "nvme", Serial: "N1"}
+	sata  = disk{Path: "/dev/sda", Transport: "sata", WWID: "naa.1"}
+	stick = disk{Path: "/dev/sdb", Transport: "usb", Use: infrastructurev1.DiskBootMedium}
+	usb   = disk{Path: "/dev/sdc", Transport: "usb"}
+)
+
+func with(d disk, use infrastructurev1.DiskUse) disk {
+	d.Use = use
+
+	return d
+}
+
+func host(disks ...disk) scaffold.Host {
+	return scaffold.Host{Address: address, ControlPlane: true, Node: hosts.Node{
+		Version: "v1.14.1", Platform: "metal", Disks: disks,
+		Links: []infrastructurev1.HostLink{{Name: "eno1"}, {Name: "eno2", Addresses: []string{address + "/24"}}},
+	}}
+}
+
+// outcome returns the generated manifests, or the error message.
+func outcome(options scaffold.Options, found ...scaffold.Host) string {
+	options.Name, options.Namespace = "lab", "default"
+
+	files, _, err := scaffold.Files(options, found)
+	if err != nil {
+		return "error: " + err.Error()
+	}
+
+	var all strings.Builder
+	for _, file := range files {
+		all.Write(file.Content)
+	}
+
+	return all.String()
+}
+
+func choice(value string) map[string]string { return map[string]string{address: value} }
+
+func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
+	for name, test := range map[string]struct {
+		disks disks
+		flag  map[string]string
+		want  string
+	}{
+		"the only disk":            {disks{nvme, stick}, nil, `disk: 'disk.serial == "N1"'`},
+		"two disks":                {disks{nvme, sata}, nil, "error: choose the install disk of host 192.0.2.11 with --install-disk 192.0.2.11=VALUE, where VALUE is one of /dev/nvme0n1, /dev/sda"},
+		"an empty and a used disk": {disks{nvme, with(sata, infrastructurev1.DiskData)}, nil, "error: choose the install disk"},
+		"a chosen disk":            {disks{nvme, sata}, choice("/dev/sda"), `disk.wwid == "naa.1"`},
+		"only a USB disk":          {disks{usb}, nil, "error: choose the install disk"},
+		"a chosen USB disk":        {disks{usb}, choice("/dev/sdc"), `disk.dev_path == "/dev/sdc"`},
+		"only the boot medium":     {disks{stick}, nil, "error: there is no candidate"},
+		"the boot medium by flag":  {disks{nvme, stick}, choice("/dev/sdb"), "error: --install-disk: /dev/sdb cannot be the install disk"},
+		"already installed":        {disks{nvme, with(sata, infrastructurev1.DiskSystem)}, nil, `disk.wwid == "naa.1"`},
+		"installed elsewhere":      {disks{nvme, with(sata, infrastructurev1.DiskSystem)}, choice("/dev/nvme0n1"), "error: --install-disk"},
+		"a shared serial number":   {disks{nvme, {Path: "/dev/nvme0n2", Serial: "N1"}}, choice("/dev/nvme0n2"), `disk.dev_path == "/dev/nvme0n2"`},
+	} {
+		NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+	}
+}
+
+func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
+	installed := with(nvme, infrastructurev1.DiskSystem)
+
+	for name, test := range map[string]struct {
+		disks disks
+		flag  map[string]string
+		want  string
+	}{
+		"no second disk":       {disks{installed, stick}, nil, "type: Directory"},
+		"an empty second disk": {disks{installed, sata}, nil, `diskSelector: 'disk.wwid == "naa.1" && !system_disk'`},
+		"a disk with data":     {disks{installed, with(sata, infrastructurev1.DiskData)}, nil, "error: choose the Longhorn disk"},
+		"two more disks":       {disks{installed, sata, usb}, nil, "one of /dev/sda, /dev/sdc, system"},
+		"the system disk":      {disks{installed, sata}, choice(scaffold.SystemDisk), "type: Directory"},
+	} {
+		NewWithT(t).Expect(outcome(scaffold.Options{Longhorn: true, LonghornDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+	}
+}
+
+func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
+	const port = "/pci0000:00/0000:00:05.0/virtio2"
+
+	for name, test := range map[string]struct{ version, busPath, other, want string }{
+		"Talos 1.14":    {"v1.14.1", port, "/pci0000:00/0000:00:06.0/virtio3", `disk.bus_path == "` + port + `"`},
+		"Talos 1.13":    {"v1.13.9", port, "", `busPath: "` + port + `"`},
+		"a shared port": {"v1.14.1", port, port, `disk.dev_path == "/dev/vda"`},
+		"no bus":        {"v1.14.1", "/virtual", "", `disk.dev_path == "/dev/vda"`},
+	} {
+		h := host(disk{Path: "/dev/vda", Transport: "virtio"}, disk{Path: "/dev/vdb", Transport: "virtio"})
+		h.Version, h.DiskDetails = test.version, map[string]hosts.DiskDetails{"/dev/vda": {BusPath: test.busPath}, "/dev/vdb": {BusPath: test.other}}
+
+		NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: choice("/dev/vda")}, h)).To(ContainSubstring(test.want), name)
+	}
+}
+
+func TestDisksToBeErasedAreListed(t *testing.T) {
+	for name, test := range map[string]struct {
+		install disk
+		format  string
+		want    []string
+	}{
+		"both":                         {nvme, "", []string{nvme.Path, sata.Path}},
+		"free space of a GPT":          {nvme, "gpt", []string{nvme.Path}},
+		"Talos is not installed again": {with(nvme, infrastructurev1.DiskSystem), "", []string{sata.Path}},
+	} {
+		g, h := NewWithT(t), host(test.install, with(sata, infrastructurev1.DiskData), usb)
+		h.DiskDetails = map[string]hosts.DiskDetails{sata.Path: {Format: test.format}}
+
+		_, erased, err := scaffold.Files(scaffold.Options{Longhorn: true, InstallDisks: choice(nvme.Path), LonghornDisks: choice(sata.Path)}, []scaffold.Host{h})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		var paths []string
+		for _, erasure := range erased {
+			paths = append(paths, erasure.Disk.Path)
+		}
+
+		g.Expect(paths).To(Equal(test.want), name)
+	}
+}
+
+func TestUserIsAskedToChooseAmongSeveralInstallDisks(t *testing.T) {
+	g := NewWithT(t)
+
+	ask := func(question scaffold.Question) (string, error) {
+		g.Expect(question).To(Equal(scaffold.Question{Subject: "the install disk of host " + address, Choices: []string{nvme.Path, sata.Path}}))
+
+		return sata.Path, nil
+	}
+
+	g.Expect(outcome(scaffold.Options{Ask: ask}, host(nvme, sata, stick))).To(ContainSubstring("naa.1"))
+}
+
+func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
+	drivers := &bootstrapv1.Schematic{Extensions: []string{"siderolabs/realtek-firmware"}, ExtraKernelArgs: []string{"noapic"}}
+	bootedDrivers := func(h *scaffold.Host) {
+		h.SchematicID, h.SchematicYAML = schematic.ID(drivers), string(schematic.Canonical(drivers))
+	}
+	bootedUnknown := func(h *scaffold.Host) { h.SchematicID = strings.Repeat("a", 64) }
+	bootedBoolean := func(h *scaffold.Host) {
+		h.SchematicID, h.SchematicYAML = strings.Repeat("b", 64), "overlay: {name: orangepi-5, image: siderolabs/sbc-rockchip, options: {spi_boot: true}}"
+	}
+	bootedOwnImage := func(h *scaffold.Host) { h.Extensions = []string{"zfs"} }
+	uuid := func(value string) func(*scaffold.Host) { return func(h *scaffold.Host) { h.SystemUUID = value } }
+	older := func(h *scaffold.Host) { h.Version = "v1.13.9" }
+
+	type options = scaffold.Options
+
+	for name, test := range map[string]struct {
+		options options
+
+		// first modifies only the control-plane host. both modifies the control-plane host and the worker host.
+		first, both func(*scaffold.Host)
+		want        string
+	}{
+		"the link in the VIP's subnet": {options: options{VIP: netip.MustParseAddr("192.0.2.10")}, want: "link: eno2"},
+		"a VIP in another subnet":      {options: options{VIP: netip.MustParseAddr("198.51.100.1")}, want: "error: --vip: 198.51.100.1 is in no subnet"},
+		"a VIP that a host has":        {options: options{VIP: netip.MustParseAddr(address)}, want: "error: 192.0.2.11 is the address of a host"},
+		"an even control plane":        {both: func(h *scaffold.Host) { h.ControlPlane = true }, want: "etcd needs an odd number"},
+		"an older ISO":                 {first: older, want: "version: v1.14.1\n    configContract: v1.13"},
+		"an older installation":        {first: func(h *scaffold.Host) { older(h); h.Disks[0].Use = infrastructurev1.DiskSystem }, want: "bootVersion: v1.13.9"},
+		"a RAID volume on Talos 1.13":  {both: func(h *scaffold.Host) { older(h); h.Disks[0].Transport = "" }, want: "disk: /dev/nvme0n1"},
+		"no room to evacuate":          {options: options{Longhorn: true}, want: "strategy: WaitHealthy"},
+		"a downgrade":                  {options: options{TalosVersion: "v1.13.9"}, want: "does not downgrade"},
+		"too new a Kubernetes":         {options: options{KubernetesVersion: "v1.37.0"}, both: older, want: "error: --kubernetes-version"},
+		"Secure Boot":                  {both: func(h *scaffold.Host) { h.SecureBoot = true }, want: "secureBoot: Enabled"},
+		"mixed Secure Boot":            {first: func(h *scaffold.Host) { h.SecureBoot = true }, want: "differ in their platform or Secure Boot state"},
+		"a TPM without Secure Boot":    {options: options{Encryption: bootstrapv1.StorageEncryptionKeyTPM}, want: "error: --encrypt tpm"},
+		"containers":                   {both: func(h *scaffold.Host) { h.Platform = "container" }, want: "platform: Container"},
+		"booted drivers stay": {
+			options: options{Longhorn: true}, both: bootedDrivers,
+			want: "- siderolabs/realtek-firmware\n      - siderolabs/iscsi-tools\n      - siderolabs/util-linux-tools\n      extraKernelArgs: [\"noapic\"]",
+		},
+		"mixed schematics":              {first: bootedUnknown, want: "booted different schematics"},
+		"mixed kernel arguments":        {options: options{Extensions: []string{"siderolabs/zfs"}}, first: bootedDrivers, want: "different kernel arguments or overlays"},
+		"extensions without schematic":  {first: bootedOwnImage, want: "error: host 192.0.2.11 booted an image that no Image Factory built, and would lose its extensions zfs"},
+		"those extensions by flag":      {options: options{Extensions: []string{"siderolabs/zfs"}}, first: bootedOwnImage, want: "- siderolabs/zfs"},
+		"a placeholder UUID as the key": {options: options{Encryption: bootstrapv1.StorageEncryptionKeyNodeID}, both: uuid(placeholder), want: "error: --encrypt node-id"},
+		"a real UUID as the key":        {options: options{Encryption: bootstrapv1.StorageEncryptionKeyNodeID}, both: uuid(unique), want: "nodeID: {}"},
+		"a boolean option extended":     {options: options{Extensions: []string{"siderolabs/zfs"}}, both: bootedBoolean, want: "boolean overlay option"},
+		"an unknown schematic stays":    {both: bootedUnknown, want: "schematicID: aaaa"},
+		"an unknown schematic extended": {options: options{Longhorn: true}, both: bootedUnknown, want: "list all extensions with --extension"},
+		"reported text stays text":      {both: func(h *scaffold.Host) { h.Platform = "x\n---\nkind: Pod" }, want: `platform: "x\n---\nkind: Pod"`},
+	} {
+		controlPlane, worker := host(nvme), host(nvme)
+		worker.Address, worker.ControlPlane = "192.0.2.21", false
+
+		if test.first != nil {
+			test.first(&controlPlane)
+		}
+
+		if test.both != nil {
+			test.both(&controlPlane)
+			test.both(&worker)
+		}
+
+		NewWithT(t).Expect(outcome(test.options, controlPlane, worker)).To(ContainSubstring(test.want), name)
+	}
+}
+
+func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
+	for name, test := range map[string]struct{ address, link, want string }{
+		"the defaults are free":  {address, "192.0.2.11/24", "10.244.0.0/16 10.96.0.0/12"},
+		"in the service default": {"10.100.0.11", "10.100.0.11/24", "10.244.0.0/16 172.29.0.0/16"},
+		"a second link":          {address, "10.244.7.1/24", "172.28.0.0/16 10.96.0.0/12"},
+		"a wide network":         {"10.0.0.11", "10.0.0.11/8", "172.28.0.0/16 172.29.0.0/16"},
+		"IPv6":                   {"2001:db8::11", "2001:db8::11/64", "fc00:db8:10::/56 fc00:db8:20::/112"},
+	} {
+		h := host(nvme)
+		h.Address, h.Links[1].Addresses = test.address, []string{test.link}
+		pods, services, _ := strings.Cut(test.want, " ")
+
+		NewWithT(t).Expect(outcome(scaffold.Options{}, h)).
+			To(ContainSubstring("pods:\n      cidrBlocks: [%q]\n    services:\n      cidrBlocks: [%q]", pods, services), name)
+	}
+
+	worker := host(nvme)
+	worker.Address, worker.ControlPlane = "2001:db8::21", false
+
+	NewWithT(t).Expect(outcome(scaffold.Options{}, host(nvme), worker)).To(ContainSubstring("differ in their IP family"))
+}
+
+func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing.T) {
+	g, first, second := NewWithT(t), host(nvme), host(nvme)
+	first.SystemUUID, second.SystemUUID = unique, placeholder
+	second.Address, second.ControlPlane = "192.0.2.21", false
+
+	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(BeEmpty())
+	g.Expect(outcome(scaffold.Options{}, first, second)).To(ContainSubstring(unique))
+
+	second.SystemUUID = unique
+
+	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(ContainSubstring("192.0.2.11, 192.0.2.21"))
+	g.Expect(outcome(scaffold.Options{}, first, second)).NotTo(ContainSubstring("systemUUID"))
+}
+
+func TestHostHasOwnObjectsOnlyForWhatValuesCannotExpress(t *testing.T) {
+	for name, test := range map[string]struct {
+		version string
+		worker  disks
+		own     []string
+		shared  string
+	}{
+		"any disk on Talos 1.14": {"v1.14.1", disks{sata}, nil, "match: $(host.values.disk)"},
+		"serial numbers":         {"v1.13.9", disks{nvme}, nil, "serial: $(host.values.serial)"},
+		"different fields":       {"v1.13.9", disks{sata}, []string{"TalosConfigPatch"}, "name: lab-longhorn"},
+		"a disk for Longhorn":    {"v1.14.1", disks{with(nvme, infrastructurev1.DiskSystem), sata}, []string{"TalosStorage"}, "hostname: $(host.name)"},
+	} {
+		g, controlPlane, worker := NewWithT(t), host(nvme), host(test.worker...)
+		controlPlane.Version, worker.Version, worker.Address, worker.ControlPlane = test.version, test.version, "192.0.2.21", false
+
+		files, _, err := scaffold.Files(scaffold.Options{Name: "lab", Longhorn: true}, []scaffold.Host{controlPlane, worker})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		var kinds []string
+		for _, match := range regexp.MustCompile(`(?m)^kind: (.*)`).FindAllStringSubmatch(string(files[2].Content), -1) {
+			kinds = append(kinds, match[1])
+		}
+
+		g.Expect(kinds).To(Equal(append(test.own, "TalosHost")), name)
+		g.Expect(string(files[0].Content)).To(ContainSubstring(test.shared), name)
+		g.Expect(strings.Contains(string(files[0].Content), "TalosStorage")).To(Equal(!slices.Contains(kinds, "TalosStorage")), name)
+	}
+}

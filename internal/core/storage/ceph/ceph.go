@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package ceph decides whether the Ceph clusters that Rook runs can spare a node. It changes nothing.
+//
+// Rook's Deployments show where the OSDs and monitors are. All else comes from the ceph command in the operator's pod, because the status
+// of a CephCluster is a minute old and has no placement groups. Ceph's overall health is not used: it warns of unrelated matters, and is
+// HEALTH_OK while an OSD that is out still has data.
+//
+// The package reads through a storage.Source. A command takes about a second, so each runs once, when a verdict first needs it.
+package ceph
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// System is the storage.System of all Ceph clusters in a workload cluster. It is not safe for concurrent use.
+type System struct {
+	source   storage.Source
+	clusters func() ([]*cluster, error)
+}
+
+// New returns the Ceph clusters as of now.
+func New(source storage.Source, now time.Time) *System {
+	return &System{source: source, clusters: sync.OnceValues(func() ([]*cluster, error) { return discover(source, now) })}
+}
+
+// AtStake describes the Ceph clusters and their claims, or returns "" if Rook runs none.
+func (s *System) AtStake() (string, error) {
+	clusters, err := s.clusters()
+	if len(clusters) == 0 {
+		return "", err
+	}
+
+	volumes := &corev1.PersistentVolumeList{}
+	if err := s.source.List(volumes, ""); err != nil {
+		return "", err
+	}
+
+	var namespaces, claims []string
+
+	for _, c := range clusters {
+		namespaces = append(namespaces, c.namespace)
+	}
+
+	for _, pv := range volumes.Items {
+		onCeph := pv.Spec.CSI != nil && strings.HasSuffix(pv.Spec.CSI.Driver, ".csi.ceph.com")
+		if claim := pv.Spec.ClaimRef; onCeph && claim != nil && pv.Status.Phase != corev1.VolumeReleased {
+			claims = append(claims, claim.Namespace+"/"+claim.Name)
+		}
+	}
+
+	return fmt.Sprintf("Reboots and deletions do not wait for Ceph in namespace %s (claims: %s)", prose.Names(namespaces), cmp.Or(prose.Names(claims), "none")), nil
+}
+
+// HoldsData reports whether the node has an OSD or a monitor.
+func (s *System) HoldsData(node string) bool {
+	clusters, err := s.clusters()
+
+	return err != nil || slices.ContainsFunc(clusters, func(c *cluster) bool { return len(c.on(node)) > 0 })
+}
+
+// Reboot requires that Ceph has recovered from any earlier disruption, and keeps serving without the node.
+func (s *System) Reboot(request storage.Request) storage.Verdict {
+	return s.evaluate(request, func(q *query) []gate {
+		// The drain has stopped the daemons, and may have evicted the operator. Waiting would only prolong the outage.
+		if q.downtimeAllowed() || request.Drained && !q.runsDaemons() {
+			return nil
+		}
+
+		return []gate{q.takesTurn, q.readState, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.mayStop}
+	})
+}
+
+// Repair requires only that Ceph keeps serving without the node.
+func (s *System) Repair(request storage.Request) storage.Verdict {
+	return s.evaluate(request, func(q *query) []gate {
+		if q.downtimeAllowed() || !q.runsDaemons() {
+			return nil
+		}
+
+		return []gate{q.readState, q.keepsQuorum, q.mayStop}
+	})
+}
+
+// Delete requires that the node's OSDs are empty or given up, and that its daemons may stop.
+func (s *System) Delete(request storage.Request) storage.Verdict {
+	return s.evaluate(request, func(q *query) []gate {
+		return []gate{q.takesTurn, q.readState, q.emptied, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.mayStop}
+	}).Immovable()
+}
+
+// Erase requires that the node's OSDs are empty or given up, and that the monitors keep their quorum.
+func (s *System) Erase(request storage.Request) storage.Verdict {
+	return s.evaluate(request, func(q *query) []gate { return []gate{q.readState, q.emptied, q.keepsQuorum} })
+}
+
+// evaluate reports the first obstacle in each cluster that has a daemon on the node.
+func (s *System) evaluate(request storage.Request, gates func(*query) []gate) storage.Verdict {
+	clusters, err := s.clusters()
+	if err != nil {
+		return storage.NodeVerdict(request.Node, storage.ResultUnknown, storage.ReasonCephUnknown,
+			"Cannot check for Ceph; restore access to the workload cluster: "+prose.RootCause(err.Error()))
+	}
+
+	verdict := storage.Permit(request.Node)
+
+	for _, c := range clusters {
+		if q := (&query{cluster: c, request: request, own: c.on(request.Node)}); len(q.own) > 0 {
+			verdict = verdict.And(q.verdict(gates(q)))
+		}
+	}
+
+	return verdict
+}

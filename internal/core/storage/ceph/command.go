@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ceph
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// timeoutSeconds is enforced with timeout(1), because without a manager ceph hangs despite its own --connect-timeout.
+	timeoutSeconds = "15"
+
+	// The exit statuses of ceph for "not yet known" and "no", and that of timeout.
+	statusAgain   = 11
+	statusBusy    = 16
+	statusTimeout = 124
+)
+
+// status is the output of ceph status.
+type status struct {
+	Quorum   []string `json:"quorum_names"`
+	Monitors struct {
+		Count int `json:"num_mons"`
+	} `json:"monmap"`
+	Manager struct {
+		Available bool `json:"available"`
+	} `json:"mgrmap"`
+	OSDs struct {
+		UpChanged int64 `json:"osd_up_since"`
+		InChanged int64 `json:"osd_in_since"`
+	} `json:"osdmap"`
+	Groups struct {
+		States []struct {
+			Name string `json:"state_name"`
+		} `json:"pgs_by_state"`
+	} `json:"pgmap"`
+}
+
+// groupsAre returns those of the given states that any placement group has. As in Ceph's own commands, inactive and unclean stand for
+// the lack of active and clean.
+func (s *status) groupsAre(states ...string) []string {
+	present := map[string]bool{}
+
+	for _, state := range s.Groups.States {
+		parts := strings.Split(state.Name, "+")
+		for _, part := range parts {
+			present[part] = true
+		}
+
+		present["inactive"] = present["inactive"] || !slices.Contains(parts, "active")
+		present["unclean"] = present["unclean"] || !slices.Contains(parts, "clean")
+	}
+
+	return slices.DeleteFunc(states, func(state string) bool { return !present[state] })
+}
+
+// tree is the output of ceph osd tree.
+type tree struct {
+	Nodes []osd `json:"nodes"`
+	Stray []osd `json:"stray"`
+}
+
+// osd is an entry of the tree. A bucket is neither up nor in.
+type osd struct {
+	Name     string  `json:"name"`
+	Status   string  `json:"status"`
+	Reweight float64 `json:"reweight"`
+}
+
+func (o osd) up() bool { return o.Status == "up" }
+func (o osd) in() bool { return o.Reweight > 0 }
+
+type answer struct {
+	storage.Output
+
+	problem *obstacle
+}
+
+// commandLine uses the config that the operator writes for itself, as Rook's kubectl plugin does.
+func (c *cluster) commandLine(arguments []string) []string {
+	return append([]string{"ceph", fmt.Sprintf("--conf=/var/lib/rook/%[1]s/%[1]s.config", c.namespace)}, arguments...)
+}
+
+// run runs a command once. After one has failed, it runs no other, because each could take until its timeout.
+func (c *cluster) run(arguments ...string) answer {
+	key := strings.Join(arguments, " ")
+	if known, found := c.answers[key]; found {
+		return known
+	}
+
+	for _, earlier := range c.answers {
+		if earlier.problem != nil {
+			return earlier
+		}
+	}
+
+	if c.operator == nil {
+		return answer{problem: unknown("no pod of %s is ready, so repair it", operatorApp)}
+	}
+
+	output, err := c.source.Exec(c.operator, operatorApp, append([]string{"timeout", timeoutSeconds}, c.commandLine(arguments)...))
+	c.answers[key] = answer{output, problemOf(key, output, err)}
+
+	return c.answers[key]
+}
+
+func problemOf(command string, output storage.Output, err error) *obstacle {
+	if err != nil {
+		return unknown("failed to run ceph in the pod of %s: %s", operatorApp, prose.RootCause(err.Error()))
+	}
+
+	// A connection that closes early can look like a success, but each of the commands prints something.
+	if output == (storage.Output{}) {
+		return unknown("ceph %s gave no answer", command)
+	}
+
+	switch output.Status {
+	case 0, statusAgain, statusBusy:
+		return nil
+	case statusTimeout:
+		return unknown("ceph %s timed out, so check that a manager runs and that the monitors have a quorum", command)
+	}
+
+	// Earlier lines are log messages with timestamps.
+	lines := strings.Split(strings.TrimSpace(output.Stderr), "\n")
+
+	return unknown("ceph %s exited with status %d: %s", command, output.Status, prose.ShortenTo(prose.InLine(lines[len(lines)-1]), 200))
+}
+
+func (c *cluster) decode(into any, command string) *obstacle {
+	a := c.run(strings.Fields(command + " -f json")...)
+	if a.problem == nil && json.Unmarshal([]byte(a.Stdout), into) != nil {
+		return unknown("ceph %s did not print the expected JSON", command)
+	}
+
+	return a.problem
+}
+
+// agrees asks a question about OSDs. It reads the exit status, which safe-to-destroy sets only without -f json.
+func (c *cluster) agrees(question string, osds []string) (bool, *obstacle) {
+	a := c.run(osdCommand(question, osds)...)
+
+	return a.problem == nil && a.Status == 0, a.problem
+}
+
+func osdCommand(verb string, osds []string) []string {
+	arguments := []string{"osd", verb}
+	for _, name := range osds {
+		arguments = append(arguments, strings.TrimPrefix(name, "osd."))
+	}
+
+	return arguments
+}

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ceph
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// settleTime is how long after a change of an OSD the placement groups may still show their earlier state. OSDs report every 5 seconds.
+const settleTime = 30 * time.Second
+
+// gate returns why a disruption must wait, or nil.
+type gate func() *obstacle
+
+type obstacle struct {
+	reason storage.Reason
+	detail string
+}
+
+func blocked(reason storage.Reason, format string, arguments ...any) *obstacle {
+	return &obstacle{reason, fmt.Sprintf(format, arguments...)}
+}
+
+func unknown(format string, arguments ...any) *obstacle {
+	return blocked(storage.ReasonCephUnknown, format, arguments...)
+}
+
+// query evaluates one request against one cluster.
+type query struct {
+	*cluster
+
+	request storage.Request
+	own     []daemon
+
+	// readState sets these for the gates after it.
+	status status
+	osds   map[string]osd
+}
+
+func (q *query) verdict(gates []gate) storage.Verdict {
+	node := q.request.Node
+
+	for _, gate := range gates {
+		switch o := gate(); {
+		case o == nil:
+		case o.reason == storage.ReasonCephUnknown:
+			return storage.NodeVerdict(node, storage.ResultUnknown, o.reason, fmt.Sprintf("The state of Ceph in namespace %s is unknown: %s", q.namespace, o.detail))
+		default:
+			return storage.NodeVerdict(node, storage.ResultBlocked, o.reason, fmt.Sprintf("Ceph in namespace %s blocks node %s: %s", q.namespace, node, o.detail))
+		}
+	}
+
+	return storage.Permit(node)
+}
+
+func (q *query) downtimeAllowed() bool {
+	return q.request.AllowDowntime && len(q.own) == len(q.daemons)
+}
+
+func (q *query) runsDaemons() bool {
+	return slices.ContainsFunc(q.own, func(d daemon) bool { return d.ready })
+}
+
+func (q *query) isOwn(d daemon) bool {
+	return slices.ContainsFunc(q.own, func(own daemon) bool { return own.name == d.name })
+}
+
+// up reports whether Ceph counts on the daemon.
+func (q *query) up(d daemon) bool {
+	if d.monitor {
+		return slices.Contains(q.status.Quorum, strings.TrimPrefix(d.name, "mon."))
+	}
+
+	return q.osds[d.name].up()
+}
+
+// stopped also looks at the pod, because Ceph takes up to half a minute to notice.
+func (q *query) stopped(d daemon) bool { return !d.ready || !q.up(d) }
+
+// runningOSDs are those that the disruption would stop.
+func (q *query) runningOSDs() []string {
+	return names(q.own, func(d daemon) bool { return !d.monitor && q.up(d) })
+}
+
+// takesTurn permits one node at a time. Ceph's answers do not account for a node that is about to stop.
+func (q *query) takesTurn() *obstacle {
+	for _, node := range slices.Sorted(slices.Values(q.request.Disrupted)) {
+		if node != q.request.Node && len(q.on(node)) > 0 {
+			return blocked(storage.ReasonReplicaNodeDisrupted, "waiting for the operation on node %s to finish", node)
+		}
+	}
+
+	return nil
+}
+
+func (q *query) readState() *obstacle {
+	var t tree
+	if problem := cmp.Or(q.decode(&q.status, "status"), q.decode(&t, "osd tree")); problem != nil {
+		return problem
+	}
+
+	if q.status.Monitors.Count == 0 || len(t.Nodes) == 0 {
+		return unknown("it reports no monitors or no CRUSH map")
+	}
+
+	q.osds = map[string]osd{}
+	for _, o := range slices.Concat(t.Nodes, t.Stray) {
+		q.osds[o.Name] = o
+	}
+
+	return nil
+}
+
+// current requires that the states of the placement groups can be trusted.
+func (q *query) current() *obstacle {
+	changed := time.Unix(max(q.status.OSDs.UpChanged, q.status.OSDs.InChanged), 0)
+
+	switch {
+	case !q.status.Manager.Available:
+		return unknown("no manager is active, so repair the pods of rook-ceph-mgr")
+	case q.now.Sub(changed) < settleTime:
+		return unknown("an OSD has just changed its state; waiting for the placement groups to report")
+	}
+
+	return nil
+}
+
+func (q *query) monitorsUp() *obstacle {
+	down := names(q.daemons, func(d daemon) bool { return d.monitor && !q.isOwn(d) && q.stopped(d) })
+	if len(down) > 0 {
+		return blocked(storage.ReasonCephDaemonDown, "%s is down, so repair it or wait for Rook to replace it", prose.Names(down))
+	}
+
+	return nil
+}
+
+func (q *query) keepsQuorum() *obstacle {
+	own := names(q.own, func(d daemon) bool { return d.monitor })
+	if len(own) == 0 {
+		return nil
+	}
+
+	leaving := slices.Clone(own)
+	for _, node := range q.request.Disrupted {
+		leaving = append(leaving, names(q.on(node), q.up)...)
+	}
+
+	lost := names(q.daemons, func(d daemon) bool { return d.monitor && q.up(d) && (!d.ready || slices.Contains(leaving, d.name)) })
+	if remaining := len(q.status.Quorum) - len(lost); remaining <= q.status.Monitors.Count/2 {
+		return blocked(storage.ReasonCephDaemonNeeded, "the monitors have no quorum without %s, so run at least three healthy ones", prose.Names(own))
+	}
+
+	return nil
+}
+
+// osdsUp ignores an OSD that is out, because Ceph no longer counts on it.
+func (q *query) osdsUp() *obstacle {
+	down := names(q.daemons, func(d daemon) bool { return q.osds[d.name].in() && !q.isOwn(d) && q.stopped(d) })
+	if len(down) > 0 && len(q.runningOSDs()) > 0 {
+		return blocked(storage.ReasonCephDaemonDown, "%s is down, so wait for it to start, repair it, or mark it out", prose.Names(down))
+	}
+
+	return nil
+}
+
+// recovered accepts scrubbing and rebalancing, which reduce no redundancy. A node whose own OSD is down need not wait for a recovery
+// that may depend on its reboot.
+func (q *query) recovered() *obstacle {
+	if len(q.runningOSDs()) == 0 {
+		return nil
+	}
+
+	if problem := q.current(); problem != nil {
+		return problem
+	}
+
+	causedHere := slices.ContainsFunc(q.own, func(d daemon) bool { return q.osds[d.name].in() && !q.up(d) })
+	states := q.status.groupsAre("inactive", "stale", "degraded", "undersized", "recovering", "recovery_wait", "inconsistent")
+
+	if len(states) > 0 && !causedHere {
+		return blocked(storage.ReasonCephRecovering, "waiting for it to recover, because placement groups are %s", states[0])
+	}
+
+	return nil
+}
+
+func (q *query) mayStop() *obstacle {
+	running := q.runningOSDs()
+	if len(running) == 0 {
+		return nil
+	}
+
+	if ok, problem := q.agrees("ok-to-stop", running); ok || problem != nil {
+		return problem
+	}
+
+	return blocked(storage.ReasonCephDaemonNeeded,
+		"placement groups would become inactive without %s, so check that each pool has min_size copies on other nodes", prose.Names(running))
+}
+
+// emptied also requires clean placement groups, because safe-to-destroy agrees while the new copies are still being written.
+func (q *query) emptied() *obstacle {
+	doomed := names(q.own, func(d daemon) bool {
+		_, exists := q.osds[d.name]
+
+		return exists && len(d.pinned) > 0 && !slices.Contains(q.request.AcceptedLosses, d.name)
+	})
+	if len(doomed) == 0 {
+		return nil
+	}
+
+	if slices.ContainsFunc(doomed, func(name string) bool { return q.osds[name].in() }) {
+		return blocked(storage.ReasonOSDNotEmpty, "it keeps data on %s. If the other nodes have room for it, move it with: kubectl -n %s exec deploy/%s -- %s",
+			prose.Names(doomed), q.operator.Namespace, operatorApp, strings.Join(q.commandLine(osdCommand("out", doomed)), " "))
+	}
+
+	if problem := q.current(); problem != nil {
+		return problem
+	}
+
+	safe, problem := q.agrees("safe-to-destroy", doomed)
+	clean := len(q.status.groupsAre("inactive", "unclean", "stale")) == 0
+
+	if problem != nil || safe && clean {
+		return problem
+	}
+
+	return q.notEmpty(doomed)
+}
+
+func (q *query) notEmpty(osds []string) *obstacle {
+	moving := len(q.status.groupsAre("peering", "recovering", "recovery_wait", "backfilling", "backfill_wait")) > 0
+	unplaced := len(q.status.groupsAre("remapped", "undersized")) > 0
+
+	if unplaced && !moving {
+		return blocked(storage.ReasonNoNodeLeft,
+			"no other node can take the data of %s, so add a node with OSDs, or give up those copies by adding %s to the Machine annotation %s",
+			prose.Names(osds), strings.Join(osds, ","), bootstrapv1.AcceptDataLossAnnotation)
+	}
+
+	return blocked(storage.ReasonOSDNotEmpty, "waiting until the data of %s has moved and all placement groups are active+clean", prose.Names(osds))
+}

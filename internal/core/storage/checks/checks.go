@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package checks registers the storage systems that Ichor only reads, and applies spec.nodeOperations.storageChecks to them.
+//
+// It reads through a storage.Source. The controllers and the CLI may import it.
+package checks
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
+	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
+)
+
+// System is a storage system that can describe its data.
+type System interface {
+	storage.System
+
+	// AtStake says what is at risk without the check, or returns "" if the cluster does not use the system.
+	AtStake() (string, error)
+}
+
+// Check is one registered system.
+type Check struct {
+	// Field is its field in storageChecks.
+	Field string
+	Mode  controlplanev1.StorageCheckMode
+
+	open func(storage.Source, time.Time) System
+}
+
+// List is a selection of checks.
+type List []Check
+
+// All is the registry.
+func All(settings controlplanev1.StorageChecks) List {
+	return List{
+		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System {
+			return localvolume.New(s, settings.DisposableStorageClasses)
+		}},
+		{"ceph", settings.Ceph, func(s storage.Source, now time.Time) System { return ceph.New(s, now) }},
+	}
+}
+
+// Enforced returns the checks that block disruptions.
+func Enforced(tcp *controlplanev1.TalosControlPlane) List {
+	return inMode(tcp, controlplanev1.StorageCheckEnforce)
+}
+
+// Advisory returns the checks that only warn.
+func Advisory(tcp *controlplanev1.TalosControlPlane) List {
+	return inMode(tcp, controlplanev1.StorageCheckWarn)
+}
+
+func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCheckMode) List {
+	spec := &tcp.Spec.NodeOperations
+	if spec.StorageSafety == controlplanev1.StorageSafetyOff {
+		return nil
+	}
+
+	return slices.DeleteFunc(All(spec.StorageChecks), func(c Check) bool { return cmp.Or(c.Mode, controlplanev1.StorageCheckWarn) != mode })
+}
+
+// Open returns the systems for one decision. They read the cluster when they are first asked.
+func (l List) Open(source storage.Source, now time.Time) storage.Systems {
+	var systems storage.Systems
+	for _, c := range l {
+		systems = append(systems, c.open(source, now))
+	}
+
+	return systems
+}
+
+// AtStake describes the data of each system that the cluster uses, with the setting that protects it.
+func (l List) AtStake(source storage.Source, now time.Time) ([]string, error) {
+	var (
+		messages []string
+		errs     []error
+	)
+
+	for _, c := range l {
+		message, err := c.open(source, now).AtStake()
+		errs = append(errs, err)
+
+		if message != "" {
+			messages = append(messages, fmt.Sprintf("%s; to protect the data, set spec.nodeOperations.storageChecks.%s to Enforce on the TalosControlPlane", message, c.Field))
+		}
+	}
+
+	return messages, errors.Join(errs...)
+}

@@ -1,0 +1,435 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+const (
+	gib = 1 << 30
+
+	earlier = "2026-01-01T00:00:00Z"
+	later   = "2026-01-02T00:00:00Z"
+)
+
+// cluster builds the objects of a test case, and a request for node a.
+type cluster struct {
+	longhorn.Objects
+
+	request storage.Request
+}
+
+// change is one modification of a test cluster. Those that concern a volume apply to the one that was added last.
+type change func(*cluster)
+
+// given lists the modifications of a test case, in order. They start from the healthy nodes a, b and c, each with an empty disk of 100 GiB.
+type given []change
+
+func (g given) build() *cluster {
+	c := &cluster{request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)}}
+	c.Namespace = storage.LonghornDefaultNamespace
+
+	addNodes("a b c")(c)
+	all(g...)(c)
+
+	return c
+}
+
+func (c *cluster) state() *longhorn.State { return longhorn.NewState(&c.Objects) }
+
+func all(changes ...change) change {
+	return func(c *cluster) {
+		for _, apply := range changes {
+			apply(c)
+		}
+	}
+}
+
+// verdictCase is a test case for a storage check. want lists the expected result, reasons and eviction feasibility, omitting the last if no
+// eviction is needed. text must occur in the verdict's message or in a warning.
+type verdictCase struct {
+	given      given
+	want, text string
+}
+
+func checkVerdicts(t *testing.T, decide func(*longhorn.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
+	t.Helper()
+
+	for name, test := range cases {
+		t.Run(name, func(t *testing.T) {
+			c := test.given.build()
+			test.expect(t, decide(c.state(), c.request))
+		})
+	}
+}
+
+func (test verdictCase) expect(t *testing.T, verdict storage.Verdict) {
+	t.Helper()
+
+	words := []string{string(verdict.Result)}
+	for _, reason := range verdict.Reasons {
+		words = append(words, string(reason))
+	}
+
+	if verdict.Eviction != storage.EvictionNotNeeded {
+		words = append(words, string(verdict.Eviction))
+	}
+
+	got, text := strings.Join(words, " "), strings.Join(append([]string{verdict.Message()}, verdict.Warnings...), "\n")+"\n"
+
+	if got != test.want || !strings.Contains(text, test.text) {
+		t.Errorf("got %s: %swant %s: %s", got, text, test.want, test.text)
+	}
+
+	if test.text == "" && len(verdict.Warnings) > 0 {
+		t.Errorf("unexpected warnings: %q", verdict.Warnings)
+	}
+}
+
+// merge formats a JSON string and decodes it into a struct. Tests use it to set fields whose types are anonymous.
+func merge(into any, format string, arguments ...any) {
+	if err := json.Unmarshal(fmt.Appendf(nil, format, arguments...), into); err != nil {
+		panic(err)
+	}
+}
+
+func find[T any](list []T, match func(T) bool) *T { return &list[slices.IndexFunc(list, match)] }
+
+// The following helpers modify nodes.
+
+func ready() longhorn.Conditions {
+	return longhorn.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
+}
+
+func notReady(reason string) longhorn.Conditions {
+	return longhorn.Conditions{{Type: "Ready", Status: "False", Reason: reason}, {Type: "Schedulable", Status: "True"}}
+}
+
+func unschedulable() longhorn.Conditions { return ready()[:1] }
+
+func addNodes(names string) change {
+	return func(c *cluster) {
+		for name := range strings.FieldsSeq(names) {
+			unregistered(name, "")(c)
+
+			node := longhorn.Node{Metadata: longhorn.Metadata{Name: name}}
+			node.Spec.AllowScheduling, node.Status.Conditions = true, ready()
+			node.Spec.Disks, node.Status.DiskStatus = map[string]longhorn.DiskSpec{}, map[string]longhorn.DiskStatus{}
+
+			manager := longhorn.InstanceManager{Metadata: longhorn.Metadata{Name: "manager-" + name}}
+			manager.Spec.NodeID, manager.Status.CurrentState = name, "running"
+
+			pod := longhorn.Pod{Metadata: longhorn.Metadata{Name: manager.Name, UID: "pod-" + name}}
+			pod.Spec.NodeName, pod.Status.Conditions = name, longhorn.PodConditions{{Type: "Ready", Status: "True"}}
+
+			c.Nodes, c.InstanceManagers = append(c.Nodes, node), append(c.InstanceManagers, manager)
+			c.InstanceManagerPods = append(c.InstanceManagerPods, pod)
+			addDisk(name, "disk")(c)
+
+			running := longhorn.ManagerPod{}
+			running.Spec.NodeName, running.Status.Conditions = name, []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
+			c.ManagerPods = append(c.ManagerPods, running)
+		}
+	}
+}
+
+// onlyNodes replaces the default nodes.
+func onlyNodes(names string) change {
+	return all(func(c *cluster) { c.Objects = longhorn.Objects{Namespace: c.Namespace} }, addNodes(names))
+}
+
+// unregistered adds a Kubernetes Node that Longhorn does not know, with a value for the create-default-disk label.
+func unregistered(name, label string) change {
+	return func(c *cluster) {
+		var node longhorn.KubernetesNode
+
+		node.Name, node.Labels.CreateDisk, node.Status.Conditions = name, label, ready()
+		c.KubernetesNodes = append(c.KubernetesNodes, node)
+	}
+}
+
+func kubeNode(name string, edit func(*longhorn.KubernetesNode)) change {
+	return func(c *cluster) {
+		edit(find(c.KubernetesNodes, func(n longhorn.KubernetesNode) bool { return n.Name == name }))
+	}
+}
+
+func node(name string, edit func(*longhorn.Node)) change {
+	return func(c *cluster) { edit(find(c.Nodes, func(n longhorn.Node) bool { return n.Name == name })) }
+}
+
+func manager(name string, edit func(*longhorn.InstanceManager)) change {
+	return func(c *cluster) {
+		edit(find(c.InstanceManagers, func(m longhorn.InstanceManager) bool { return m.Spec.NodeID == name }))
+	}
+}
+
+func down(name string) change {
+	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Status.Conditions = notReady("") })
+}
+
+func cordoned(name string) change {
+	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Spec.Unschedulable = true })
+}
+
+func labeled(name string) change {
+	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Labels.CreateDisk = "config" })
+}
+
+// deleted removes the Kubernetes Node. Longhorn keeps its own node.
+func deleted(name string) change {
+	return all(longhornNotReady(name, "KubernetesNodeGone"), withoutKubeNode(name))
+}
+
+func withoutKubeNode(name string) change {
+	return func(c *cluster) {
+		c.KubernetesNodes = slices.DeleteFunc(c.KubernetesNodes, func(n longhorn.KubernetesNode) bool { return n.Name == name })
+	}
+}
+
+func withoutLonghornNode(name string) change {
+	return func(c *cluster) {
+		c.Nodes = slices.DeleteFunc(c.Nodes, func(n longhorn.Node) bool { return n.Name == name })
+	}
+}
+
+func longhornNotReady(name, reason string) change {
+	return node(name, func(n *longhorn.Node) { n.Status.Conditions = notReady(reason) })
+}
+
+func schedulingDisabled(name string) change {
+	return node(name, func(n *longhorn.Node) { n.Spec.AllowScheduling = false })
+}
+
+func evicting(name string) change {
+	return node(name, func(n *longhorn.Node) { n.Spec.EvictionRequested = true })
+}
+
+func diskless(name string) change { return node(name, func(n *longhorn.Node) { n.Spec.Disks = nil }) }
+
+func inZone(name, region, zone string) change {
+	return node(name, func(n *longhorn.Node) { n.Status.Region, n.Status.Zone = region, zone })
+}
+
+// managerDown removes longhorn-manager pods. The Longhorn nodes stay ready, as they do when no other manager runs.
+func managerDown(names string) change {
+	return func(c *cluster) {
+		c.ManagerPods = slices.DeleteFunc(c.ManagerPods, func(p longhorn.ManagerPod) bool { return slices.Contains(strings.Fields(names), p.Spec.NodeName) })
+	}
+}
+
+func noInstanceManager(name string) change {
+	return manager(name, func(m *longhorn.InstanceManager) { m.Status.CurrentState = "error" })
+}
+
+// The following helpers modify disks. A disk's UUID is NODE/NAME.
+
+func addDisk(on, name string) change {
+	return node(on, func(n *longhorn.Node) {
+		n.Spec.Disks[name] = longhorn.DiskSpec{Path: "/var/mnt/longhorn", AllowScheduling: true}
+		n.Status.DiskStatus[name] = longhorn.DiskStatus{UUID: on + "/" + name, Conditions: ready(), StorageMaximum: 100 * gib, StorageAvailable: 100 * gib}
+	})
+}
+
+func diskSpec(on string, edit func(*longhorn.DiskSpec)) change {
+	return node(on, func(n *longhorn.Node) {
+		spec := n.Spec.Disks["disk"]
+		edit(&spec)
+		n.Spec.Disks["disk"] = spec
+	})
+}
+
+func diskStatus(on string, edit func(*longhorn.DiskStatus)) change {
+	return node(on, func(n *longhorn.Node) {
+		status := n.Status.DiskStatus["disk"]
+		edit(&status)
+		n.Status.DiskStatus["disk"] = status
+	})
+}
+
+func diskConditions(on string, conditions longhorn.Conditions) change {
+	return diskStatus(on, func(d *longhorn.DiskStatus) { d.Conditions = conditions })
+}
+
+func diskDisabled(on string) change {
+	return diskSpec(on, func(d *longhorn.DiskSpec) { d.AllowScheduling = false })
+}
+
+// The following helpers modify volumes.
+
+// data adds a detached volume named "data", with a healthy replica on each of the given nodes.
+func data(on string) change { return volume("data", on) }
+
+// volume adds a detached volume of 10 GiB, of which 1 GiB is used.
+func volume(name, on string) change {
+	return func(c *cluster) {
+		v := longhorn.Volume{Metadata: longhorn.Metadata{Name: name}}
+		v.Spec.Size, v.Spec.NumberOfReplicas = resource.MustParse("10Gi"), len(strings.Fields(on))
+		v.Status.State, v.Status.ActualSize = "detached", gib
+		c.Volumes = append(c.Volumes, v)
+
+		for node := range strings.FieldsSeq(on) {
+			addReplica(node)(c)
+		}
+	}
+}
+
+func (c *cluster) volume() *longhorn.Volume { return &c.Volumes[len(c.Volumes)-1] }
+func (c *cluster) engine() *longhorn.Engine { return &c.Engines[len(c.Engines)-1] }
+
+func (c *cluster) replica(on string) *longhorn.Replica {
+	return find(c.Replicas, func(r longhorn.Replica) bool { return r.Spec.VolumeName == c.volume().Name && r.Spec.NodeID == on })
+}
+
+func addReplica(on string) change {
+	return func(c *cluster) {
+		r := longhorn.Replica{Metadata: longhorn.Metadata{Name: fmt.Sprint("replica-", len(c.Replicas))}}
+		r.Spec.VolumeName, r.Spec.NodeID, r.Spec.DiskID = c.volume().Name, on, on+"/disk"
+		r.Spec.Active, r.Spec.HealthyAt = true, earlier
+		c.Replicas = append(c.Replicas, r)
+	}
+}
+
+func edit(edit func(*longhorn.Volume)) change { return func(c *cluster) { edit(c.volume()) } }
+
+func engine(edit func(*longhorn.Engine)) change { return func(c *cluster) { edit(c.engine()) } }
+
+func replica(on string, edit func(*longhorn.Replica)) change {
+	return func(c *cluster) { edit(c.replica(on)) }
+}
+
+// attached attaches the volume, with an engine that reads from all replicas.
+func attached(to string) change {
+	return func(c *cluster) {
+		v, e := c.volume(), longhorn.Engine{}
+		v.Status.State, v.Status.CurrentNodeID = "attached", to
+		e.Spec.VolumeName, e.Spec.NodeID, e.Spec.Active = v.Name, to, true
+		e.Status.CurrentState, e.Status.ReplicaModeMap = "running", map[string]string{}
+
+		for _, r := range c.Replicas {
+			e.Status.ReplicaModeMap[r.Name] = "RW"
+		}
+
+		c.Engines = append(c.Engines, e)
+	}
+}
+
+func wants(replicas int) change {
+	return edit(func(v *longhorn.Volume) { v.Spec.NumberOfReplicas = replicas })
+}
+
+func robustness(value string) change {
+	return edit(func(v *longhorn.Volume) { v.Status.Robustness = value })
+}
+
+func failed(on string) change {
+	return replica(on, func(r *longhorn.Replica) { r.Spec.FailedAt = later })
+}
+
+func empty(on string) change { return replica(on, func(r *longhorn.Replica) { r.Spec.HealthyAt = "" }) }
+
+func mode(on, value string) change {
+	return func(c *cluster) { c.engine().Status.ReplicaModeMap[c.replica(on).Name] = value }
+}
+
+// rebuilding makes a replica of an attached volume 47% rebuilt.
+func rebuilding(on string) change {
+	return all(empty(on), mode(on, "WO"), engine(func(e *longhorn.Engine) {
+		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": 47}, "old": {"progress": 100}}`)
+	}))
+}
+
+// unscheduled adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
+// it to be on.
+func unscheduled(affinity string) change {
+	return all(addReplica(""), empty(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
+}
+
+var (
+	strictLocal = edit(func(v *longhorn.Volume) { v.Spec.DataLocality = "strict-local" })
+	expanding   = edit(func(v *longhorn.Volume) { v.Status.ExpansionRequired = true })
+	faulted     = robustness("faulted")
+)
+
+// sharded adds the erasure-coded volume "data", with one shard on each node.
+func sharded(on string, parity int) change {
+	return all(data(""), func(c *cluster) {
+		c.volume().Spec.DataLayout.Type = "sharded"
+
+		group := longhorn.ShardGroup{Metadata: longhorn.Metadata{Name: "group"}}
+		group.Spec.VolumeName, group.Status.State = "data", "healthy"
+		group.Spec.DataChunks, group.Spec.ParityChunks = len(strings.Fields(on))-parity, parity
+		c.ShardGroups = append(c.ShardGroups, group)
+
+		for node := range strings.FieldsSeq(on) {
+			shard := longhorn.Shard{Metadata: longhorn.Metadata{Name: "shard-" + node}}
+			shard.Spec.ShardGroupName, shard.Spec.NodeID, shard.Status.State = group.Name, node, "normal"
+			c.Shards = append(c.Shards, shard)
+		}
+	})
+}
+
+func groupDegraded(c *cluster) { c.ShardGroups[0].Status.State = "degraded" }
+
+func shardFailed(on string) change {
+	return all(groupDegraded, func(c *cluster) {
+		find(c.Shards, func(s longhorn.Shard) bool { return s.Spec.NodeID == on }).Status.State = "failed"
+	})
+}
+
+// image adds a file in the given state to the backing image "base".
+func image(on, state string) change {
+	return func(c *cluster) {
+		if len(c.BackingImages) == 0 {
+			c.BackingImages = []longhorn.BackingImage{{Metadata: longhorn.Metadata{Name: "base"}}}
+		}
+
+		merge(&c.BackingImages[0].Status.Files, `{"%s/disk": {"state": %q}}`, on, state)
+	}
+}
+
+func setting(name, value string) change {
+	return func(c *cluster) {
+		c.Settings = append(c.Settings, longhorn.Setting{Metadata: longhorn.Metadata{Name: name}, Value: value})
+	}
+}
+
+var rebuildsDisabled = setting("concurrent-replica-rebuild-per-node-limit", "0")
+
+// The following helpers modify the request for the storage check.
+
+func drained(c *cluster)       { c.request.Drained = true }
+func allowDowntime(c *cluster) { c.request.AllowDowntime = true }
+
+func disrupted(names string) change {
+	return func(c *cluster) { c.request.Disrupted = strings.Fields(names) }
+}
+
+func annotated(key, value string) change {
+	return func(c *cluster) { c.request = c.request.WithAnnotations(map[string]string{key: value}) }
+}
+
+func acceptLoss(names string) change { return annotated(bootstrapv1.AcceptDataLossAnnotation, names) }
+
+// strategy sets both the reboot and the delete strategy.
+func strategy(value bootstrapv1.StorageStrategy) change {
+	return func(c *cluster) { c.request.Policy.Reboot.Strategy, c.request.Policy.Delete.Strategy = value, value }
+}
+
+var waitHealthy = strategy(bootstrapv1.StorageStrategyWaitHealthy)
+
+func minHealthy(count int32) change {
+	return func(c *cluster) { c.request.Policy.Reboot.MinHealthyElsewhere = new(intstr.FromInt32(count)) }
+}

@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"maps"
+	"slices"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// Delete checks that the node's disks may be lost, under the policy's delete strategy. If the verdict is blocked, its Eviction reports
+// whether requesting eviction resolves that.
+func (s *State) Delete(request storage.Request) storage.Verdict {
+	if request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {
+		return storage.Permit(request.Node)
+	}
+
+	verdict := s.removal(&request, request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyWaitHealthy, "delete")
+	losesData := slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Reason == storage.ReasonDataLossAccepted })
+	verdict.KeepsPods = losesData || !s.Reachable(request.Node) || s.sharesVolumeWithMissingNode(request.Node)
+
+	return verdict
+}
+
+// Evacuation is the check for reboot strategy Evict: it is ok once the node holds nothing that a volume needs. It accepts no losses.
+func (s *State) Evacuation(request storage.Request) storage.Verdict {
+	request.AcceptedLosses = nil
+
+	return s.removal(&request, true, "reboot")
+}
+
+// removal evaluates the loss of one node's disks.
+type removal struct {
+	state   *State
+	request *storage.Request
+	host    *host
+
+	// operation is the TalosStorage field that holds the strategy.
+	operation string
+
+	// scheduler is nil if nothing is evicted.
+	scheduler *scheduler
+}
+
+func (s *State) removal(request *storage.Request, evict bool, operation string) storage.Verdict {
+	r := removal{state: s, request: request, host: s.host(request.Node), operation: operation}
+
+	// Longhorn cancels the eviction of a node that is down.
+	if evict && r.host.reachable() {
+		r.scheduler = newScheduler(s, request)
+	}
+
+	volumes := r.host.volumes
+	if operation == "delete" {
+		volumes = s.volumesAtRisk(request)
+	}
+
+	verdict := s.evaluateVolumes(request.Node, volumes, r.check)
+
+	if verdict.Result != storage.ResultUnknown {
+		r.addBackingImages(&verdict)
+	}
+
+	switch {
+	case verdict.OK():
+	case r.scheduler == nil, verdict.Result == storage.ResultUnknown,
+		slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Result != storage.ResultOK && !v.Evictable }):
+		verdict.Eviction = storage.EvictionInfeasible
+	default:
+		verdict.Eviction = storage.EvictionFeasible
+	}
+
+	return verdict
+}
+
+// check applies the strategy, and then the guard to a deletion that the strategy would permit.
+func (r *removal) check(v *volumeState) storage.VolumeVerdict {
+	result := r.acceptLoss(v.Name, r.state.ifCurrent(r.volume)(v))
+	if result.Result != storage.ResultOK || r.operation != "delete" {
+		return result
+	}
+
+	if guarded := r.state.erase(v, r.request); guarded != pass() {
+		return guarded
+	}
+
+	return result
+}
+
+// acceptLoss lets the user override a result that eviction cannot resolve.
+func (r *removal) acceptLoss(name string, result storage.VolumeVerdict) storage.VolumeVerdict {
+	switch {
+	case result.Result == storage.ResultOK || result.Evictable:
+	case slices.Contains(r.request.AcceptedLosses, name):
+		return storage.LossAccepted()
+	case !r.host.reachable() && r.operation == "delete":
+		result.Detail += ", or accept the loss by adding " + name + " to the Machine annotation " + bootstrapv1.AcceptDataLossAnnotation
+	}
+
+	return result
+}
+
+// volume also moves empty replicas, because a volume faults at its first attachment if all their nodes are gone.
+func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
+	losesReplica := r.operation == "delete" && v.hasReplicaOn(r.host.name)
+
+	switch {
+	case losesReplica && r.evictsEmpty(v):
+		return r.evict(v, copies{})
+	case v.used():
+		return r.usedVolume(v)
+	case losesReplica:
+		return warn("was never attached and loses an empty replica, so recreate it if it fails to attach")
+	}
+
+	return pass()
+}
+
+// evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it. It stays true
+// during that attachment, until the replicas are marked healthy.
+func (r *removal) evictsEmpty(v *volumeState) bool {
+	if r.scheduler == nil || v.strictLocal() || v.faulted() {
+		return false
+	}
+
+	for _, replica := range v.replicas {
+		if !replica.empty() || !r.state.canStart(v, replica) {
+			return false
+		}
+	}
+
+	return v.operation().Result == storage.ResultOK
+}
+
+// canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
+func (s *State) canStart(v *volumeState, replica *Replica) bool {
+	d := s.diskByID[replica.Spec.DiskID]
+	if replica.Spec.NodeID == "" || d == nil {
+		return false
+	}
+
+	return d.ready() && d.host.runs(v.Spec.DataEngine)
+}
+
+func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
+	stored := v.storedOn(r.host.name)
+	activity := v.activity()
+
+	switch {
+	case !stored && (v.faulted() || !r.host.reachable()):
+		return pass()
+	case !stored:
+		return activity
+	case !r.host.reachable():
+		return r.unreachable(v)
+	case v.faulted():
+		return denyFaulted()
+	}
+
+	result := r.reachable(v)
+	if activity.Result != storage.ResultOK && (result.Result == storage.ResultOK || result.Evictable) {
+		return activity
+	}
+
+	return result
+}
+
+// unreachable requires only one other copy, because keeping a node that is down protects nothing more.
+func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
+	if v.sharded() {
+		return r.state.tolerates(v, r.request)
+	}
+
+	c := r.state.copies(v, r.request)
+	if c.elsewhere == 0 && c.unusable.Reason == "" {
+		return deny(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
+	}
+
+	return r.state.require(v, c, 1)
+}
+
+func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
+	c := r.state.copies(v, r.request)
+
+	switch {
+	case v.strictLocal():
+		return deny(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so detach it and change its dataLocality, or delete it")
+	case r.scheduler == nil && v.sharded():
+		return r.state.tolerates(v, r.request)
+	case r.scheduler == nil:
+		return r.state.require(v, c, max(1, r.state.required(v, r.request)))
+	case v.sharded() || c.here > 0:
+		return r.evict(v, c)
+	case c.elsewhere == 0 || c.elsewhere >= v.Spec.NumberOfReplicas || v.Status.Robustness == "healthy":
+		return r.state.require(v, c, 1)
+	}
+
+	// The replica on this node has failed, as after a drain. Wait for its replacement if there can be one.
+	if result := r.evict(v, c); result.Evictable {
+		return pending(storage.ReasonWaitingForRebuild, "waiting for a replica to be rebuilt on another node"+v.progressSuffix())
+	}
+
+	return warn("stays degraded: its replica on this node is not healthy and cannot be replaced yet")
+}
+
+// evict checks that Longhorn can move the volume's data off the node, and reserves space for it.
+func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
+	alternative := "set TalosStorage spec." + r.operation + ".strategy: WaitHealthy"
+
+	lost := r.state.lostReplicaOn(r.host.name, v)
+
+	switch reason := r.host.longhorn.Status.Conditions.get("Ready").Reason; {
+	case reason == "ManagerPodDown" || reason == "ManagerPodMissing":
+		return deny(storage.ReasonStorageNotReady, "cannot be moved while longhorn-manager is down on this node, so repair its pod or %s", alternative)
+	case r.host.manager != managerCurrent:
+		return r.host.checkManager().Because("must move to another node")
+	case lost != nil:
+		return r.state.denyLost(lost).Because("has a replica on a disk that this node no longer has")
+	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
+		return deny(storage.ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
+	case r.state.settings.of(v).number(settingRebuildLimit) == 0:
+		return deny(storage.ReasonRebuildLimitZero, "cannot be moved while the Longhorn setting %s is 0, so raise it", settingRebuildLimit)
+	case slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
+		return replica.Spec.NodeID == r.host.name && r.state.cloneSources[replica.Name]
+	}):
+		return deny(storage.ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
+	}
+
+	if result := r.evictionStarts(v, c); result.Result != storage.ResultOK {
+		return result
+	}
+
+	if obstacle := r.scheduler.place(v); obstacle != nil {
+		if v.Spec.NumberOfReplicas > 1 {
+			return deny(obstacle.reason, "%s, lower its numberOfReplicas, or %s", obstacle.detail, alternative)
+		}
+
+		return deny(obstacle.reason, "%s", obstacle.detail)
+	}
+
+	return pending(storage.ReasonReplicaOnNode, "its data must move to another node"+v.progressSuffix())
+}
+
+// evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
+func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict {
+	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not one that is cordoned.
+	switch owner := r.state.host(v.Status.OwnerID); {
+	case v.attached() || !owner.reachable():
+	case owner.manager == managerDown:
+		return owner.checkManager().Because("can be moved only by the manager of its owner node")
+	case !owner.runs(v.Spec.DataEngine):
+		return deny(storage.ReasonReplicaStranded, "can be moved only by attaching it to its owner node, where no instance manager runs, so uncordon node %s and check that one starts", owner.name)
+	}
+
+	// Longhorn's EvictReplicas counts any empty replica as the replacement, even one that cannot be scheduled.
+	needsReplacement := c.here > 0 && !c.rebuildingElsewhere && c.elsewhere < v.Spec.NumberOfReplicas
+	if needsReplacement && slices.ContainsFunc(v.replicas, (*Replica).awaitsLocalDisk) {
+		return deny(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, so set dataLocality to disabled, or move the pod")
+	}
+
+	return pass()
+}
+
+// addBackingImages blocks on each backing image that has no ready copy on another node.
+func (r *removal) addBackingImages(verdict *storage.Verdict) {
+	names := map[string]int64{}
+
+	for _, d := range r.host.disks {
+		maps.Copy(names, d.ScheduledBackingImage)
+
+		for name, image := range r.state.images {
+			if image.Status.Files[d.UUID].State == "ready" {
+				names[name] = d.ScheduledBackingImage[name]
+			}
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if r.hasOtherCopy(r.state.images[name]) {
+			continue
+		}
+
+		result := deny(storage.ReasonBackingImageOnNode, "is a backing image with no ready copy on another node, so copy or delete it")
+		if r.scheduler != nil && r.scheduler.hasSpace(names[name]) {
+			result = pending(storage.ReasonBackingImageOnNode, "is a backing image that must be copied to another node")
+		}
+
+		result = r.acceptLoss(name, result)
+		result.Name = name
+		verdict.Add(result)
+	}
+}
+
+func (r *removal) hasOtherCopy(image *BackingImage) bool {
+	if image == nil {
+		return false
+	}
+
+	for uuid, file := range image.Status.Files {
+		d := r.state.diskByID[uuid]
+		if file.State != "ready" || d == nil {
+			continue
+		}
+
+		hostStays := d.host != r.host && !slices.Contains(r.request.Disrupted, d.host.name)
+		if hostStays && d.verified() {
+			return true
+		}
+	}
+
+	return false
+}
+
+// sharesVolumeWithMissingNode reports whether a volume with a replica on the node has an unfailed replica on a Node that no longer exists.
+// Longhorn's ListVolumePDBProtectedHealthyReplicasRO then fails, so the node keeps its PodDisruptionBudget.
+func (s *State) sharesVolumeWithMissingNode(node string) bool {
+	return slices.ContainsFunc(s.host(node).volumes, func(v *volumeState) bool {
+		return v.hasReplicaOn(node) && slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+			return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" && s.host(r.Spec.NodeID).kubernetes == nil
+		})
+	})
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"slices"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// loss is data that is about to be destroyed: all of one node, or all of one disk.
+type loss struct {
+	node, diskUUID string
+
+	// disrupted are the other nodes that may go too, and accepted the volumes whose loss the user has accepted.
+	disrupted, accepted []string
+}
+
+// guard is the check that every deletion of data passes: the replicas that Ichor deletes or advises to delete, and the deletion or
+// reset of a machine. It requires a complete copy of the volume on another physical disk, unless the user has accepted the loss.
+func (s *State) guard(v *volumeState, l loss) storage.VolumeVerdict {
+	result := s.checkStatus(v)
+	if result.Result == storage.ResultOK {
+		result = s.otherCopy(v, l)
+	}
+
+	if result.Result != storage.ResultOK && slices.Contains(l.accepted, v.Name) {
+		return storage.LossAccepted()
+	}
+
+	return result
+}
+
+func (s *State) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
+	if v.sharded() {
+		return s.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
+	}
+
+	result := deny(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
+
+	for _, r := range v.replicas {
+		d := s.readyDiskOf(r)
+		if d == nil || !v.complete(r) || l.includes(d) {
+			continue
+		}
+
+		if result = d.host.checkDisks().Because("has a replica on a disk whose status may be outdated"); result.Result == storage.ResultOK {
+			break
+		}
+	}
+
+	return result
+}
+
+func (l loss) includes(d *disk) bool {
+	return d.UUID == l.diskUUID || d.host.name == l.node || slices.Contains(l.disrupted, d.host.name)
+}
+
+// readyDiskOf returns the disk of a replica if that is reported as ready on the replica's node, or nil.
+func (s *State) readyDiskOf(r *Replica) *disk {
+	if d := s.diskByID[r.Spec.DiskID]; d != nil && d.ready() && d.host.name == r.Spec.NodeID {
+		return d
+	}
+
+	return nil
+}
+
+// Erase checks that no volume loses its last copy with the node's disks. Unlike Delete it applies no policy.
+// Only a fresh state may permit a reset.
+func (s *State) Erase(request storage.Request) storage.Verdict {
+	return s.evaluateVolumes(request.Node, s.volumesAtRisk(&request), func(v *volumeState) storage.VolumeVerdict { return s.erase(v, &request) })
+}
+
+// erase applies the guard to a volume that may have data on the node.
+func (s *State) erase(v *volumeState, request *storage.Request) storage.VolumeVerdict {
+	stored := v.storedOn(request.Node)
+	mayHaveMovedHere := s.host(request.Node).hasUnknownDisk() && slices.ContainsFunc(v.replicas, s.onMissingDisk)
+
+	if !v.used() || (!stored && !mayHaveMovedHere) {
+		return pass()
+	}
+
+	result := s.guard(v, loss{node: request.Node, disrupted: request.Disrupted, accepted: request.AcceptedLosses})
+	if stored || result.Result != storage.ResultBlocked {
+		return result
+	}
+
+	return deny(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
+		"or accept the loss by adding %s to the Machine annotation %s", v.Name, bootstrapv1.AcceptDataLossAnnotation)
+}
+
+// volumesAtRisk returns the volumes that use the node, and those whose last replica may be on a disk that was moved there.
+func (s *State) volumesAtRisk(request *storage.Request) []*volumeState {
+	h := s.host(request.Node)
+	if !h.hasUnknownDisk() {
+		return h.volumes
+	}
+
+	var volumes []*volumeState
+
+	usesNode := h.volumes
+
+	for i := range s.volumes {
+		switch v := &s.volumes[i]; {
+		case len(usesNode) > 0 && usesNode[0] == v:
+			volumes, usesNode = append(volumes, v), usesNode[1:]
+		case s.erase(v, request) != pass():
+			volumes = append(volumes, v)
+		}
+	}
+
+	return volumes
+}
+
+// hasUnknownDisk reports whether the node has a file system that Longhorn has not identified. It may be any other node's disk.
+func (h *host) hasUnknownDisk() bool {
+	return slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" || d.changed() })
+}
+
+func (s *State) onMissingDisk(r *Replica) bool {
+	d := s.readyDiskOf(r)
+
+	return r.Spec.NodeID != "" && (d == nil || !d.verified())
+}

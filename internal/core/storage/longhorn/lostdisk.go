@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// lostDisk is a disk that Longhorn still has records of, but that its node no longer has. It may only be unmounted.
+//
+// Longhorn never marks the replicas of detached volumes on such a disk as failed. Once it has accepted a new disk in its place, those
+// volumes cannot attach (longhorn-manager, controller/replica_controller.go, getDiskNameFromUUID).
+type lostDisk struct {
+	host *host
+	uuid string
+
+	// record is nil once the Longhorn node no longer lists the disk.
+	record *disk
+
+	// unfailed is true if Longhorn takes a replica on the disk for intact.
+	unfailed bool
+
+	// dispensable are the replicas on the disk that pass the guard. The others are last replicas, given by the names of their volumes,
+	// or cannot be evaluated now, and unknown then has the reason.
+	dispensable  []Metadata
+	lastReplicas []string
+	unknown      storage.VolumeVerdict
+}
+
+// changed reports whether Longhorn found another file system than the recorded one. It keeps the old UUID in the status.
+func (d *disk) changed() bool {
+	return d.UUID != "" && d.Conditions.get("Ready").Reason == "DiskFilesystemChanged"
+}
+
+func (s *State) indexLostDisks() {
+	for _, d := range s.disks {
+		if d.changed() && !s.moved(d) {
+			lost := s.addLostDisk(d.host, d.UUID)
+			lost.host, lost.record = d.host, d
+		}
+	}
+
+	s.forEachReplica(func(_ *volumeState, r *Replica) {
+		if s.onLostDisk(r) {
+			s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
+		}
+	})
+
+	s.forEachReplica(func(v *volumeState, r *Replica) {
+		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil {
+			lost.add(r, s.guard(v, loss{diskUUID: lost.uuid}))
+		}
+	})
+}
+
+func (s *State) forEachReplica(visit func(*volumeState, *Replica)) {
+	for i := range s.volumes {
+		for _, r := range s.volumes[i].replicas {
+			visit(&s.volumes[i], r)
+		}
+	}
+}
+
+// moved reports whether a changed record's disk is known under another record.
+func (s *State) moved(d *disk) bool { return d.changed() && !s.diskByID[d.UUID].changed() }
+
+func (s *State) addLostDisk(h *host, uuid string) *lostDisk {
+	if s.lostDisks[uuid] == nil {
+		s.lostDisks[uuid] = &lostDisk{host: h, uuid: uuid}
+	}
+
+	if !slices.Contains(h.lostDisks, s.lostDisks[uuid]) {
+		h.lostDisks = append(h.lostDisks, s.lostDisks[uuid])
+	}
+
+	return s.lostDisks[uuid]
+}
+
+func (l *lostDisk) add(r *Replica, guarded storage.VolumeVerdict) {
+	l.unfailed = l.unfailed || r.Spec.FailedAt == ""
+
+	switch guarded.Result {
+	case storage.ResultOK:
+		l.dispensable = append(l.dispensable, r.Metadata)
+	case storage.ResultUnknown:
+		l.unknown = guarded
+	case storage.ResultBlocked:
+		l.lastReplicas = append(l.lastReplicas, r.Spec.VolumeName)
+	}
+}
+
+// needed reports whether any replica on the disk fails the guard.
+func (l *lostDisk) needed() bool { return len(l.lastReplicas) > 0 || l.unknown.Result != "" }
+
+func (s *State) onLostDisk(r *Replica) bool {
+	if r.Spec.NodeID == "" || r.Spec.DiskID == "" {
+		return false
+	}
+
+	if d := s.diskByID[r.Spec.DiskID]; d != nil {
+		return d.changed()
+	}
+
+	return s.host(r.Spec.NodeID).knowsItsDisks()
+}
+
+// knowsItsDisks is false while a disk that Longhorn has yet to identify may turn out to be a missing one.
+func (h *host) knowsItsDisks() bool {
+	return h.ready() && !slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" })
+}
+
+// complete reports whether a scheduled replica has all data of the volume, which is none if it was never attached.
+func (v *volumeState) complete(r *Replica) bool {
+	hasData := slices.ContainsFunc(v.replicas, func(other *Replica) bool { return other.Spec.HealthyAt != "" })
+
+	return r.Spec.NodeID != "" && (v.healthy(r) || !hasData && r.empty())
+}
+
+// harmful is false if only failed replicas remain of the disk. Longhorn ignores those.
+func (l *lostDisk) harmful() bool { return l.record != nil || l.unfailed || len(l.lastReplicas) > 0 }
+
+// denyLost blocks because of a lost disk. The Detail is the remedy.
+func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
+	mount := "mount the original disk of node " + l.host.name
+
+	switch {
+	case len(l.lastReplicas) > 0:
+		return deny(storage.ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
+			"have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
+	case l.needed():
+		return deny(storage.ReasonDiskChanged, "%s, or keep its replicas for now, because one of their volumes %s", mount, l.unknown.Detail)
+	case slices.Contains(l.host.previousDisks(), l.uuid):
+		return deny(storage.ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
+	case s.cached || s.dump:
+		return deny(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
+			"cluster prints: clusterctl ichor storage check --node %s --for delete", mount, l.uuid, l.host.name)
+	}
+
+	commands := []string{fmt.Sprintf("kubectl -n %s delete replicas.longhorn.io -l longhorndiskuuid=%s", s.namespace, l.uuid)}
+	if l.record != nil {
+		commands = append(commands, s.forgetCommand(l.record))
+	}
+
+	return deny(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
+}
+
+func (s *State) forgetCommand(d *disk) string {
+	return fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`, s.namespace, d.host.name, ForgetDiskPatch(d.name))
+}
+
+// ChangedDisks explains each disk of the node that was wiped, replaced or moved, with its remedy.
+func (s *State) ChangedDisks(node string) []string {
+	var problems []string
+
+	for _, lost := range s.host(node).lostDisks {
+		if lost.harmful() {
+			problems = append(problems, s.denyLost(lost).Because("a Longhorn disk was wiped or replaced").Detail)
+		}
+	}
+
+	for _, d := range s.host(node).disks {
+		if now := s.diskByID[d.UUID]; s.moved(d) {
+			problems = append(problems, fmt.Sprintf("the Longhorn disk at %s has moved to %s on node %s, so remove disk %s from the Longhorn node, "+
+				"or use its new file system with: %s", d.Path, now.Path, now.host.name, d.name, s.forgetCommand(d)))
+		}
+	}
+
+	return problems
+}
+
+// ForgetDiskPatch returns a merge patch for the status of a Longhorn node. It makes Longhorn accept the file system that it finds at the
+// path of the disk, and keeps the disk's settings (longhorn-manager, controller/node_controller.go, findNotReadyAndReadyDiskMaps).
+func ForgetDiskPatch(disk string) string {
+	return fmt.Sprintf(`{"status":{"diskStatus":{%q:{"diskUUID":""}}}}`, disk)
+}
+
+// lostReplicaOn returns the lost disk that holds an unfailed replica of the volume on the node, or nil.
+func (s *State) lostReplicaOn(node string, v *volumeState) *lostDisk {
+	for _, r := range v.replicas {
+		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && r.Spec.NodeID == node && r.Spec.FailedAt == "" {
+			return lost
+		}
+	}
+
+	return nil
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"slices"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// Reboot checks that the node may reboot now, under the policy's reboot strategy. Every volume must keep enough healthy replicas if the
+// node does not return; the health of the node itself does not matter. Strategy Evict also requires that the node has been evacuated,
+// and the verdict's Eviction then reports whether that is feasible. With strategy None the verdict is always ok.
+func (s *State) Reboot(request storage.Request) storage.Verdict {
+	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		return storage.Permit(request.Node)
+	}
+
+	if s.EvictsBeforeReboot(request) {
+		if evacuation := s.Evacuation(request); !evacuation.OK() {
+			return evacuation
+		}
+	}
+
+	return s.evaluate(request.Node, s.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return s.rebootVolume(v, &request) }))
+}
+
+// Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because the node may be why
+// they are degraded. It blocks only if an attached volume would lose the last replica that serves it.
+//
+// It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them, and a reboot
+// erases no replica.
+func (s *State) Repair(request storage.Request) storage.Verdict {
+	onlyNode := s.kubernetesNodes == 1 && request.AllowDowntime
+	if onlyNode || request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		return storage.Permit(request.Node)
+	}
+
+	return s.evaluate(request.Node, func(v *volumeState) storage.VolumeVerdict {
+		switch {
+		case !v.attached() || !s.host(request.Node).runs(v.Spec.DataEngine):
+			return pass()
+		case v.sharded():
+			return s.tolerates(v, &request)
+		}
+
+		servesHere := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return v.healthy(r) && r.Spec.NodeID == request.Node })
+		servesElsewhere := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+			other := r.Spec.NodeID
+			staysUp := other != request.Node && !slices.Contains(request.Disrupted, other)
+
+			return v.healthy(r) && staysUp && s.host(other).runs(v.Spec.DataEngine)
+		})
+
+		if servesHere && !servesElsewhere {
+			return deny(storage.ReasonNoHealthyReplicaElsewhere, "is attached and has its last healthy replica on this node, so stop the workload that uses it")
+		}
+
+		return pass()
+	})
+}
+
+// EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an unready node.
+func (s *State) EvictsBeforeReboot(request storage.Request) bool {
+	return request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict && s.Reachable(request.Node)
+}
+
+// SkipsInstanceManagers reports whether the drain before a reboot leaves the node's instance manager pods running. They stay by policy,
+// and where Longhorn would never remove their PodDisruptionBudget although the reboot is permitted.
+func (s *State) SkipsInstanceManagers(request storage.Request) bool {
+	holdsLastReplica := slices.ContainsFunc(s.Reboot(request).Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
+
+	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip ||
+		holdsLastReplica || s.sharesVolumeWithMissingNode(request.Node)
+}
+
+func (s *State) rebootVolume(v *volumeState, request *storage.Request) storage.VolumeVerdict {
+	stored := v.storedOn(request.Node)
+
+	switch activity := v.activity(); {
+	case !stored && (v.faulted() || v.detached()):
+		return pass()
+	case v.faulted():
+		return denyFaulted()
+	case activity.Result != storage.ResultOK:
+		return activity
+	case s.kubernetesNodes == 1 && request.AllowDowntime:
+		return v.offline(request, storage.ReasonOnlyReplicaOnNode)
+	case v.sharded():
+		return s.tolerates(v, request)
+	}
+
+	c := s.copies(v, request)
+
+	switch lost := s.lostReplicaOn(request.Node, v); {
+	case !stored:
+		return s.require(v, c, min(s.required(v, request), v.Spec.NumberOfReplicas))
+	case lost != nil && c.elsewhere == 0:
+		return s.denyLost(lost).Because("has a replica on a disk that this node no longer has")
+	case c.elsewhere == 0 && v.Spec.NumberOfReplicas <= 1:
+		return v.rebootOnlyReplica(request)
+	}
+
+	result := s.require(v, c, s.required(v, request))
+	if result.Result != storage.ResultOK && s.kubernetesNodes == 1 {
+		result.Detail = "has all its replicas on the only node, so add nodes or set spec.nodeOperations.allowDowntime on the TalosControlPlane"
+	}
+
+	return result
+}
+
+func (v *volumeState) rebootOnlyReplica(request *storage.Request) storage.VolumeVerdict {
+	switch policy := request.Policy.Reboot; {
+	case !v.strictLocal() && policy.SingleReplica == bootstrapv1.SingleReplicaAllowStopped:
+		return v.offline(request, storage.ReasonOnlyReplicaOnNode)
+	case !v.strictLocal():
+		return deny(storage.ReasonOnlyReplicaOnNode,
+			"has its only replica on this node, so raise its numberOfReplicas or set TalosStorage spec.reboot.singleReplica to AllowStopped")
+	case policy.StrictLocal != bootstrapv1.StrictLocalAllowWithAcknowledgement:
+		return deny(storage.ReasonStrictLocal,
+			"is strict-local, so change its dataLocality or set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement")
+	case !slices.Contains(request.Acknowledged, v.Name):
+		return deny(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
+			v.Name, bootstrapv1.AcknowledgeStrictLocalAnnotation)
+	}
+
+	return v.offline(request, storage.ReasonStrictLocal)
+}
+
+// offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
+func (v *volumeState) offline(request *storage.Request, reason storage.Reason) storage.VolumeVerdict {
+	if v.detached() || (!request.Drained && v.Status.CurrentNodeID == request.Node) {
+		result := warn("will be unavailable until the node is back")
+		result.Offline = true
+
+		return result
+	}
+
+	return deny(reason, "has no replica on another node and is still attached, so stop the workload that uses it")
+}
+
+func denyFaulted() storage.VolumeVerdict {
+	return deny(storage.ReasonVolumeFaulted, "is faulted and may need the replica on this node, so salvage or delete it")
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// An etcd restore loses the Longhorn volumes that have no healthy replica on a worker, here nodes c and d. A case with no current state
+// simulates an unreachable workload cluster, so only the snapshot is known.
+func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
+	for name, test := range map[string]struct {
+		snapshot, current given
+		lost              string
+	}{
+		"only on the control plane":     {snapshot: given{data("a b")}, lost: "data"},
+		"one replica on a worker":       {snapshot: given{data("a b c")}},
+		"only a failed one on a worker": {snapshot: given{data("a b c"), failed("c")}, lost: "data"},
+		"never written":                 {snapshot: given{data("a"), empty("a")}},
+		"more shards than parity":       {snapshot: given{sharded("a b c", 1)}, lost: "data"},
+		"as many shards as parity":      {snapshot: given{sharded("a b c", 2)}},
+		"unchanged":                     {snapshot: given{data("a c")}, current: given{data("a c")}},
+		"moved to a worker since":       {snapshot: given{data("a b")}, current: given{data("c")}, lost: "data"},
+		"moved between workers since":   {snapshot: given{data("c")}, current: given{addNodes("d"), data("d")}, lost: "data"},
+		"the worker is down":            {snapshot: given{data("a c")}, current: given{data("a c"), down("c")}, lost: "data"},
+		"being rebuilt":                 {snapshot: given{data("a c")}, current: given{data("a c"), empty("c")}, lost: "data"},
+		"shard moved since":             {snapshot: given{sharded("a b c", 2)}, current: given{addNodes("d"), sharded("a b d", 2)}, lost: "data"},
+		"deleted since":                 {snapshot: given{data("a b")}, current: given{}},
+		"created since":                 {snapshot: given{}, current: given{data("c")}, lost: "data"},
+	} {
+		current := longhorn.Unreadable(errors.New("no quorum"))
+		if test.current != nil {
+			current = test.current.build().state()
+		}
+
+		check.EqualIn(t, name, test.lost, strings.Join(test.snapshot.build().state().LostByRestore([]string{"c", "d"}, current), " "))
+	}
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// System decides whether one storage system can spare a node.
+type System interface {
+	// HoldsData reports whether the system keeps data on the node. It is true if that is unknown.
+	HoldsData(node string) bool
+
+	// Reboot checks that the node may go down for a while.
+	Reboot(Request) Verdict
+
+	// Repair is Reboot for a node that may be why the system is degraded. It protects only what still serves.
+	Repair(Request) Verdict
+
+	// Delete checks that the node may be drained and removed for good.
+	Delete(Request) Verdict
+
+	// Erase checks only that no data is lost with the node's disks. It is the last check before a reset.
+	Erase(Request) Verdict
+}
+
+// Systems is a System whose verdict is the worst of its members. Without members it permits everything.
+type Systems []System
+
+// HoldsData implements System.
+func (s Systems) HoldsData(node string) bool {
+	return slices.ContainsFunc(s, func(system System) bool { return system.HoldsData(node) })
+}
+
+// Reboot implements System.
+func (s Systems) Reboot(request Request) Verdict { return s.ask(System.Reboot, request) }
+
+// Repair implements System.
+func (s Systems) Repair(request Request) Verdict { return s.ask(System.Repair, request) }
+
+// Delete implements System.
+func (s Systems) Delete(request Request) Verdict { return s.ask(System.Delete, request) }
+
+// Erase implements System.
+func (s Systems) Erase(request Request) Verdict { return s.ask(System.Erase, request) }
+
+func (s Systems) ask(question func(System, Request) Verdict, request Request) Verdict {
+	verdict := Permit(request.Node)
+	for _, system := range s {
+		verdict = verdict.And(question(system, request))
+	}
+
+	return verdict
+}
+
+// And combines two verdicts on one node. Unknown takes precedence over blocked, and the causes of both are kept.
+func (v Verdict) And(other Verdict) Verdict {
+	both := v
+
+	switch {
+	case v.OK() == other.OK():
+		both.Reasons = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Reasons, other.Reasons))))
+		both.Detail = prose.JoinNonEmpty(". ", v.Detail, other.Detail)
+
+		if other.Result == ResultUnknown {
+			both.Result = ResultUnknown
+		}
+
+		// Eviction is feasible only if it resolves both.
+		if v.Eviction != other.Eviction {
+			both.Eviction = EvictionInfeasible
+		}
+	case v.OK():
+		both = other
+	}
+
+	both.Volumes = slices.Concat(v.Volumes, other.Volumes)
+	both.Warnings = slices.Concat(v.Warnings, other.Warnings)
+	both.KeepsPods = v.KeepsPods || other.KeepsPods
+
+	return both
+}

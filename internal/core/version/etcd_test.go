@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package version_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// A newer machinery may bring a newer etcd, whose flags need a review.
+func TestEtcdVersionOfTheNewestTalosMatchesMachinery(t *testing.T) {
+	t.Parallel()
+
+	want := strings.TrimPrefix(constants.DefaultEtcdVersion, "v")
+	if got := version.EtcdOf(version.Newest().Talos()); got == "" || !strings.HasPrefix(want, got+".") {
+		t.Errorf("got etcd %q, and machinery says %s", got, want)
+	}
+
+	check.Equal(t, "3.6", version.EtcdOf(mustTalos(t, "v1.13.4")))
+	check.Equal(t, "", version.EtcdOf(version.Talos{}))
+}
+
+func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
+	t.Parallel()
+
+	for _, tc := range []struct {
+		talos string
+		minor int
+		want  string
+	}{
+		{"v1.12.0", 5, ""},
+		{"v1.13.4", 6, ""},
+		{"v1.13.4", 7, "is etcd 3.7, which does not start with the flags that Talos v1.13.4 passes: omit image, or use etcd 3.6"},
+		{"v1.14.1", 5, "is etcd 3.5, which does not start with the flags that Talos v1.14.1 passes: omit image, or use etcd 3.6 or 3.7"},
+		{"v1.14.1", 6, ""},
+		{"v1.14.1", 7, ""},
+	} {
+		check.Error(t, version.CheckEtcd(mustTalos(t, tc.talos), tc.minor), tc.want)
+	}
+
+	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))
+}
