@@ -413,7 +413,7 @@ linters:
       - path: ^internal/codegen/tables/
         linters: [funlen]
       # Talos is gradually deprecating its legacy document, which older config contracts still use.
-      - path: ^internal/(cli/sidero|codegen|core/(machineconfig|storage|version))/
+      - path: ^internal/(cli/generate/sidero|codegen|core/(machineconfig|storage|version))/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/config/types/v1alpha1"
       # The simulator also serves the deprecated APIs of older Talos versions.

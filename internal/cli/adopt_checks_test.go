@@ -10,10 +10,10 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/internal/cli/admission"
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/inventory"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"

@@ -12,7 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/input"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 // Flux removes the fields of every manager whose name starts with kubectl, such as the annotations of a running restore.

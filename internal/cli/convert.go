@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/command/patches"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/patches"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 

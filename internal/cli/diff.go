@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/report"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -13,9 +13,9 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/cli/report"
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 

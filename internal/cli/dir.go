@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/maesh-dev/ichor/internal/cli/up"
+	"github.com/maesh-dev/ichor/internal/cli/command/up"
 )
 
 // withDirFlag adds --dir to a command with connection flags, or to its subcommands.

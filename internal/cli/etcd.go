@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/etcdbackup"
-	"github.com/maesh-dev/ichor/internal/cli/input"
+	"github.com/maesh-dev/ichor/internal/cli/command/etcdbackup"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -23,8 +23,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/etcdbackup"
-	"github.com/maesh-dev/ichor/internal/cli/uninstall"
+	"github.com/maesh-dev/ichor/internal/cli/command/etcdbackup"
+	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"

@@ -14,8 +14,8 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/secretsfile"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
+	"github.com/maesh-dev/ichor/internal/cli/load/secretsfile"
 )
 
 const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a directory of them, or "-" for standard input. These kinds

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/folder"
+	"github.com/maesh-dev/ichor/internal/cli/command/folder"
 	"github.com/maesh-dev/ichor/internal/core/scaffold"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/migrate"
+	"github.com/maesh-dev/ichor/internal/cli/command/migrate"
 )
 
 func newMigrateCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/modernize"
+	"github.com/maesh-dev/ichor/internal/cli/command/modernize"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 func newModernizeCommand(streams genericiooptions.IOStreams) *cobra.Command {

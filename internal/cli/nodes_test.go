@@ -17,8 +17,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/input"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/sim/talossim"

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/patches"
+	"github.com/maesh-dev/ichor/internal/cli/command/patches"
 )
 
 func newPatchCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/report"
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
 )
 
 func newPlanCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/console"
-	"github.com/maesh-dev/ichor/internal/cli/remedy"
 )
 
 // writesAnnotation marks a command that changes objects which have webhooks.

@@ -26,10 +26,10 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/consent"
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/local"
-	"github.com/maesh-dev/ichor/internal/cli/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 )
 
 func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	"github.com/maesh-dev/ichor/internal/cli/admission"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/cli/sops"
-	"github.com/maesh-dev/ichor/internal/cli/statekey"
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/load/sops"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/ui"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 func newUICommand(streams genericiooptions.IOStreams) *cobra.Command {

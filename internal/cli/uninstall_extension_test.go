@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/internal/cli/uninstall"
+	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
 )
 
 func TestUninstallDeletesTheExtensionConfig(t *testing.T) {

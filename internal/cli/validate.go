@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/input"
-	"github.com/maesh-dev/ichor/internal/cli/report"
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
 func newValidateCommand(streams genericiooptions.IOStreams) *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/maesh-dev/ichor/config/bootstrap/crd"
-	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/test/framework/check"

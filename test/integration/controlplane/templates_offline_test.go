@@ -16,7 +16,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli"
-	"github.com/maesh-dev/ichor/internal/cli/report"
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"

@@ -23,9 +23,9 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
-	"github.com/maesh-dev/ichor/internal/cli/local"
-	"github.com/maesh-dev/ichor/internal/cli/share"
-	"github.com/maesh-dev/ichor/internal/cli/statekey"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/share"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"

@@ -28,7 +28,7 @@ const (
 func TestBrowserTracesAndPreviewsConfigsFromFiles(t *testing.T) {
 	findChromium(t)
 
-	ui := webui.Start(t, "-f", demoFiles, "-f", "../../../internal/cli/ui/testdata/hosts.yaml", "--storage-dump", largerDump(t))
+	ui := webui.Start(t, "-f", demoFiles, "-f", "../../../internal/cli/command/ui/testdata/hosts.yaml", "--storage-dump", largerDump(t))
 	shared := openBrowser(t, ui)
 
 	for name, run := range map[string]func(*browser){

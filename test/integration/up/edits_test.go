@@ -21,8 +21,8 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 
-	"github.com/maesh-dev/ichor/internal/cli/adopt"
-	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/generate/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"

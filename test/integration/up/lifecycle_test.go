@@ -26,7 +26,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/management"
-	"github.com/maesh-dev/ichor/internal/cli/input"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"

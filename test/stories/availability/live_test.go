@@ -17,7 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
-	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/bubble"

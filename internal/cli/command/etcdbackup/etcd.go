@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+)
+
+// Etcd is the etcd of a Cluster, for one run of a command.
+type Etcd struct {
+	// Client is that of the management cluster.
+	Client       client.Client
+	Cluster      *clusterv1.Cluster
+	ControlPlane *controlplanev1.TalosControlPlane
+
+	// Out receives the progress.
+	Out io.Writer
+
+	lastMessage string
+}
+
+// report prints a progress message unless it repeats the last one.
+func (e *Etcd) report(format string, args ...any) {
+	if message := fmt.Sprintf(format, args...); message != e.lastMessage {
+		e.lastMessage = message
+		_, _ = fmt.Fprintln(e.Out, message) // a closed terminal must not abort a restore
+	}
+}
+
+// Snapshot saves a verified snapshot to a new file.
+func (e *Etcd) Snapshot(ctx context.Context, file string) error {
+	if _, err := os.Lstat(file); err == nil {
+		return fmt.Errorf("%s already exists; choose another file", file)
+	}
+
+	pool := talos.NewPool(talos.Options{})
+	defer pool.Close()
+
+	nodes, err := analysis.ConnectNodes(ctx, e.Client, pool, e.Cluster)
+	if err != nil {
+		return err
+	}
+
+	content, err := nodes.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
+
+	if err := (snapshot.Directory{Root: filepath.Dir(file), Path: "."}).Put(ctx, filepath.Base(file), snapshot.Verified(content)); err != nil {
+		return err
+	}
+
+	e.report("Saved the etcd snapshot of Cluster %s to %s", e.Cluster.Name, file)
+
+	return nil
+}

@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/cli/console"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// RestoreOptions are the user's consent to a restore.
+type RestoreOptions struct {
+	// Confirm is the value that a run without it has printed.
+	Confirm string
+
+	SkipCACheck      bool
+	AcceptVolumeLoss bool
+}
+
+// restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
+//
+//   - With rollout.RestoreHold(checksum), the controller takes no action, and the command deletes the Machines.
+//   - With the checksum alone, the controller creates a Machine and runs all its checks for a bootstrap, but leaves the call to the command.
+//   - The command removes the annotation once an API server serves the data.
+type restoration struct {
+	*Etcd
+	RestoreOptions
+
+	pool *talos.Pool
+
+	file     *os.File
+	size     int64
+	checksum string
+
+	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its manifests.
+	recreated bool
+
+	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
+	survivors []talos.Machine
+
+	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot.
+	uploadedInBoot string
+}
+
+// Restore replaces the control plane with one that is restored from the named snapshot file, or continues an interrupted restore.
+func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close() //nolint:errcheck // It is only read.
+
+	hash := sha256.New()
+
+	size, err := io.Copy(hash, snapshot.Verified(file))
+	if err != nil {
+		return fmt.Errorf("%s: %w; use another snapshot", name, err)
+	}
+
+	pool := talos.NewPool(talos.Options{})
+	defer pool.Close()
+
+	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, file: file, size: size, checksum: hex.EncodeToString(hash.Sum(nil))}
+
+	if err := r.findSurvivors(ctx); err != nil {
+		return err
+	}
+
+	if err := r.begin(ctx); err != nil {
+		return console.Finding(err)
+	}
+
+	if err := r.poll(ctx, r.advance); err != nil {
+		return fmt.Errorf("the restore has not finished; check talosctl logs etcd, and run the command again: %w", err)
+	}
+
+	if err := r.updateNodes(ctx); err != nil {
+		return err
+	}
+
+	if err := r.setProgress(ctx, ""); err != nil {
+		return err
+	}
+
+	if r.uploadedInBoot == "" {
+		r.report("An earlier run had already uploaded this snapshot, so nothing was rolled back now")
+	}
+
+	r.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", r.Cluster.Name)
+
+	return r.reportProtectedWorkers(ctx)
+}
+
+func (r *restoration) content() io.Reader { return io.NewSectionReader(r.file, 0, r.size) }
+
+// begin leads to a control plane without its old Machines, whose etcd is declared lost.
+func (r *restoration) begin(ctx context.Context) error {
+	machines, err := r.controlPlaneMachines(ctx)
+	if err != nil {
+		return err
+	}
+
+	held := r.progress() == controlplane.RestoreHold(r.checksum)
+
+	switch {
+	case len(machines) > 0 && r.progress() == r.checksum:
+		return nil // an earlier run has already replaced the Machines
+	case len(machines) > 0 || held:
+		if err := r.discardControlPlane(ctx, machines); err != nil {
+			return err
+		}
+	case r.apiServerResponds(ctx):
+		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.Cluster.Name)
+	case r.progress() != r.checksum:
+		if err := r.checkRestorable(ctx, nil); err != nil {
+			return err
+		}
+	}
+
+	if err := errors.Join(r.protectWorkers(ctx), r.markSurvivors(ctx)); err != nil {
+		return err
+	}
+
+	// The snapshot names the manager of its time, which may be a Cluster that no longer exists.
+	if err := r.annotate(ctx, r.Cluster, controlplanev1.RestoredAnnotation, string(r.Cluster.UID)); err != nil {
+		return fmt.Errorf("annotate Cluster %s: %w", r.Cluster.Name, err)
+	}
+
+	return r.declareEtcdLost(ctx)
+}
+
+// declareEtcdLost lets the controller create a Machine for the snapshot. It also adds the annotations that a control plane gets at
+// its creation or adoption, which its manifest lacks.
+func (r *restoration) declareEtcdLost(ctx context.Context) error {
+	record, err := r.bootstrapRecord(ctx)
+	if err != nil {
+		return err
+	}
+
+	before := r.ControlPlane.DeepCopy()
+	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.ControlPlane.Name))
+	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
+
+	switch {
+	case r.ControlPlane.Spec.Origin == controlplanev1.OriginAdopted:
+		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.AdoptedAnnotation, "true")
+	case r.recreated && !metav1.HasAnnotation(r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation):
+		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	}
+
+	return r.Client.Patch(ctx, r.ControlPlane, client.MergeFrom(before))
+}
+
+func (r *restoration) annotate(ctx context.Context, object client.Object, key, value string) error {
+	return r.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value)))
+}
+
+// advance uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.
+func (r *restoration) advance(ctx context.Context) (done bool, err error) {
+	if err := r.refresh(ctx, r.checksum); err != nil {
+		return false, err
+	}
+
+	record, err := r.bootstrapRecord(ctx)
+	newRecord := record.Machine != "" && record.Machine != r.ControlPlane.Annotations[controlplanev1.EtcdLostAnnotation]
+
+	switch plan := r.ControlPlane.Status.Plan; {
+	case err != nil:
+		return false, err
+	case newRecord && record.Done:
+		return true, nil
+	case plan.Reason == controlplanev1.PlanControlPlaneLostReason, plan.Reason == controlplanev1.PlanWaitingForRestoreReason && !newRecord:
+		return false, nil // the controller has not seen the annotations yet
+	case plan.Reason != controlplanev1.PlanWaitingForRestoreReason:
+		r.report("%s", plan.Message)
+
+		return false, nil
+	}
+
+	nodes, err := analysis.ConnectNodes(ctx, r.Client, r.pool, r.Cluster)
+	if err != nil {
+		return false, err
+	}
+
+	node, err := nodes.Probe(ctx, record.Machine)
+	if err != nil || node.BootID == r.uploadedInBoot {
+		return false, err
+	}
+
+	if err := nodes.Recover(ctx, record.Machine, r.content()); err != nil {
+		return false, err
+	}
+
+	r.uploadedInBoot = node.BootID
+	r.report("Uploaded the snapshot to Machine %s", record.Machine)
+
+	return false, nil
+}
+
+// poll repeats a step until it is done. It retries every error except errRestoreChanged.
+func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFunc) error {
+	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		done, err := step(ctx)
+		if errors.Is(err, errRestoreChanged) {
+			return false, err
+		}
+
+		if err != nil {
+			r.report("Retrying: %v", err)
+		}
+
+		return done && err == nil, nil
+	})
+}
+
+var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")
+
+// refresh reads the TalosControlPlane, and verifies that the restore is still where this run left it.
+func (r *restoration) refresh(ctx context.Context, progress string) error {
+	current := &controlplanev1.TalosControlPlane{}
+	if err := r.Client.Get(ctx, client.ObjectKeyFromObject(r.ControlPlane), current); err != nil {
+		return err
+	}
+
+	if r.ControlPlane = current; r.progress() != progress {
+		return fmt.Errorf("annotation %s of TalosControlPlane %s has changed: %w", controlplanev1.EtcdRestoreAnnotation, r.ControlPlane.Name, errRestoreChanged)
+	}
+
+	return nil
+}
+
+func (r *restoration) progress() string {
+	return r.ControlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation]
+}
+
+// setProgress removes the annotation if the value is empty.
+func (r *restoration) setProgress(ctx context.Context, value string) error {
+	before := r.ControlPlane.DeepCopy()
+	delete(r.ControlPlane.Annotations, controlplanev1.EtcdRestoreAnnotation)
+
+	if value != "" {
+		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, value)
+	}
+
+	return r.Client.Patch(ctx, r.ControlPlane, client.MergeFrom(before))
+}
+
+func (r *restoration) apiServerResponds(ctx context.Context) bool {
+	return workload.Answers(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)) == nil
+}
+
+func (r *restoration) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {
+	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+
+	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) }), err
+}
+
+// bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
+func (r *restoration) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
+	secret := &corev1.Secret{}
+	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: secrets.BundleName(r.Cluster.Name)}, secret); err != nil {
+		return controlplane.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
+	}
+
+	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], r.ControlPlane.Annotations[controlplanev1.BootstrapAnnotation])
+
+	return controlplane.ParseBootstrapMark(value, value != "").Record, nil
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// checkRestorable returns an error if the restore is known to fail after the Machines have been deleted.
+func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.Machine) error {
+	if annotations.IsPaused(r.Cluster, r.ControlPlane) {
+		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.Cluster.Name, r.ControlPlane.Name)
+	}
+
+	bundle, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
+	if err != nil {
+		return err
+	}
+
+	if err := r.checkNotSelfHosted(ctx, bundle.Certs.K8s.Crt); err != nil {
+		return err
+	}
+
+	if err := r.checkSnapshotCA(bundle.Certs.K8s.Crt, rotation.FormerKubernetesCAs); err != nil {
+		return err
+	}
+
+	if err := r.checkTalosAPI(ctx, machines); err != nil {
+		return err
+	}
+
+	return r.checkVolumes(ctx)
+}
+
+// checkVolumes evaluates the replicas that the snapshot lists, because Longhorn treats all others as orphans after the restore.
+func (r *restoration) checkVolumes(ctx context.Context) error {
+	if r.AcceptVolumeLoss {
+		return nil
+	}
+
+	stored, err := snapshot.Values(r.file.Name(), longhornapi.IsVolumeKey)
+	if err != nil {
+		return fmt.Errorf("%s: %w; use another snapshot", r.file.Name(), err)
+	}
+
+	restored, err := longhornapi.StoredState(stored)
+	if err != nil {
+		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.file.Name(), err)
+	}
+
+	remaining, err := r.workerNodes(ctx)
+	if err != nil {
+		return err
+	}
+
+	current := workload.ReadStorage(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
+
+	if lost := restored.LostByRestore(remaining, current); len(lost) > 0 {
+		return fmt.Errorf("the restore would lose the Longhorn volumes of which the snapshot lists no replica that is still on a worker: %s; "+
+			"moving replicas now does not help, so use a later snapshot, or back up the volumes and pass --accept-volume-loss", prose.Names(lost))
+	}
+
+	return nil
+}
+
+// checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.
+func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
+	published := &corev1.ConfigMap{}
+	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: "kube-root-ca.crt"}, published); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("check whether Cluster %s manages itself: %w", r.Cluster.Name, err)
+	}
+
+	same, err := snapshot.HasCA(strings.NewReader(published.Data["ca.crt"]), ca)
+	if same {
+		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; use talosctl bootstrap --recover-from", r.Cluster.Name)
+	}
+
+	return err
+}
+
+// checkSnapshotCA also accepts a snapshot from before a rotation. No CA encrypts or signs what etcd stores.
+func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
+	if r.SkipCACheck {
+		return nil
+	}
+
+	own, err := snapshot.HasCA(r.content(), ca)
+	if own || err != nil {
+		return err
+	}
+
+	for _, ca := range former {
+		if own, err := snapshot.HasCA(r.content(), ca); err != nil {
+			return err
+		} else if own {
+			r.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
+
+			return nil
+		}
+	}
+
+	return fmt.Errorf("%s does not contain the Kubernetes CA of Cluster %s, so it is probably from another cluster; "+
+		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.file.Name(), r.Cluster.Name)
+}
+
+// checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up: otherwise all nodes
+// may be off.
+func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
+	nodes, err := analysis.ConnectNodes(ctx, r.Client, r.pool, r.Cluster)
+	if err != nil || !r.apiServerResponds(ctx) {
+		return err
+	}
+
+	for i := range machines {
+		if _, err = nodes.Probe(ctx, machines[i].Name); err == nil {
+			return nil
+		}
+	}
+
+	return fmt.Errorf("run the command on a host that can reach the Talos API of the control-plane nodes: %w", err)
+}
+
+// checkConfirmed requires a value that depends on the snapshot and on the current etcd cluster. A finished restore invalidates it, so
+// repeating the command line cannot roll the cluster back again.
+func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.Machine) error {
+	record, err := r.bootstrapRecord(ctx)
+	if err != nil {
+		return err
+	}
+
+	confirmation := r.Cluster.Name + "-" + nodeops.Digest(string(r.Cluster.UID), record.Machine, r.checksum)[:8]
+	if r.Confirm == confirmation {
+		return nil
+	}
+
+	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.Cluster.Name, prose.Names(machineNames(machines)))
+	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
+	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
+	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
+
+	return fmt.Errorf("to proceed, run the command again with --confirm=%s", confirmation)
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+)
+
+// holdTimeout is how long the controller has to report the hold.
+const holdTimeout = 2 * time.Minute
+
+// discardControlPlane holds the control plane and deletes its Machines.
+func (r *restoration) discardControlPlane(ctx context.Context, machines []clusterv1.Machine) error {
+	allDeleted := !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.DeletionTimestamp.IsZero() })
+
+	if resumed := allDeleted && r.progress() == controlplane.RestoreHold(r.checksum); !resumed {
+		if err := r.prepareDiscard(ctx, machines); err != nil {
+			return err
+		}
+	}
+
+	if err := r.poll(ctx, r.deleteMachines); err != nil {
+		return fmt.Errorf("the control-plane Machines are not deleted yet; run the command again to continue: %w", err)
+	}
+
+	if err := r.poll(ctx, r.oldAPIServerStopped); err != nil {
+		return fmt.Errorf("an old API server still responds; shut its node down, and run the command again to continue: %w", err)
+	}
+
+	return nil
+}
+
+// oldAPIServerStopped keeps the hold while a node outlives its Machine. The controller would take it for another control plane.
+func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
+	if !r.apiServerResponds(ctx) {
+		return true, ctx.Err() // an interrupted request proves nothing
+	}
+
+	r.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", r.Cluster.Spec.ControlPlaneEndpoint)
+
+	return false, nil
+}
+
+// prepareDiscard changes nothing if it fails.
+func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.Machine) error {
+	if err := r.checkRestorable(ctx, machines); err != nil {
+		return err
+	}
+
+	if err := r.checkConfirmed(ctx, machines); err != nil {
+		return err
+	}
+
+	previous := r.progress()
+	if err := r.setProgress(ctx, controlplane.RestoreHold(r.checksum)); err != nil {
+		return err
+	}
+
+	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
+	defer cancel()
+
+	if err := r.poll(waiting, r.held); err == nil || errors.Is(err, errRestoreChanged) {
+		return err
+	}
+
+	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), holdTimeout)
+	defer cancel()
+
+	return errors.Join(
+		fmt.Errorf("no Machine was deleted, because the control-plane manager did not report that it can replace them; "+
+			"check that it runs and is up to date. TalosControlPlane %s reports: %s", r.ControlPlane.Name, r.ControlPlane.Status.Plan.Message),
+		r.setProgress(undoing, previous))
+}
+
+// held reports whether the controller respects the hold and could create a Machine.
+func (r *restoration) held(ctx context.Context) (bool, error) {
+	err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
+
+	return r.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
+}
+
+// deleteMachines verifies the hold after listing the Machines. It can therefore never delete one that was created for the restore.
+func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error) {
+	machines, err := r.controlPlaneMachines(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	if err := r.refresh(ctx, controlplane.RestoreHold(r.checksum)); err != nil || len(machines) == 0 {
+		return true, err
+	}
+
+	// Cluster API drains a Machine only while another one is not deleted, so all are deleted before any is released.
+	for i := range machines {
+		if err := r.deleteWithoutDrain(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
+			return false, fmt.Errorf("delete Machine %s: %w", machines[i].Name, err)
+		}
+	}
+
+	for i := range machines {
+		if err := r.release(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
+			return false, fmt.Errorf("remove the deletion hooks of Machine %s: %w", machines[i].Name, err)
+		}
+	}
+
+	r.report("Waiting for the deletion of Machine %s. %s", machines[0].Name, conditions.GetMessage(&machines[0], clusterv1.MachineDeletingCondition))
+
+	return false, nil
+}
+
+// deleteWithoutDrain annotates the Machine first, because Cluster API starts to evict pods as soon as it is deleted.
+func (r *restoration) deleteWithoutDrain(ctx context.Context, machine *clusterv1.Machine) error {
+	before := machine.DeepCopy()
+
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeNodeDrainingAnnotation, "")
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation, "")
+
+	if err := r.saveAnnotations(ctx, before, machine); err != nil || !machine.DeletionTimestamp.IsZero() {
+		return err
+	}
+
+	return r.Client.Delete(ctx, machine, client.Preconditions{UID: &machine.UID})
+}
+
+// release removes Ichor's hooks, which would wait for etcd and Longhorn. The hooks of other controllers stay.
+func (r *restoration) release(ctx context.Context, machine *clusterv1.Machine) error {
+	before := machine.DeepCopy()
+
+	for _, hook := range uninstall.Hooks(machine) {
+		delete(machine.Annotations, hook)
+	}
+
+	return r.saveAnnotations(ctx, before, machine)
+}
+
+func (r *restoration) saveAnnotations(ctx context.Context, before, machine *clusterv1.Machine) error {
+	if maps.Equal(before.Annotations, machine.Annotations) {
+		return nil
+	}
+
+	return r.Client.Patch(ctx, machine, client.MergeFrom(before))
+}

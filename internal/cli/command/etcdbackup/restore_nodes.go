@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+)
+
+const (
+	// userAgent names the command in the workload cluster's audit log.
+	userAgent = "ichor-etcd-restore"
+
+	// nodesTimeout limits the attempts to reach the Kubernetes API, to which this computer may have no route.
+	nodesTimeout = time.Minute
+)
+
+// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only reports what the
+// user can do by hand. On hosts, an old Node has the provider ID of a new Machine, so the restore is unfinished until it is deleted.
+func (r *restoration) updateNodes(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, nodesTimeout)
+	defer cancel()
+
+	if err := r.poll(limited, r.deleteOldNodes); err != nil {
+		if r.onHosts() {
+			return fmt.Errorf("etcd is restored, but the Nodes of the old control plane remain; check that you can reach %s, and run the command again: %w",
+				r.Cluster.Spec.ControlPlaneEndpoint, err)
+		}
+
+		r.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
+	}
+
+	if err := r.restartKubelets(ctx); err != nil {
+		r.report("Failed to restart kubelets; run talosctl service kubelet restart on those workers: %v", err)
+	}
+
+	return nil
+}
+
+// deleteOldNodes deletes the control-plane Nodes that no Machine runs. It is done after a pass that finds none, because Cluster API may
+// still link one while it is deleted.
+func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
+	config, err := restconfig.Read(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
+	if err != nil {
+		return false, err
+	}
+
+	config.UserAgent = userAgent
+
+	core, err := corev1client.NewForConfig(config)
+	if err != nil {
+		return false, err
+	}
+
+	// The Nodes are listed before the Machines, so that the Machine of each new Node is known.
+	list, listErr := core.Nodes().List(ctx, metav1.ListOptions{LabelSelector: constants.LabelNodeRoleControlPlane})
+	current, linkErr := r.linkControlPlane(ctx)
+	workers, err := r.workerNodes(ctx)
+
+	if err := errors.Join(listErr, linkErr, err); err != nil {
+		return false, err
+	}
+
+	done = true
+
+	for _, node := range list.Items {
+		if slices.Contains(current, node.Name) || slices.Contains(workers, node.Name) {
+			continue
+		}
+
+		if err := core.Nodes().Delete(ctx, node.Name, *metav1.NewPreconditionDeleteOptions(string(node.UID))); client.IgnoreNotFound(err) != nil {
+			return false, fmt.Errorf("delete Node %s: %w", node.Name, err)
+		}
+
+		r.report("Deleted Node %s of the old control plane", node.Name)
+
+		done = false
+	}
+
+	return done, nil
+}
+
+// linkControlPlane returns the Node names of the control-plane Machines. A reinstalled host keeps its provider ID but may get another
+// hostname, so Cluster API can link its Machine to a Node from the snapshot. It never corrects a link, so this does.
+func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
+	machines, err := r.controlPlaneMachines(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	known := analysis.Locate(ctx, r.Client, machines)
+	for i, m := range known {
+		known[i] = talos.Machine{Name: m.Name, Addresses: m.KnownAddresses(), ControlPlane: true}
+	}
+
+	names, err := r.nodeNames(ctx, known)
+
+	for i, name := range names {
+		// The control plane scales up only once its first Machine has a Node. Later ones may still be installing.
+		switch m := &machines[i]; {
+		case name == "" && (m.Status.NodeRef.IsDefined() || len(machines) == 1):
+			return nil, fmt.Errorf("the node of Machine %s has not reported its name", m.Name)
+		case m.Status.NodeRef.IsDefined() && m.Status.NodeRef.Name != name:
+			before := m.DeepCopy()
+			m.Status.NodeRef.Name, m.Status.NodeInfo = name, nil
+
+			if err := r.Client.Status().Patch(ctx, m, client.MergeFrom(before)); err != nil {
+				return nil, fmt.Errorf("set status.nodeRef of Machine %s to %s: %w", m.Name, name, err)
+			}
+		}
+	}
+
+	return names, err
+}
+
+// restartKubelets makes the workers read the restored state. A running kubelet waits for revisions that are newer than its cache, and
+// never registers its Node again.
+func (r *restoration) restartKubelets(ctx context.Context) error {
+	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+	if err != nil {
+		return err
+	}
+
+	machines = slices.DeleteFunc(machines, func(m clusterv1.Machine) bool {
+		return slices.ContainsFunc(r.survivors, func(s talos.Machine) bool { return s.Name == m.Labels[infrastructurev1.HostLabel] })
+	})
+	known := append(analysis.Locate(ctx, r.Client, machines), r.survivors...)
+
+	nodes, err := analysis.Connect(ctx, r.Client, r.pool, r.Cluster, known)
+	if err != nil {
+		return err
+	}
+
+	var calls sync.WaitGroup
+
+	errs := make([]error, len(known))
+
+	for i, m := range known {
+		if !m.ControlPlane && len(m.KnownAddresses()) > 0 {
+			calls.Go(func() { errs[i] = nodes.RestartKubelet(ctx, m.Name) })
+		}
+	}
+
+	calls.Wait()
+
+	return errors.Join(errs...)
+}

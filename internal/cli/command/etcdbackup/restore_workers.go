@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// skippedForRestore is the value of Cluster API's skip-remediation annotation that a restore sets.
+const skippedForRestore = "ichor-etcd-restore"
+
+// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in the restored etcd, so a
+// MachineHealthCheck would delete it at once. The storage hooks would allow that, because Longhorn has forgotten its replicas too.
+func (r *restoration) protectWorkers(ctx context.Context) error {
+	workers, err := r.workers(ctx)
+	if err != nil {
+		return err
+	}
+
+	for i := range workers {
+		worker := &workers[i]
+
+		// A node operation removes its own value when it ends.
+		if value, set := worker.Annotations[clusterv1.MachineSkipRemediationAnnotation]; set && value != nodeops.RemediationSuspended {
+			continue
+		}
+
+		if err := r.annotate(ctx, worker, clusterv1.MachineSkipRemediationAnnotation, skippedForRestore); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("suspend the remediation of Machine %s: %w", worker.Name, err)
+		}
+	}
+
+	return nil
+}
+
+func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
+	workers, err := r.workers(ctx)
+
+	protected := xslices.Filter(workers, func(m clusterv1.Machine) bool {
+		return m.Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore
+	})
+	if len(protected) > 0 {
+		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run: kubectl annotate -n %s machines.%s %s %s-",
+			r.Cluster.Namespace, clusterv1.GroupVersion.Group, strings.Join(machineNames(protected), " "), clusterv1.MachineSkipRemediationAnnotation)
+	}
+
+	return err
+}
+
+func machineNames(machines []clusterv1.Machine) []string {
+	return xslices.Map(machines, func(m clusterv1.Machine) string { return m.Name })
+}
+
+func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) {
+	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+
+	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
+}
+
+// workerNodes returns the names of the Nodes that outlast the restore. A Machine that has adopted its host during the outage has no Node
+// yet, so its node is queried.
+func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error) {
+	workers, err := r.workers(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var unlinked []clusterv1.Machine
+
+	for _, m := range workers {
+		switch {
+		case !m.DeletionTimestamp.IsZero():
+		case m.Status.NodeRef.IsDefined():
+			names = append(names, m.Status.NodeRef.Name)
+		default:
+			unlinked = append(unlinked, m)
+		}
+	}
+
+	for _, survivor := range r.survivors {
+		names = append(names, survivor.NodeName)
+	}
+
+	reported, err := r.nodeNames(ctx, analysis.Locate(ctx, r.Client, unlinked))
+
+	return slices.DeleteFunc(append(names, reported...), func(name string) bool { return name == "" }), err
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package remedy
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// Rotation holds the flags of the rotate-ca command.
+type Rotation struct {
+	Kubernetes, ListPods bool
+}
+
+func (r *Rotation) ca() secrets.CA {
+	if r.Kubernetes {
+		return secrets.KubernetesCA
+	}
+
+	return secrets.TalosCA
+}
+
+// Requests returns the Request that starts the rotation or lists the pods, and the one that withdraws the rotation.
+func (r *Rotation) Requests() (run, cancel Request) {
+	run = func(c *Cluster, ctx context.Context, _ string) (string, error) {
+		if r.ListPods {
+			return c.listStalePods(ctx)
+		}
+
+		return c.rotateCA(ctx, r.ca())
+	}
+
+	return run, func(c *Cluster, ctx context.Context, _ string) (string, error) { return c.cancelRotation(ctx, r.ca()) }
+}
+
+func (c *Cluster) rotateCA(ctx context.Context, ca secrets.CA) (string, error) {
+	if err := c.Confirm(ctx, consent.Set{{Kind: consent.RotationOf(ca), Subject: c.Cluster.Name}: true}); err != nil {
+		return "", err
+	}
+
+	return "Requested a rotation of the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, newRequest())
+}
+
+func (c *Cluster) cancelRotation(ctx context.Context, ca secrets.CA) (string, error) {
+	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
+	rotation := carotation.Rotation{State: state, CA: ca, Request: c.ControlPlane.Annotations[ca.Annotations().Ask]}
+
+	switch {
+	case err != nil:
+		return "", err
+	case state.Rotates(ca):
+		return "", rejectf("the rotation of the %s of Cluster %s has started, and must finish", ca, c.Cluster.Name)
+	case !rotation.Pending():
+		return "No rotation of the " + ca.String() + " is requested", nil
+	default:
+		return "Withdrew the request to rotate the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, nil)
+	}
+}
+
+func (c *Cluster) listStalePods(ctx context.Context) (string, error) {
+	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
+	if err != nil {
+		return "", err
+	}
+
+	if state.Switched.IsZero() {
+		return "", rejectf("the API servers of Cluster %s have not switched to a new Kubernetes CA: list the pods after phase 2 of a rotation", c.Cluster.Name)
+	}
+
+	pods, err := workload.StalePods(ctx, c.Client, client.ObjectKeyFromObject(c.Cluster), state.Switched)
+
+	return cmp.Or(strings.Join(pods, "\n"), "No running pod started with the old Kubernetes CA"), err
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package remedy stores a user's requests to the controllers of a Cluster, as the annotations and deletions that they act on.
+//
+// It is not pure, and only the CLI imports it.
+package remedy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// WebhookRetry covers the moments until the API server has the new ports of local webhooks, and their caches are filled.
+var WebhookRetry = wait.Backoff{Duration: 250 * time.Millisecond, Steps: 80}
+
+// Cluster is the target of requests. Each method takes the command's argument, and returns what it has done.
+type Cluster struct {
+	Client       client.Client
+	Cluster      *clusterv1.Cluster
+	ControlPlane *controlplanev1.TalosControlPlane
+
+	// Confirm returns an error unless the user accepts the disruptions.
+	Confirm func(context.Context, consent.Set) error
+}
+
+// RejectedError reports that a request does not fit the state of the Cluster.
+type RejectedError struct{ error }
+
+func rejectf(format string, args ...any) error { return &RejectedError{fmt.Errorf(format, args...)} }
+
+// Retry removes the failure of a host, or of all hosts. It is no error if a corrected change has already ended the failure.
+func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
+	machines, err := c.machines(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	var retried []string
+
+	for i := range machines {
+		if m := &machines[i]; metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation) {
+			if err := patchAnnotation(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
+				return "", err
+			}
+
+			retried = append(retried, consent.HostOf(m))
+		}
+	}
+
+	if len(retried) == 0 {
+		return "No failed operation is left to retry", nil
+	}
+
+	return "Requested a retry on " + prose.Names(retried), nil
+}
+
+// Abort ends the running operation of a host.
+func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	if !metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationAnnotation) {
+		return "", rejectf("no operation is running on %s", host)
+	}
+
+	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
+}
+
+// Insist keeps the config change with an ID.
+func (c *Cluster) Insist(ctx context.Context, id string) (string, error) {
+	return "Insisting on change " + id + " until the next edit", annotate(ctx, c.Client, c.ControlPlane, controlplanev1.InsistAnnotation, &id)
+}
+
+// Enable activates node operations.
+func (c *Cluster) Enable(ctx context.Context, _ string) (string, error) {
+	return "Enabled node operations for Cluster " + c.Cluster.Name, EnableOperations(ctx, c.Client, c.ControlPlane)
+}
+
+// EnableOperations activates the node operations of a control plane.
+func EnableOperations(ctx context.Context, c client.Client, tcp *controlplanev1.TalosControlPlane) error {
+	if tcp.NodeOperationsEnabled() {
+		return nil
+	}
+
+	return annotate(ctx, c, tcp, controlplanev1.NodeOperationsAnnotation, new(controlplanev1.NodeOperationsEnabledValue))
+}
+
+// Reboot requests one reboot of a host.
+func (c *Cluster) Reboot(ctx context.Context, host string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest())
+}
+
+// CancelReboot withdraws the request to reboot a host.
+func (c *Cluster) CancelReboot(ctx context.Context, host string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	if state, _ := nodeops.StateOf(m); state.Record.Work.Kind == nodeops.KindReboot {
+		return "", rejectf("the reboot of %s has started: to end it, use the abort command", host)
+	}
+
+	if !RebootRequested(m) {
+		return "No reboot of " + host + " is requested", nil
+	}
+
+	return "Withdrew the request to reboot " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, nil)
+}
+
+// RebootRequested reports whether a Machine has a request to reboot that has not been served.
+func RebootRequested(m *clusterv1.Machine) bool {
+	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+	request, requested := m.Annotations[controlplanev1.RebootAnnotation]
+
+	return requested && nodeops.Digest(request) != state.History.Rebooted
+}
+
+// Replace deletes the Machine of a host.
+func (c *Cluster) Replace(ctx context.Context, host string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	if err := c.checkReplaceable(ctx, m); err != nil {
+		return "", err
+	}
+
+	all, err := c.hosts(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	disruptions := consent.Set{}
+	disruptions.AddDeletion(m, consent.FindHost(all, consent.HostOf(m)), false)
+
+	return "Requested the replacement of Machine " + m.Name, c.delete(ctx, m, disruptions)
+}
+
+func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) error {
+	if metav1.GetControllerOf(m) == nil {
+		return rejectf("no MachineDeployment or control plane would replace Machine %s: remove it from your manifests, and add its host to a MachineDeployment", m.Name)
+	}
+
+	machines, err := c.machines(ctx, "")
+	hasPeer := slices.ContainsFunc(machines, func(other clusterv1.Machine) bool {
+		return other.Name != m.Name && util.IsControlPlaneMachine(&other) && other.DeletionTimestamp.IsZero() && other.Status.NodeRef.IsDefined()
+	})
+
+	if err == nil && util.IsControlPlaneMachine(m) && !hasPeer && c.hasNode(ctx, m) {
+		return rejectf("%s is the only control-plane node, and has the only copy of etcd: add a spare host first, or restore an etcd snapshot", consent.HostOf(m))
+	}
+
+	return err
+}
+
+// hasNode is false for a Machine that is not linked if the workload cluster does not respond, which is why it is being replaced.
+func (c *Cluster) hasNode(ctx context.Context, m *clusterv1.Machine) bool {
+	if m.Status.NodeRef.IsDefined() {
+		return true
+	}
+
+	identity, err := nodelookup.Read(ctx, c.Client, c.Client, m)
+	if err != nil {
+		return false
+	}
+
+	nodes, err := nodelookup.Connect(ctx, c.Client, m)
+	if err != nil {
+		return false
+	}
+
+	node, _ := identity.FindIn(ctx, nodes)
+
+	return node != nil
+}
+
+// Delete deletes the Cluster.
+func (c *Cluster) Delete(ctx context.Context, _ string) (string, error) {
+	machines, err := c.machines(ctx, "")
+	if err != nil {
+		return "", err
+	}
+
+	all, err := c.hosts(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	return "Requested the deletion of Cluster " + c.Cluster.Name, c.delete(ctx, c.Cluster, consent.Teardown(machines, all))
+}
+
+func (c *Cluster) delete(ctx context.Context, object client.Object, disruptions consent.Set) error {
+	if err := c.Confirm(ctx, disruptions); err != nil {
+		return err
+	}
+
+	return retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
+		return c.Client.Delete(ctx, object, client.Preconditions{UID: new(object.GetUID())})
+	})
+}
+
+// machines returns all Machines of the Cluster, or those that have the name or run on a host with it.
+func (c *Cluster) machines(ctx context.Context, name string) ([]clusterv1.Machine, error) {
+	all, err := analysis.ListMachines(ctx, c.Client, c.Cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	var known []string
+
+	found := slices.DeleteFunc(all, func(m clusterv1.Machine) bool {
+		known = append(known, consent.HostOf(&m))
+
+		return name != "" && m.Name != name && consent.HostOf(&m) != name
+	})
+	if name != "" && len(found) == 0 {
+		return nil, rejectf("no Machine of Cluster %s runs on a host %s or has that name: choose one of %s", c.Cluster.Name, name, prose.Names(known))
+	}
+
+	return found, nil
+}
+
+func (c *Cluster) machine(ctx context.Context, name string) (*clusterv1.Machine, error) {
+	found, err := c.machines(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	if name == "" || len(found) != 1 {
+		return nil, rejectf("%q matches %d Machines: specify the name of one", name, len(found))
+	}
+
+	return &found[0], nil
+}
+
+// hosts returns none if the infrastructure provider is not installed.
+func (c *Cluster) hosts(ctx context.Context) ([]infrastructurev1.TalosHost, error) {
+	list := &infrastructurev1.TalosHostList{}
+	if err := c.Client.List(ctx, list, client.InNamespace(c.Cluster.Namespace)); err != nil && !meta.IsNoMatchError(err) {
+		return nil, fmt.Errorf("list TalosHosts: %w", err)
+	}
+
+	return list.Items, nil
+}

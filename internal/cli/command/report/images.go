@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/maesh-dev/ichor/internal/cli/console"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/images"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// ImagesResult is the output of the images command.
+type ImagesResult struct {
+	// Images are sorted and unique.
+	Images []string `json:"images"`
+
+	// Warnings name what the list may lack.
+	Warnings []string `json:"warnings,omitempty"`
+
+	// Unavailable lists the images that no mirror serves. It is set only with --check.
+	Unavailable []images.Unavailable `json:"unavailable,omitempty"`
+}
+
+// ImagesOptions configure the images command.
+type ImagesOptions struct {
+	input.Options
+
+	Output console.Format
+
+	// Check queries the mirrors for the images.
+	Check bool
+
+	// From are the files at the beginning of an upgrade path.
+	From []string
+}
+
+// Run prints the images that the machines need, or those that their mirrors lack.
+func (o *ImagesOptions) Run(ctx context.Context) error {
+	found, subjects, err := o.SelectMachines(ctx)
+	if err != nil {
+		return err
+	}
+
+	paths, err := o.paths(ctx, found)
+	if err != nil {
+		return err
+	}
+
+	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.Set())
+	renderer.AllowMissing = true
+
+	for _, subject := range subjects {
+		rendered, err := renderer.Render(subject, false)
+		if err == nil {
+			err = o.add(list, checker, subject, rendered, paths.Stops(subject))
+		}
+
+		if err != nil {
+			found.AddRender(subject, err)
+		}
+
+		for _, skipped := range rendered.Missing {
+			if o.Check && skipped.Ref.Kind == machineconfig.KindTalosClusterConfig {
+				return fmt.Errorf("--check needs the registry credentials, but %s %s", skipped.Ref, skipped.Message)
+			}
+
+			if skipped.Ref.Kind == machineconfig.KindTalosConfigPatch {
+				list.Warnings.Insert(fmt.Sprintf("%s: %s: %s", skipped.Ref, skipped.Field, skipped.Message))
+			}
+		}
+	}
+
+	if err := o.PrintFindings(found); err != nil {
+		return err
+	}
+
+	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unavailable: checker.Run(ctx)})
+}
+
+// paths returns the upgrade paths from the files of --from, or else from what the Machines report.
+func (o *ImagesOptions) paths(ctx context.Context, found *analysis.Findings) (analysis.Paths, error) {
+	if len(o.From) == 0 {
+		return analysis.PathsOfMachines(found.Set()), nil
+	}
+
+	earlier, _, err := o.SelectEarlier(ctx, o.From)
+	if err != nil {
+		return nil, err
+	}
+
+	return analysis.PathsBetween(earlier.Set(), found.Set()), o.PrintFindings(earlier)
+}
+
+// add adds the images of one machine to the list and, with --check, to the checker.
+func (o *ImagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []upgradepath.Versions) error {
+	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
+	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
+		return err
+	}
+
+	for _, stop := range stops {
+		if err := own.AddStop(rendered.Input, stop); err != nil {
+			return err
+		}
+	}
+
+	if analysis.HasUpgradePath(subject) && len(o.Files) > 0 && len(o.From) == 0 {
+		list.Warnings.Insert("the intermediate versions of the upgrade path are not listed: add --from with the files before the change")
+	}
+
+	if config := rendered.ClusterConfig; config != nil {
+		for option, warning := range schematic.QuotedOptions(&config.Spec.Talos) {
+			list.Warnings.Insert(fmt.Sprintf("TalosClusterConfig %s/%s: %s: %s", config.Namespace, config.Name, option, warning))
+		}
+	}
+
+	if tcp := subject.ControlPlane; tcp != nil {
+		own.Images.Insert(nodeops.CanarySettingsOf(tcp.Spec.NodeOperations.CanaryPod).Image).Delete("")
+	}
+
+	list.Images.Insert(own.Images.UnsortedList()...)
+
+	if !o.Check {
+		return nil
+	}
+
+	return checker.Add(rendered.Bytes, own.Images.UnsortedList())
+}
+
+func (o *ImagesOptions) print(result ImagesResult) error {
+	console.PrintMessages(o.ErrOut, "warning", result.Warnings...)
+
+	lines := result.Images
+
+	if o.Check {
+		lines = xslices.Map(result.Unavailable, func(each images.Unavailable) string { return each.Image + ": " + each.Problem })
+		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable)))
+	}
+
+	err := o.Output.Write(o.Out, result, strings.Join(lines, "\n")+"\n")
+	if err == nil && len(result.Unavailable) > 0 {
+		return console.ErrFindings
+	}
+
+	return err
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/console"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/input"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// PlanOptions configure the plan command.
+type PlanOptions struct {
+	genericiooptions.IOStreams
+
+	Connection input.Connection
+	Output     console.Format
+
+	// Cluster is optional if the namespace has only one.
+	Cluster string
+
+	Watch bool
+
+	// warning is the result of the last check of the runtime extension.
+	warning string
+	checked time.Time
+}
+
+// extensionInterval is how often a watch checks the runtime extension, which takes a list of all Machines.
+const extensionInterval = time.Minute
+
+// Run prints the plan of a Cluster. With Watch, it prints each change until the context ends.
+func (o *PlanOptions) Run(ctx context.Context) error {
+	c, namespace, err := o.Connection.Connect()
+	if err != nil {
+		return err
+	}
+
+	var last *analysis.ClusterPlan
+
+	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		switch plan, err := o.read(ctx, c, namespace); {
+		case err != nil && last != nil: // a self-hosted cluster's API server goes down during the upgrade
+			_, err = fmt.Fprintf(o.ErrOut, "Failed to read the plan; retrying: %v\n", err)
+
+			return false, err
+		case err != nil || reflect.DeepEqual(plan, last):
+			return false, err
+		default:
+			last = plan
+
+			return !o.Watch, o.Output.Write(o.Out, plan, planText(plan))
+		}
+	})
+}
+
+func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace string) (*analysis.ClusterPlan, error) {
+	cluster, tcp, err := input.FindControlPlane(ctx, c, namespace, o.Cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	plan, err := analysis.ReadPlan(ctx, c, cluster, tcp)
+	if err != nil {
+		return nil, err
+	}
+
+	if time.Since(o.checked) >= extensionInterval {
+		o.checked, o.warning = time.Now(), analysis.ExtensionWarning(ctx, c, cluster, tcp)
+	}
+
+	if o.warning != "" {
+		plan.Warnings = append(plan.Warnings, o.warning)
+	}
+
+	return plan, nil
+}
+
+func planText(p *analysis.ClusterPlan) string {
+	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total), prose.InLine(p.Headline())}
+
+	if remark := p.Remark(); remark != "" {
+		lines = append(lines, prose.InLine(remark))
+	}
+
+	if path := p.Path.String(); path != "" {
+		lines = append(lines, "Upgrade path: "+prose.InLine(path))
+	}
+
+	for _, warning := range p.Warnings {
+		lines = append(lines, "Warning: "+prose.InLine(warning))
+	}
+
+	lines = append(lines, "", "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER")
+
+	for _, row := range p.Nodes {
+		cells := []string{row.Machine, row.Node, row.Current.String(), row.Target.String(), string(row.Operation), string(row.Step), row.Message}
+		for i := range cells {
+			cells[i] = prose.InLine(cmp.Or(cells[i], "-"))
+		}
+
+		lines = append(lines, strings.Join(cells, "\t"))
+	}
+
+	return console.AlignColumns(strings.Join(lines, "\n")+"\n\n", 3)
+}

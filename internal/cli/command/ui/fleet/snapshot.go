@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+)
+
+// The kinds by which a page requests its notices.
+const (
+	KindCluster       = "Cluster"
+	KindMachine       = "Machine"
+	KindControlPlane  = "TalosControlPlane"
+	KindConfig        = "TalosConfig"
+	KindClusterConfig = "TalosClusterConfig"
+	KindPatch         = "TalosConfigPatch"
+	KindStorage       = "TalosStorage"
+	KindHost          = "TalosHost"
+	KindEvent         = "Event"
+
+	// KindPlan stands for the ConfigMaps that hold plans and disruption leases.
+	KindPlan = "ConfigMap"
+
+	kindMachinePool       = "MachinePool"
+	kindMachineDeployment = "MachineDeployment"
+	kindConfigTemplate    = "TalosConfigTemplate"
+	kindHostTemplate      = "TalosHostMachineTemplate"
+)
+
+// ConfigKinds are the kinds that a machine config is rendered from.
+var ConfigKinds = []string{KindCluster, KindMachine, KindConfig, KindClusterConfig, KindPatch, KindStorage}
+
+// Objects is an immutable view of the fleet, which requests share.
+type Objects struct {
+	// Set holds the inputs of machine configs. If it is live, it lacks the Secrets and ConfigMaps that they refer to.
+	Set *manifest.Set
+
+	// Machines includes those that are being deleted, unlike a live Set.
+	Machines []*clusterv1.Machine
+
+	// Subjects returns the machines that a config can be rendered for, and an error for those with unresolved references.
+	Subjects func() ([]*inventory.Subject, error)
+
+	plans []*corev1.ConfigMap
+}
+
+func newObjects(set *manifest.Set, machines []*clusterv1.Machine, plans []*corev1.ConfigMap) *Objects {
+	return &Objects{Set: set, Machines: machines, plans: plans, Subjects: sync.OnceValues(func() ([]*inventory.Subject, error) {
+		subjects, _, err := inventory.Subjects(set)
+
+		return subjects, err
+	})}
+}
+
+// Snapshot is the objects of the fleet, with the notices about them at the time of a request.
+type Snapshot struct {
+	*Objects
+
+	// notices are by kind. Those under "" concern all kinds.
+	notices map[string][]Notice
+}
+
+// Notices returns why objects of the kinds are missing or stale.
+func (s Snapshot) Notices(kinds ...string) []Notice {
+	notices := slices.Clone(s.notices[""])
+	for _, kind := range kinds {
+		notices = append(notices, s.notices[kind]...)
+	}
+
+	return notices
+}
+
+// ControlPlane returns the TalosControlPlane of a Cluster, or nil.
+func (o *Objects) ControlPlane(cluster *clusterv1.Cluster) *controlplanev1.TalosControlPlane {
+	return inventory.ControlPlaneOf(o.Set, cluster)
+}
+
+// MachinesOf returns the Machines of a Cluster.
+func (o *Objects) MachinesOf(cluster *clusterv1.Cluster) []*clusterv1.Machine {
+	return slices.DeleteFunc(slices.Clone(o.Machines), func(machine *clusterv1.Machine) bool {
+		return machine.Spec.ClusterName != cluster.Name || machine.Namespace != cluster.Namespace
+	})
+}
+
+// Storages returns the TalosStorages of a namespace.
+func (o *Objects) Storages(namespace string) []bootstrapv1.TalosStorage {
+	return manifest.In(o.Set.TalosStorages, namespace)
+}
+
+// Plan returns what the plan command reports for a Cluster.
+func (o *Objects) Plan(ctx context.Context, cluster *clusterv1.Cluster) (*analysis.ClusterPlan, error) {
+	return analysis.ReadPlan(ctx, o, cluster, cmp.Or(o.ControlPlane(cluster), &controlplanev1.TalosControlPlane{}))
+}
+
+// Get implements client.Reader for plans and disruption leases.
+func (o *Objects) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	configMap, ok := into.(*corev1.ConfigMap)
+	if !ok {
+		return fmt.Errorf("%T is not cached", into)
+	}
+
+	found := manifest.Find(o.plans, key.Namespace, key.Name)
+	if found == nil {
+		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
+	}
+
+	found.DeepCopyInto(configMap)
+
+	return nil
+}
+
+// List implements client.Reader for what a connection to nodes needs. The items must not be modified.
+func (o *Objects) List(_ context.Context, into client.ObjectList, options ...client.ListOption) error {
+	selection := (&client.ListOptions{}).ApplyOptions(options)
+
+	switch list := into.(type) {
+	case *bootstrapv1.TalosClusterConfigList:
+		list.Items = manifest.In(o.Set.TalosClusterConfigs, selection.Namespace)
+	case *clusterv1.MachineList:
+		list.Items = slices.DeleteFunc(manifest.In(o.Machines, selection.Namespace), func(machine clusterv1.Machine) bool {
+			return selection.LabelSelector != nil && !selection.LabelSelector.Matches(labels.Set(machine.Labels))
+		})
+	default:
+		return fmt.Errorf("%T is not cached", into)
+	}
+
+	return nil
+}
+
+// SubjectsOf returns the machines of a Cluster. It omits the template of a pool that has Machines, because they represent it.
+func SubjectsOf(all []*inventory.Subject, cluster *clusterv1.Cluster) []*inventory.Subject {
+	subjects := slices.DeleteFunc(slices.Clone(all), func(subject *inventory.Subject) bool { return subject.Cluster != cluster })
+	populated := map[string]bool{}
+
+	for _, subject := range subjects {
+		if subject.Ref.Kind == KindMachine {
+			populated[PoolOf(subject.Machine.Labels)] = true
+		}
+	}
+
+	return slices.DeleteFunc(subjects, func(subject *inventory.Subject) bool {
+		isTemplate := subject.Ref == subject.Owner() && subject.Ref.Kind != KindMachine && subject.Ref.Kind != kindMachinePool
+
+		return isTemplate && populated[PoolOf(subject.Machine.Labels)]
+	})
+}
+
+// ControlPlanePool is the pool of all control-plane machines.
+const ControlPlanePool = "Control plane"
+
+// PoolOf names the owner of a machine from its labels.
+func PoolOf(machineLabels map[string]string) string {
+	if _, controlPlane := machineLabels[clusterv1.MachineControlPlaneLabel]; controlPlane {
+		return ControlPlanePool
+	}
+
+	return cmp.Or(machineLabels[clusterv1.MachineDeploymentNameLabel], machineLabels[clusterv1.MachinePoolNameLabel],
+		machineLabels[clusterv1.MachineSetNameLabel], "Workers")
+}

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	nodesPerPage = 100
+	maxEvents    = 15
+)
+
+type clusterView struct {
+	Summary clusterSummary
+	Notices []fleet.Notice
+
+	Search      string
+	Pools       []poolView
+	NodePager   pager
+	NodeNotices []fleet.Notice
+
+	// Live is false for files, which have neither etcd nor events.
+	Live bool
+	Etcd fleet.Reading[fleet.Etcd]
+
+	Events       []eventRow
+	EventNotices []fleet.Notice
+}
+
+type poolView struct {
+	Name            string
+	UpToDate, Total int
+	Nodes           []nodeRow
+}
+
+type nodeRow struct {
+	// Order is the position in the plan, from 1. It is 0 for a machine that the plan does not list.
+	Order              int
+	Machine, Node, URL string
+	Talos              change
+	Kubernetes         string
+	Status             status
+
+	// Reason is set if the status does not spell it out.
+	Reason             string
+	Operation, Message string
+	Step               nodeops.Step
+
+	pool string
+}
+
+type eventRow struct {
+	Time                    time.Time
+	Status                  status
+	Object, Reason, Message string
+	Count                   int32
+}
+
+func (s *server) clusterPage(r *request) page {
+	summary := summarize(r, r.cluster)
+	view := clusterView{
+		Summary: summary, Notices: append(r.Notices(planKinds...), summary.Notices...),
+		Search: r.query("q"), NodeNotices: r.Notices(fleet.KindMachine, fleet.KindPlan),
+	}
+
+	view.Pools, view.NodePager = pools(r, nodeRows(r, summary.Plan))
+
+	if live, ok := s.Source.(*fleet.Live); ok {
+		ctx, cancel := r.wait(panelWait)
+		defer cancel()
+
+		view.Live, view.Etcd = true, live.Etcd(ctx, r.Objects, r.cluster)
+		view.Etcd.Notices = append(view.Etcd.Notices, r.Notices(fleet.KindMachine, fleet.KindClusterConfig)...)
+		view.Events, view.EventNotices = eventRows(r, live.Events(r.cluster.Namespace)), r.Notices(fleet.KindEvent)
+	}
+
+	return page{Template: "cluster", Title: r.cluster.Name, Tab: "nodes", View: view}
+}
+
+func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nodeRow {
+	row := nodeRow{
+		Order: index + 1, Machine: planned.Machine, Node: planned.Node, URL: machineURL(cluster, planned.Machine),
+		Talos: newChange(planned.Current.String(), planned.Target.String()), Status: planStatus(planned.Reason),
+		Operation: planned.Description, Step: planned.Step, Message: planned.Message, pool: "Workers",
+	}
+
+	if row.Status == statusBlocked {
+		row.Reason = planned.Reason
+	}
+
+	if planned.ControlPlane {
+		row.pool = fleet.ControlPlanePool
+	}
+
+	return row
+}
+
+// nodeRows returns the nodes of the plan in its order, then the other Machines, then the machines that templates would create.
+func nodeRows(r *request, plan schedule.Plan) []nodeRow {
+	rows, index := make([]nodeRow, 0, len(plan.Nodes)), map[string]int{}
+
+	for i, planned := range plan.Nodes {
+		rows, index[planned.Machine] = append(rows, plannedRow(r.cluster, i, planned)), i
+	}
+
+	tcp := r.ControlPlane(r.cluster)
+
+	for _, machine := range r.MachinesOf(r.cluster) {
+		i, planned := index[machine.Name]
+		if !planned {
+			i, rows = len(rows), append(rows, nodeRow{
+				Machine: machine.Name, Node: machine.Status.NodeRef.Name, URL: machineURL(r.cluster, machine.Name),
+				Status: status{toneIdle, cmp.Or(machine.Status.Phase, "Declared")},
+			})
+		}
+
+		rows[i].Kubernetes, rows[i].pool = upgradepath.KubernetesOf(tcp, machine), poolOf(tcp, machine)
+
+		if !machine.DeletionTimestamp.IsZero() {
+			rows[i].Status, rows[i].Message = status{toneBusy, "Deleting"}, conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)
+		}
+	}
+
+	subjects, _ := r.Subjects() // The page of a machine reports its unresolved references.
+
+	for _, subject := range fleet.SubjectsOf(subjects, r.cluster) {
+		if subject.Ref.Kind != fleet.KindMachine {
+			rows = append(rows, nodeRow{
+				Machine: subject.Machine.Name, URL: machineURL(r.cluster, subjectName(subject)), Kubernetes: subject.Machine.KubernetesVersion,
+				Status: status{toneIdle, "Template"}, Message: "What " + subject.Owner().String() + " would create", pool: fleet.PoolOf(subject.Machine.Labels),
+			})
+		}
+	}
+
+	return rows
+}
+
+// poolOf prefers a worker's pool of node operations, which decides its order. tcp may be nil.
+func poolOf(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) string {
+	owner := fleet.PoolOf(machine.Labels)
+	if tcp == nil || owner == fleet.ControlPlanePool {
+		return owner
+	}
+
+	return cmp.Or(nodeops.SettingsFor(tcp, machine).Pool, owner)
+}
+
+// subjectName identifies a machine in a URL. Several pools may select the same host.
+func subjectName(subject *inventory.Subject) string {
+	if subject.Ref != subject.Owner() {
+		return subject.Machine.Name + "@" + subject.Owner().Name
+	}
+
+	return subject.Machine.Name
+}
+
+// pools groups the requested page of the rows. A pool's place is that of its first node.
+func pools(r *request, rows []nodeRow) ([]poolView, pager) {
+	var all []poolView
+
+	index := map[string]int{}
+
+	for _, row := range rows {
+		if _, known := index[row.pool]; !known {
+			index[row.pool], all = len(all), append(all, poolView{Name: row.pool})
+		}
+
+		pool := &all[index[row.pool]]
+		if row.Order > 0 {
+			pool.Total++
+		}
+
+		if row.Status.Tone == toneOK {
+			pool.UpToDate++
+		}
+	}
+
+	search := r.query("q")
+	rows = slices.DeleteFunc(rows, func(row nodeRow) bool { return !matches(search, row.Machine, row.Node, row.pool, row.Status.Text) })
+	slices.SortStableFunc(rows, func(a, b nodeRow) int { return cmp.Compare(index[a.pool], index[b.pool]) })
+
+	shown, nodePager := paginate(r, "page", rows, nodesPerPage)
+	for _, row := range shown {
+		all[index[row.pool]].Nodes = append(all[index[row.pool]].Nodes, row)
+	}
+
+	return slices.DeleteFunc(all, func(pool poolView) bool { return len(pool.Nodes) == 0 }), nodePager
+}
+
+// eventRows returns the latest events of the Cluster's objects. If the namespace has no other Cluster, those of deleted objects count too.
+func eventRows(r *request, events []*corev1.Event) []eventRow {
+	shared := slices.ContainsFunc(r.Set.Clusters, func(other *clusterv1.Cluster) bool {
+		return other != r.cluster && other.Namespace == r.cluster.Namespace
+	})
+
+	if shared {
+		own := objectsOf(r)
+		events = slices.DeleteFunc(events, func(event *corev1.Event) bool { return !own[event.InvolvedObject.Kind+" "+event.InvolvedObject.Name] })
+	}
+
+	slices.SortStableFunc(events, func(a, b *corev1.Event) int { return lastSeen(b).Compare(lastSeen(a)) })
+
+	rows := make([]eventRow, min(len(events), maxEvents))
+
+	for i := range rows {
+		event := events[i]
+		rows[i] = eventRow{
+			Time: lastSeen(event), Status: status{toneInfo, event.Type}, Object: event.InvolvedObject.Kind + " " + event.InvolvedObject.Name,
+			Reason: event.Reason, Message: prose.Shorten(event.Message), Count: event.Count,
+		}
+
+		if event.Series != nil {
+			rows[i].Count = event.Series.Count
+		}
+
+		if event.Type == corev1.EventTypeWarning {
+			rows[i].Status.Tone = toneWarn
+		}
+	}
+
+	return rows
+}
+
+// objectsOf returns the objects of the Cluster, as "KIND NAME".
+func objectsOf(r *request) map[string]bool {
+	controlPlane := r.cluster.Spec.ControlPlaneRef
+	own := map[string]bool{"Cluster " + r.cluster.Name: true, controlPlane.Kind + " " + controlPlane.Name: true}
+
+	for _, machine := range r.MachinesOf(r.cluster) {
+		own["Machine "+machine.Name] = true
+
+		for _, ref := range []clusterv1.ContractVersionedObjectReference{machine.Spec.Bootstrap.ConfigRef, machine.Spec.InfrastructureRef} {
+			own[ref.Kind+" "+ref.Name] = true
+		}
+
+		own["MachineDeployment "+machine.Labels[clusterv1.MachineDeploymentNameLabel]] = true
+		own["MachineSet "+machine.Labels[clusterv1.MachineSetNameLabel]] = true
+		own["TalosHost "+machine.Labels[infrastructurev1.HostLabel]] = true
+	}
+
+	for _, each := range r.Storages(r.cluster.Namespace) {
+		own["TalosStorage "+each.Name], _ = targeting.Cluster(each.Spec.ClusterTargeting, each.Namespace, r.cluster) // An invalid selector selects nothing.
+	}
+
+	return own
+}
+
+func lastSeen(event *corev1.Event) time.Time {
+	switch {
+	case event.Series != nil:
+		return event.Series.LastObservedTime.Time
+	case !event.LastTimestamp.IsZero():
+		return event.LastTimestamp.Time
+	case !event.EventTime.IsZero():
+		return event.EventTime.Time
+	default:
+		return event.CreationTimestamp.Time
+	}
+}

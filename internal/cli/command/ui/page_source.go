@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+)
+
+// sourceView is what one object contributes to a machine's config. It has no manifest, whose free-form values could be secrets.
+type sourceView struct {
+	Kind, Name string
+	Machine    link
+	Facts      []fact
+	Values     []contribution
+	Findings   []findingView
+	Notices    []fleet.Notice
+}
+
+type contribution struct {
+	ID, Document, Path string
+	setting
+
+	// Field is the place in the object, and File that in the input files, if any.
+	Field, File string
+
+	// Winner is the setting that is in effect, unless that is this one.
+	Winner *setting
+}
+
+func (s *server) sourcePage(r *request) page {
+	m, ok := findMachine(r)
+	if !ok {
+		return machineNotFound(r)
+	}
+
+	explained := s.explain(r, m)
+	view := sourceView{
+		Kind: r.PathValue("kind"), Name: r.PathValue("name"), Notices: explained.notices,
+		Machine: link{r.PathValue("machine"), machineURL(r.cluster, r.PathValue("machine"))},
+	}
+
+	if len(explained.values) == 0 {
+		view.Findings = findingViews(explained.findings)
+	}
+
+	if patch := manifest.Find(r.Set.TalosConfigPatches, r.cluster.Namespace, view.Name); patch != nil && view.Kind == fleet.KindPatch {
+		view.Facts = patchFacts(patch)
+	}
+
+	for _, value := range explained.values {
+		view.add(value, newValueView(r, value))
+	}
+
+	return page{Template: "source", Title: view.Kind + " " + view.Name, Tab: "nodes", View: view}
+}
+
+// add adds the object's last setting of a value, if it has any.
+func (v *sourceView) add(value analysis.ExplainedValue, shown valueView) {
+	origin, each := value.SetBy, contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
+
+	for i := 0; origin.Kind != v.Kind || origin.Name != v.Name; i++ {
+		if i == len(value.Covered) {
+			return
+		}
+
+		origin, each.setting, each.Winner = value.Covered[i].SetBy, shown.Overrode[i], &shown.setting
+	}
+
+	if each.Field = origin.Path; origin.Location != nil {
+		each.File = fmt.Sprintf("%s:%d", origin.Location.File, origin.Location.Line)
+	}
+
+	v.Values = append(v.Values, each)
+}
+
+func patchFacts(patch *bootstrapv1.TalosConfigPatch) []fact {
+	spec := &patch.Spec
+
+	selector := func(s *metav1.LabelSelector) string {
+		if s == nil {
+			return ""
+		}
+
+		return strings.Replace(metav1.FormatLabelSelector(s), "<none>", "all", 1)
+	}
+
+	return knownFacts(
+		fact{Label: "Namespace", Value: patch.Namespace}, fact{Label: "Layer", Value: string(spec.Layer)}, fact{Label: "Role", Value: string(spec.Role)},
+		fact{Label: "Priority", Value: strconv.Itoa(int(ptr.Deref(spec.Priority, 0)))}, fact{Label: "Cluster", Value: spec.ClusterName},
+		fact{Label: "Cluster selector", Value: selector(spec.ClusterSelector)}, fact{Label: "Machine selector", Value: selector(spec.MachineSelector)},
+	)
+}

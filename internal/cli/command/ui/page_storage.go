@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// storageColumns is the number of nodes on a page. They fit 1,024 pixels, and a deletion verdict takes time in proportion to all nodes.
+const storageColumns = 8
+
+type storageView struct {
+	Notices   []fleet.Notice
+	Installed bool
+
+	Search       string
+	OnlyProblems bool
+
+	TotalNodes, TotalVolumes int
+	Health                   []phaseCount
+
+	Nodes     []storageNode
+	NodePager pager
+
+	Volumes     []volumeRow
+	VolumePager pager
+
+	// Elsewhere is set if a shown volume has a replica on a node that is not shown.
+	Elsewhere bool
+}
+
+type storageNode struct {
+	longhorn.NodeOverview
+
+	URL            string
+	Status         status
+	Reboot, Delete verdictView
+}
+
+type verdictView struct {
+	Status  status
+	Message string
+}
+
+type volumeRow struct {
+	longhorn.VolumeOverview
+
+	Status status
+
+	// Cells has the replicas on each shown node, and Elsewhere the others.
+	Cells     [][]status
+	Elsewhere []replicaView
+}
+
+type replicaView struct {
+	Node   string
+	Status status
+}
+
+func (s *server) storagePage(r *request) page {
+	ctx, cancel := r.wait(panelWait)
+	defer cancel()
+
+	reading := s.Source.Storage(ctx, r.cluster)
+	view := storageView{
+		Notices: append(reading.Notices, r.Notices(fleet.KindMachine, fleet.KindStorage, fleet.KindPlan, fleet.KindControlPlane)...),
+		Search:  r.query("q"), OnlyProblems: r.query("show") == "problems",
+	}
+
+	if view.Installed = reading.Known && reading.Value.State.Installed(); view.Installed {
+		view.fill(r, reading.Value)
+	} else if reading.Known {
+		view.Notices = append(view.Notices, fleet.Notice{Kind: fleet.Note, Message: "Longhorn is not installed, so no volume blocks a reboot or a deletion"})
+	}
+
+	return page{Template: "storage", Title: "Storage of " + r.cluster.Name, Tab: "storage", View: view}
+}
+
+func (v *storageView) fill(r *request, state fleet.Storage) {
+	overview := state.Overview()
+	v.TotalNodes, v.TotalVolumes, v.Health = len(overview.Nodes), len(overview.Volumes), countHealth(overview.Volumes)
+
+	nodes, volumes := v.filter(overview)
+	nodes, v.NodePager = paginate(r, "nodes", nodes, storageColumns)
+	v.Nodes = v.evaluate(r, state.State, nodes)
+
+	column := map[string]int{}
+	for i, node := range nodes {
+		column[node.Name] = i
+	}
+
+	// A volume without replicas is on every page, so that it is not missed.
+	volumes = slices.DeleteFunc(volumes, func(volume *longhorn.VolumeOverview) bool {
+		return len(volume.Replicas) > 0 && !slices.ContainsFunc(volume.Replicas, func(replica longhorn.ReplicaOverview) bool {
+			_, shown := column[replica.Node]
+
+			return shown
+		})
+	})
+
+	slices.SortStableFunc(volumes, func(a, b *longhorn.VolumeOverview) int {
+		return cmp.Compare(slices.Index(volumeHealths, a.Health), slices.Index(volumeHealths, b.Health))
+	})
+
+	volumes, v.VolumePager = paginate(r, "volumes", volumes, rowsPerPage)
+
+	for _, volume := range volumes {
+		row := newVolumeRow(volume, column)
+		v.Volumes, v.Elsewhere = append(v.Volumes, row), v.Elsewhere || len(row.Elsewhere) > 0
+	}
+}
+
+// volumeHealths are in order of urgency.
+var volumeHealths = []longhorn.Health{longhorn.HealthFaulted, longhorn.HealthUnknown, longhorn.HealthDegraded, longhorn.HealthHealthy, longhorn.HealthEmpty}
+
+func countHealth(volumes []longhorn.VolumeOverview) []phaseCount {
+	counts := xslices.Map(volumeHealths, func(health longhorn.Health) phaseCount { return phaseCount{Phase: healthStatus(health)} })
+	for i := range volumes {
+		counts[slices.Index(volumeHealths, volumes[i].Health)].Count++
+	}
+
+	return slices.DeleteFunc(counts, func(count phaseCount) bool { return count.Count == 0 })
+}
+
+// filter returns the matching nodes with their volumes, and the matching volumes with their nodes.
+func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeOverview, volumes []*longhorn.VolumeOverview) {
+	named, holders := map[string]bool{}, map[string]bool{}
+
+	for _, node := range overview.Nodes {
+		named[node.Name] = matches(v.Search, node.Name)
+	}
+
+	for i := range overview.Volumes {
+		volume := &overview.Volumes[i]
+		if fine := volume.Health == longhorn.HealthHealthy || volume.Health == longhorn.HealthEmpty; v.OnlyProblems && fine {
+			continue
+		}
+
+		found, onNamed := matches(v.Search, volume.Name, volume.Namespace+"/"+volume.PVC), false
+
+		for _, replica := range volume.Replicas {
+			onNamed = onNamed || named[replica.Node]
+			holders[replica.Node] = holders[replica.Node] || found || named[replica.Node]
+		}
+
+		if found || onNamed {
+			volumes = append(volumes, volume)
+		}
+	}
+
+	return slices.DeleteFunc(slices.Clone(overview.Nodes), func(node longhorn.NodeOverview) bool {
+		return !holders[node.Name] && (v.OnlyProblems || !named[node.Name])
+	}), volumes
+}
+
+func newVolumeRow(volume *longhorn.VolumeOverview, column map[string]int) volumeRow {
+	row := volumeRow{VolumeOverview: *volume, Status: healthStatus(volume.Health), Cells: make([][]status, len(column))}
+
+	for _, replica := range volume.Replicas {
+		if i, shown := column[replica.Node]; shown {
+			row.Cells[i] = append(row.Cells[i], healthStatus(replica.Health))
+		} else {
+			row.Elsewhere = append(row.Elsewhere, replicaView{replica.Node, healthStatus(replica.Health)})
+		}
+	}
+
+	return row
+}
+
+// evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders of the lease.
+func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
+	var shared storage.Request
+
+	if lease, err := disruption.Read(r.Context(), r.Objects, r.cluster); err != nil {
+		state = longhorn.Incomplete(err.Error())
+	} else {
+		for _, entry := range lease.Entries {
+			shared.Disrupted = append(shared.Disrupted, entry.Node)
+		}
+	}
+
+	if tcp := r.ControlPlane(r.cluster); tcp != nil {
+		shared.AllowDowntime = ptr.Deref(tcp.Spec.NodeOperations.AllowDowntime, false)
+	}
+
+	known := state.Nodes()
+
+	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
+	if r.Set.Live && len(v.Notices) > 0 {
+		state = longhorn.Incomplete("Needs current data")
+	}
+
+	machines, storages := r.MachinesOf(r.cluster), r.Storages(r.cluster.Namespace)
+	rows := make([]storageNode, len(nodes))
+	machineNodes := xslices.Map(machines, func(m *clusterv1.Machine) string { return nodelookup.Of(m, nil, nil).Find(known) })
+
+	// A selector needs the labels of a Machine, which files seldom contain.
+	policyUnknown := slices.ContainsFunc(storages, func(s bootstrapv1.TalosStorage) bool { return s.Spec.MachineSelector != nil })
+
+	for i, node := range nodes {
+		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node)}
+		machine, own, request := &clusterv1.Machine{}, state, shared
+
+		if j := slices.Index(machineNodes, node.Name); j >= 0 {
+			machine, rows[i].URL = machines[j], machineURL(r.cluster, machines[j].Name)
+		}
+
+		governing, err := storage.Select(r.cluster, storages, machine.Labels)
+		if err != nil {
+			own = longhorn.Incomplete(err.Error())
+		}
+
+		request.Node, request.Policy = node.Name, storage.PolicyOf(governing)
+		request = request.WithAnnotations(machine.Annotations)
+		rows[i].Reboot = newVerdictView(own.Reboot(request)).qualified(request.Policy.Reboot.Strategy, policyUnknown && machine.Name == "")
+		rows[i].Delete = newVerdictView(own.Delete(request)).qualified(request.Policy.Delete.Strategy, policyUnknown && machine.Name == "")
+	}
+
+	return rows
+}
+
+// qualified marks a verdict that no check has produced, or that may have used the wrong policy.
+func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
+	switch {
+	case strategy == bootstrapv1.StorageStrategyNone:
+		return verdictView{Status: status{toneWarn, "Not checked"}, Message: "The strategy of the TalosStorage is None"}
+	case defaultPolicy:
+		v.Status.Text += " by default policy"
+	}
+
+	return v
+}
+
+func lacksData(notice fleet.Notice) bool {
+	return notice.Kind == fleet.Unavailable || notice.Kind == fleet.Loading
+}
+
+func newVerdictView(verdict storage.Verdict) verdictView {
+	view := verdictView{Status: verdictStatus(verdict)}
+
+	switch {
+	case verdict.OK():
+		view.Message = prose.InOrder(verdict.Warnings)
+	case verdict.MayStart():
+		view.Message = "Ichor first moves the data of " + prose.Plural(len(verdict.Blocking()), "volume")
+	default:
+		view.Message = verdict.Message()
+	}
+
+	return view
+}
+
+func nodeStatus(node longhorn.NodeOverview) status {
+	switch {
+	case !node.Ready:
+		return status{toneBad, "Not ready"}
+	case node.Evicting:
+		return status{toneBusy, "Evicting"}
+	case node.Cordoned:
+		return status{toneWarn, "Cordoned"}
+	default:
+		return status{toneOK, "Ready"}
+	}
+}

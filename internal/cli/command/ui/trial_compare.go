@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+)
+
+// comparison is what the diff command reports for two sets.
+type comparison struct {
+	subjects []*inventory.Subject
+	diffs    []analysis.MachineDiff
+	findings []*analysis.Finding
+}
+
+// compareSets compares the machines of a Cluster in two sets that have the same machines.
+//
+// Comparing one machine takes about 25 ms. The workers of a MachineDeployment differ only in their names, which reach the config only as
+// the hostname. So one is compared for all of them, unless the change touches its name.
+func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) comparison {
+	all := subjectsIn(after, cluster)
+	identical := groupIdentical(all)
+
+	result := compareEach(before, after, cluster, func(subject *inventory.Subject) bool { return identical[subject.Ref] != nil })
+
+	if slices.ContainsFunc(result.diffs, func(diff analysis.MachineDiff) bool { return result.touchesName(diff, identical[diff.Object]) }) {
+		return compareEach(before, after, cluster, func(*inventory.Subject) bool { return true })
+	}
+
+	result.subjects = all
+
+	for _, diff := range slices.Clone(result.diffs) {
+		for _, twin := range allButFirst(identical[diff.Object]) {
+			diff.Object = twin.Ref
+			result.diffs = append(result.diffs, diff)
+		}
+	}
+
+	for _, finding := range result.findings {
+		for _, name := range slices.Clone(finding.Machines) {
+			for _, twin := range allButFirst(identical[manifest.Ref{Kind: fleet.KindMachine, Namespace: cluster.Namespace, Name: name}]) {
+				finding.Machines = append(finding.Machines, twin.Machine.Name)
+			}
+		}
+	}
+
+	return result
+}
+
+func allButFirst(group []*inventory.Subject) []*inventory.Subject { return group[min(1, len(group)):] }
+
+// compareEach compares the selected machines. Each side has subjects of its own, because the comparison modifies them.
+func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, selected func(*inventory.Subject) bool) comparison {
+	side := func(set *manifest.Set) analysis.Side {
+		subjects := slices.DeleteFunc(subjectsIn(set, cluster), func(subject *inventory.Subject) bool { return !selected(subject) })
+
+		return analysis.Side{Findings: analysis.NewFindings(withOnlyMachines(set, subjects)), Subjects: subjects}
+	}
+
+	later := side(after)
+	diffs := analysis.CompareFiles(side(before), later, true)
+
+	return comparison{subjects: later.Subjects, diffs: diffs, findings: later.Findings.All()}
+}
+
+// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not change the result.
+func withOnlyMachines(set *manifest.Set, subjects []*inventory.Subject) *manifest.Set {
+	configs, hosts := map[*bootstrapv1.TalosConfig]bool{}, map[*infrastructurev1.TalosHost]bool{}
+	for _, subject := range subjects {
+		configs[subject.TalosConfig], hosts[subject.Host(set)] = true, true
+	}
+
+	own := *set
+	own.TalosConfigs = slices.DeleteFunc(slices.Clone(set.TalosConfigs), func(config *bootstrapv1.TalosConfig) bool { return !configs[config] })
+	own.TalosHosts = slices.DeleteFunc(slices.Clone(set.TalosHosts), func(host *infrastructurev1.TalosHost) bool { return !hosts[host] })
+
+	return &own
+}
+
+func subjectsIn(set *manifest.Set, cluster *clusterv1.Cluster) []*inventory.Subject {
+	subjects, _, _ := inventory.Subjects(set) // The page of a machine reports its unresolved references.
+
+	return fleet.SubjectsOf(subjects, cluster)
+}
+
+// groupIdentical groups the machines that differ only in their names, by the first of each group.
+func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory.Subject {
+	groups, firsts := map[manifest.Ref][]*inventory.Subject{}, map[string]manifest.Ref{}
+
+	for _, subject := range subjects {
+		key := subject.Ref.String()
+
+		// Control-plane machines are checked against each other, and machines on hosts against their host. A name with a dot or
+		// of great length may not be a valid hostname.
+		machine, names := subject.Machine, subject.Machine.Name+subject.Machine.InfrastructureName
+		plainNames := !strings.Contains(names, ".") && max(len(machine.Name), len(machine.InfrastructureName)) <= validation.DNS1123LabelMaxLength
+
+		if subject.Ref.Kind == fleet.KindMachine && !machine.ControlPlane && machine.Labels[infrastructurev1.HostLabel] == "" && plainNames {
+			machine.Name, machine.InfrastructureName = "", ""
+			config := subject.TalosConfig
+
+			inputs, _ := json.Marshal([]any{machine, config.Spec, config.Annotations, config.Status.ConfigContract}) // API types always encode.
+			key = string(inputs)
+		}
+
+		firsts[key] = cmp.Or(firsts[key], subject.Ref)
+		groups[firsts[key]] = append(groups[firsts[key]], subject)
+	}
+
+	return groups
+}
+
+// touchesName reports whether the result for a group's first machine may differ from those for the others.
+func (c comparison) touchesName(diff analysis.MachineDiff, group []*inventory.Subject) bool {
+	if len(group) < 2 {
+		return false
+	}
+
+	text, machine := fmt.Sprint(diff.Changes, diff.Notes), group[0].Machine
+
+	for _, finding := range c.findings {
+		if slices.Contains(finding.Machines, machine.Name) {
+			text += fmt.Sprint(finding.Object, finding.Document, finding.Message)
+		}
+	}
+
+	return strings.Contains(strings.ToLower(text), "hostname") || strings.Contains(text, machine.Name) || strings.Contains(text, machine.InfrastructureName)
+}

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/util/retry"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+const fieldOwner = client.FieldOwner("ichor-up")
+
+var errUnserved = errors.New("a local management cluster has no kind")
+
+// changes compares a folder with the management cluster.
+type changes struct {
+	// stored holds the objects that exist, of the folder and of earlier runs. accepted holds what the API server makes of the changed ones.
+	stored, accepted map[manifest.Ref]*unstructured.Unstructured
+
+	changed []object
+
+	// left are the objects that are no longer in the folder.
+	left []local.Entry
+
+	// entries are all objects to remember.
+	entries []local.Entry
+}
+
+func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || prune && len(c.left) > 0 }
+
+// compare reads the stored objects. After an adoption, it leaves the control-plane Machines to their TalosControlPlane.
+func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, error) {
+	c := &changes{stored: map[manifest.Ref]*unstructured.Unstructured{}, accepted: map[manifest.Ref]*unstructured.Unstructured{}}
+	handedOver := func(entry local.Entry) bool { return adoptionComplete && appliedOnce(entry) }
+	remaining := slices.DeleteFunc(slices.Clone(r.State.Objects), handedOver)
+
+	for _, each := range r.Folder.manifests {
+		if handedOver(each.Entry) {
+			continue
+		}
+
+		if err := c.read(ctx, r.reader, each.Entry); err != nil {
+			return nil, err
+		}
+
+		entry, previous := each.Entry, ""
+		if i := slices.IndexFunc(remaining, func(other local.Entry) bool { return other.Ref == each.Ref }); i >= 0 {
+			previous = remaining[i].Digest
+			remaining = slices.Delete(remaining, i, i+1)
+		}
+
+		// The digest shows a removed field, and the comparison an edit with kubectl.
+		if stored := c.stored[each.Ref]; stored == nil || previous != each.Digest || !contains(stored.Object, each.content.Object) {
+			c.changed, entry.Digest = append(c.changed, each), ""
+		}
+
+		c.entries = append(c.entries, entry)
+	}
+
+	return c, c.addRemaining(ctx, r.reader, remaining)
+}
+
+func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remaining []local.Entry) error {
+	for _, entry := range remaining {
+		// An earlier release served more kinds.
+		if err := c.read(ctx, reader, entry); err != nil && !errors.Is(err, errUnserved) {
+			return err
+		}
+
+		if c.stored[entry.Ref] == nil {
+			continue
+		}
+
+		if c.entries = append(c.entries, entry); !entry.Keep {
+			c.left = append(c.left, entry)
+		}
+	}
+
+	return nil
+}
+
+func (c *changes) read(ctx context.Context, reader client.Reader, entry local.Entry) error {
+	stored := emptyObject(entry)
+
+	switch err := reader.Get(ctx, client.ObjectKeyFromObject(stored), stored); {
+	case meta.IsNoMatchError(err):
+		return fmt.Errorf("%s: %s: %w %s of %s: move the object out of the folder", entry.File, entry.Ref, errUnserved, entry.Kind, entry.APIVersion)
+	case err == nil:
+		stored.SetManagedFields(nil)
+		c.stored[entry.Ref] = stored
+	case !apierrors.IsNotFound(err):
+		return fmt.Errorf("read %s: %w", entry.Ref, err)
+	}
+
+	return nil
+}
+
+func emptyObject(entry local.Entry) *unstructured.Unstructured {
+	empty := &unstructured.Unstructured{}
+	empty.SetAPIVersion(entry.APIVersion)
+	empty.SetKind(entry.Kind)
+	empty.SetNamespace(entry.Namespace)
+	empty.SetName(entry.Name)
+
+	return empty
+}
+
+// dryRun lets the API server and the webhooks check every change, so that none is stored unless all are accepted.
+func (r *run) dryRun(ctx context.Context, c *changes) error {
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Folder.Cluster.Namespace}}
+	if err := r.client.Create(ctx, namespace); client.IgnoreAlreadyExists(err) != nil {
+		return fmt.Errorf("create namespace %s: %w", namespace.Name, err)
+	}
+
+	for _, each := range c.changed {
+		accepted, err := r.apply(ctx, each, client.DryRunAll)
+		if err != nil {
+			return &RefusalError{err}
+		}
+
+		accepted.SetManagedFields(nil)
+		c.accepted[each.Ref] = accepted
+	}
+
+	return nil
+}
+
+func (r *run) apply(ctx context.Context, each object, options ...client.ApplyOption) (*unstructured.Unstructured, error) {
+	result := each.content.DeepCopy()
+
+	if err := retry.OnError(remedy.WebhookRetry, apierrors.IsInternalError, func() error {
+		return r.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(result), append(options, fieldOwner, client.ForceOwnership)...)
+	}); err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", each.File, each.Ref, err)
+	}
+
+	return result, nil
+}
+
+// store records the objects before it applies them, so that none is forgotten after an interruption.
+func (r *run) store(ctx context.Context, c *changes) error {
+	r.recordFolder(ctx, c)
+
+	r.State.Foreign = false
+	if err := r.State.Save(); err != nil {
+		return err
+	}
+
+	for _, each := range c.changed {
+		// The state must record the Cluster before the first host is stored.
+		if !r.State.Created && each.Kind == kindHost {
+			r.State.Created, r.State.Starting = true, true
+			if err := r.State.Save(); err != nil {
+				return err
+			}
+		}
+
+		if _, err := r.apply(ctx, each); err != nil {
+			return err
+		}
+
+		i := slices.IndexFunc(r.State.Objects, func(entry local.Entry) bool { return entry.Ref == each.Ref })
+		r.State.Objects[i].Digest = each.Digest
+	}
+
+	return r.State.Save()
+}
+
+// pruneStages returns the objects to delete first, and those to delete once the cluster has settled. Machines go first, because they need
+// their patches and their TalosStorage until they are evacuated.
+func pruneStages(left []local.Entry) (first, later []local.Entry) {
+	for _, entry := range left {
+		if slices.Contains([]string{machineconfig.KindMachine, kindDeployment, kindHost}, entry.Kind) {
+			first = append(first, entry)
+		} else {
+			later = append(later, entry)
+		}
+	}
+
+	if len(first) == 0 {
+		return later, nil
+	}
+
+	return first, later
+}
+
+// prune deletes objects. It deletes the Machine of a host too, or lowering the replicas would remove an arbitrary one.
+func (r *run) prune(ctx context.Context, entries []local.Entry) error {
+	for _, entry := range entries {
+		if entry.Kind == kindHost {
+			onHost := client.MatchingLabels{infrastructurev1.HostLabel: entry.Name}
+			if err := r.client.DeleteAllOf(ctx, &clusterv1.Machine{}, client.InNamespace(entry.Namespace), onHost); err != nil {
+				return fmt.Errorf("delete the Machine of %s: %w", entry.Ref, err)
+			}
+		}
+
+		if err := retry.OnError(remedy.WebhookRetry, apierrors.IsInternalError, func() error {
+			return client.IgnoreNotFound(r.client.Delete(ctx, emptyObject(entry)))
+		}); err != nil {
+			return fmt.Errorf("delete %s: %w", entry.Ref, err)
+		}
+	}
+
+	return nil
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/maesh-dev/ichor/internal/cli/upstate/checkout"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.
+func (r *run) checkAge(ctx context.Context) (doubtful []string, err error) {
+	history, folder := r.history(), r.checkout()
+	differing := history.Differing(folder)
+
+	if r.Revert || len(differing) == 0 {
+		return nil, nil
+	}
+
+	if unrecorded := r.State.History.Edits == 0; unrecorded && r.State.Foreign {
+		return differing, nil
+	}
+
+	verdict := history.Judge(folder, checkout.Directory(r.Folder.Path).RelationTo(ctx, history.Origin))
+	if len(verdict.Undone) > 0 {
+		return nil, refusef("nothing was applied: %s is older than the folder that was applied last, and would undo edits of %s: "+
+			"update it, for example with git pull once those edits are pushed. To undo them on purpose, add --revert", r.Folder.Path, prose.Names(verdict.Undone))
+	}
+
+	return verdict.Doubtful, nil
+}
+
+// recordFolder makes the folder the applied one. The caller saves the state.
+func (r *run) recordFolder(ctx context.Context, c *changes) {
+	history := r.history()
+	history.Record(r.checkout(), checkout.Directory(r.Folder.Path).Origin(ctx))
+
+	r.State.History, r.State.Objects = history, c.entries
+}
+
+// history starts from the applied objects if an earlier release wrote the state.
+func (r *run) history() checkout.History {
+	history := r.State.History
+	if history.Edits == 0 {
+		applied := checkout.Folder{Digests: map[string]string{}}
+		for _, entry := range r.State.Objects {
+			applied.Digests[entry.Ref.String()] = entry.Digest
+		}
+
+		history.Record(applied, checkout.Origin{})
+	}
+
+	return history
+}
+
+// checkout counts an object that need not stay in the folder as unchanged when it is missing.
+func (r *run) checkout() checkout.Folder {
+	path, _ := filepath.Abs(r.Folder.Path) // The folder has just been read.
+	folder := checkout.Folder{ID: local.Digest([]string{r.Share.Name, path}), Digests: map[string]string{}}
+
+	for _, entry := range r.State.Objects {
+		if entry.Keep && !appliedOnce(entry) {
+			folder.Digests[entry.Ref.String()] = entry.Digest
+		}
+	}
+
+	for _, each := range r.Folder.manifests {
+		if !appliedOnce(each.Entry) {
+			folder.Digests[each.Ref.String()] = each.Digest
+		}
+	}
+
+	return folder
+}

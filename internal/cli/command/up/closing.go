@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// explain returns the last lines of a run that cannot finish: the causes, where the change comes from, and what to do.
+func (f *follower) explain(ctx context.Context, lines progress) string {
+	withCauses := progress(xslices.Map(lines, func(l line) line {
+		l.detail = prose.JoinNonEmpty(". ", l.cause, l.detail)
+
+		return l
+	}))
+
+	parts := []string{withCauses.String()}
+
+	if m, state := f.latest.stoppedMachine(); m != nil {
+		parts = append(parts, f.Folder.describeOrigins(f.originsOf(ctx, m, state)), f.remedies(m, state))
+	}
+
+	if slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
+		parts = append(parts, fmt.Sprintf("To change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
+			"and use kubectl with the kubeconfig that it prints", f.Folder.Path))
+	}
+
+	return prose.JoinNonEmpty("\n", parts...)
+}
+
+// stoppedMachine returns the first Machine whose operation has failed or is stuck, or nil.
+func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
+	for i := range s.machines {
+		// The plan reports an unreadable state.
+		if state, _ := nodeops.StateOf(&s.machines[i]); state.Failed() || state.Record.Stuck {
+			return &s.machines[i], state
+		}
+	}
+
+	return nil, nodeops.State{}
+}
+
+// remedies lists the ways out of a failure, the least destructive first. The line of a stuck operation has its own.
+func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
+	if state.Record.Stuck {
+		return ""
+	}
+
+	lines := []string{fmt.Sprintf("Do one of the following, and then run 'clusterctl-ichor up %s' again:", f.Folder.Path)}
+
+	if state.Failure.Kind != nodeops.KindReboot {
+		lines = append(lines, "Correct or undo the edit. If you delete an object, add --prune")
+	}
+
+	lines = append(lines, "If you have fixed the cause elsewhere, run "+prose.Command("retry", consent.HostOf(m)))
+
+	if id := f.latest.plan.InsistID; id != "" {
+		lines = append(lines, "As a last resort, to apply the change whatever it breaks, run "+prose.Command("insist", id))
+	}
+
+	return f.forFolder(strings.Join(lines, "\n  - "))
+}
+
+// originsOf returns the objects that have led to a Machine's failed or stuck operation, as far as they can be determined.
+func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state nodeops.State) []manifest.Ref {
+	kind, goal := state.Failure.Kind, state.Failure.Goal
+	if !state.Failed() {
+		kind, goal = state.Record.Work.Kind, state.Record.Work.Goal
+	}
+
+	switch {
+	case kind == nodeops.KindUpgrade:
+		if config := f.Folder.Set.ClusterConfigOf(f.Folder.Cluster); config != nil {
+			return []manifest.Ref{manifest.RefTo(machineconfig.KindTalosClusterConfig, config)}
+		}
+	case goal == state.History.Trial.Goal:
+		return f.originsOfTrial(ctx, m, &state.History.Trial)
+	}
+
+	return nil
+}
+
+// originsOfTrial compares with the kept config, because the node may be unreachable or may still have the change.
+func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, trial *nodeops.Trial) []manifest.Ref {
+	kept, ignore := &corev1.Secret{}, func(string) {}
+
+	set, err := manifest.LoadLive(ctx, f.reader, m.Namespace, ignore)
+	if err != nil || f.reader.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: nodeops.KeptSecretName(m.Name)}, kept) != nil {
+		return nil
+	}
+
+	for _, subject := range analysis.NewFindings(set).Subjects(ignore) {
+		for _, config := range kept.Data {
+			if f.latest.machineOf(subject.Ref) == m && nodeops.Hash(config) == trial.Previous {
+				return analysis.Origins(set, subject, config, trial.Inputs)
+			}
+		}
+	}
+
+	return nil
+}
+
+// describeOrigins leaves out the objects that controllers create.
+func (f *Folder) describeOrigins(origins []manifest.Ref) string {
+	var names []string
+
+	for _, ref := range origins {
+		if object := f.Set.Object(ref); object != nil {
+			names = append(names, fmt.Sprintf("%s %s (%s:%d)", ref.Kind, ref.Name, manifest.DisplayName(object.File), object.Line))
+		} else if ref.Kind == machineconfig.KindTalosConfigPatch {
+			names = append(names, fmt.Sprintf("%s %s (no longer in the folder)", ref.Kind, ref.Name))
+		}
+	}
+
+	if len(names) == 0 {
+		return ""
+	}
+
+	return "The change comes from " + prose.Names(names)
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// finish reports what has changed since the run began, and what to do next.
+func (r *run) finish(ctx context.Context, before snapshot) error {
+	if r.latest.cluster == nil {
+		r.printf("\nThe Cluster is deleted. %s has its talosconfig, which you need to reset the retained hosts. Delete that directory afterwards\n", r.State.Dir)
+
+		return nil
+	}
+
+	if changed := changesSince(before, r.latest); len(changed) > 0 {
+		r.printf("\nChanged:\n  %s\n", strings.Join(changed, "\n  "))
+	}
+
+	r.printf("\n%s", r.usage())
+
+	if r.latest.controlPlane.NodeOperationsEnabled() {
+		return r.State.Settle()
+	}
+
+	r.printf("\nIchor changes no node of an adopted cluster until you allow it.\n")
+
+	if r.Offer(ctx, "Enable node operations? No change is pending.") {
+		return remedy.EnableOperations(ctx, r.client, &r.latest.controlPlane)
+	}
+
+	r.printf("To allow it, run %s, or add this annotation to the TalosControlPlane:\n\n  %s: %s\n", r.forFolder(prose.Command("enable-operations")),
+		controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+
+	return nil
+}
+
+// changesSince returns a line for each kind of change, with the hosts that it has reached.
+func changesSince(before, after snapshot) []string {
+	changed := map[string][]string{}
+
+	for i := range before.machines {
+		if host := consent.HostOf(&before.machines[i]); after.machineOn(host) == nil {
+			changed["Removed"] = append(changed["Removed"], host)
+		}
+	}
+
+	for i := range after.machines {
+		host := consent.HostOf(&after.machines[i])
+		if change := changeOf(host, before, after); change != "" {
+			changed[change] = append(changed[change], host)
+		}
+	}
+
+	return xslices.Map(slices.Sorted(maps.Keys(changed)), func(change string) string {
+		return change + ": " + strings.Join(slices.Sorted(slices.Values(changed[change])), ", ")
+	})
+}
+
+func changeOf(name string, before, after snapshot) string {
+	old, m, host := before.machineOn(name), after.machineOn(name), after.host(name)
+	if m == nil || host == nil {
+		return ""
+	}
+
+	version := after.row(m).Current.Version
+
+	if old == nil || old.Name != m.Name || !old.Status.NodeRef.IsDefined() {
+		if record, _ := hosts.RecordOf(host); record.Adopted {
+			return "Adopted"
+		}
+
+		return "Joined with Talos " + version
+	}
+
+	oldState, _ := nodeops.StateOf(old) // The plan reports an unreadable state.
+	state, _ := nodeops.StateOf(m)
+
+	switch previous := before.row(old).Current.Version; {
+	case state.History.Last == oldState.History.Last:
+		return ""
+	case previous != "" && previous != version:
+		return "Upgraded to Talos " + version
+	case state.History.Applied != oldState.History.Applied:
+		return "Reconfigured"
+	case state.History.Rebooted != oldState.History.Rebooted:
+		return "Rebooted"
+	default:
+		return "Finished an operation"
+	}
+}
+
+// forFolder makes the commands in a message work on this folder's management cluster.
+func (o Options) forFolder(message string) string {
+	return prose.WithFlags(message, "--dir "+o.Folder.Path)
+}

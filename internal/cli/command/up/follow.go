@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/cluster-api/util/secret"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	busyInterval = 500 * time.Millisecond
+	idleInterval = 5 * time.Second
+
+	// pollTimeout lets a run notice that etcd has failed. The API server would hold each request for a minute.
+	pollTimeout = 15 * time.Second
+)
+
+// errStopped is followed by the failure of the process, which Server.Stop returns.
+var errStopped = errors.New("the management cluster stopped: run the command again to resume")
+
+// follower prints the progress of a cluster.
+type follower struct {
+	*run
+
+	started time.Time
+	printed map[string]string
+
+	board board
+
+	// screen is nil unless a frame is on the terminal.
+	screen *screen
+
+	// forever is true if only ctx, a failed process or a declined question ends the run.
+	forever bool
+
+	// last is the latest progress, which has been the same since changed.
+	last    progress
+	changed time.Time
+
+	// podsAwaited is since when only the system pods have been missing.
+	podsAwaited time.Time
+
+	// complete is true if the last two snapshots had nothing pending. One could combine objects from before and after a change.
+	complete bool
+}
+
+// follow returns once the cluster is up to date, or with a RefusalError if it is blocked.
+func (r *run) follow(ctx context.Context, forever bool) error {
+	f := &follower{run: r, started: time.Now(), changed: time.Now(), printed: map[string]string{}, forever: forever}
+	f.board.logged = map[string]line{}
+
+	defer f.closeScreen()
+
+	for {
+		finished, err := f.poll(ctx)
+
+		switch {
+		case ctx.Err() != nil:
+			return f.interrupted(ctx)
+		case r.server.Failure() != nil:
+			return errStopped
+		case !forever && (finished || err != nil):
+			return err
+		}
+
+		if err := f.askForPending(ctx); err != nil {
+			return err
+		}
+
+		f.State.RotateLogs()
+
+		interval := busyInterval
+		if forever && f.complete {
+			interval = idleInterval
+		}
+
+		select {
+		case <-ctx.Done():
+		case <-time.After(interval):
+		}
+	}
+}
+
+// askForPending asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
+func (f *follower) askForPending(ctx context.Context) error {
+	wanted := f.gate.Wanted()
+	if len(wanted) == 0 {
+		return nil
+	}
+
+	f.closeScreen()
+	wanted.AddResets(f.latest.machines, f.latest.hosts, f.latest.deleting())
+
+	if stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {}); err == nil {
+		f.addVolumeDisks(ctx, wanted, stored)
+	}
+
+	if err := f.ask(ctx, "\nTo continue, this run also:", wanted); err != nil {
+		return fmt.Errorf("stopped before that, and the next run asks again unless you undo its cause: %w", err)
+	}
+
+	f.changed = time.Now()
+
+	return nil
+}
+
+func (f *follower) poll(ctx context.Context) (finished bool, err error) {
+	reading, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+
+	s, err := f.observe(reading)
+	if ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+
+	if err != nil {
+		f.print(f.Folder.Cluster.Name, "Retrying: "+err.Error())
+
+		return false, f.checkStalled(ctx)
+	}
+
+	deleted := s.cluster == nil && f.latest.deleting() && !f.forever
+	if f.latest = s; deleted {
+		return true, nil
+	}
+
+	// This continues, because clusterctl move still needs the API server.
+	if s.cluster == nil {
+		f.last, f.complete = nil, true
+		f.print(f.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
+
+		return false, f.checkStalled(ctx)
+	}
+
+	current, err := f.withSystemPods(reading, s, assessProgress(s))
+	if err != nil {
+		return false, err
+	}
+
+	for i := range current {
+		current[i].detail, current[i].cause = f.forFolder(current[i].detail), f.forFolder(current[i].cause)
+	}
+
+	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
+
+	if !slices.Equal(current, f.last) {
+		f.last, f.changed = current, time.Now()
+	}
+
+	f.board.update(current, time.Now())
+
+	// Before the first plan, the statuses are those of the previous run.
+	if s.plan.Reason != "" || s.deleting() {
+		f.show(f.watchEnds(s))
+	}
+
+	if err := f.writeCredentials(reading); err != nil {
+		return false, err
+	}
+
+	return f.checkFinished(reading, s)
+}
+
+func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool, err error) {
+	watchEnds := f.watchEnds(s)
+	blockers := f.last.blockers()
+	isBlocked := f.board.blockedFor(s.blockedPeriod(), time.Now())
+
+	switch {
+	case (f.complete || isBlocked) && time.Now().Before(watchEnds):
+		f.print(f.Folder.Cluster.Name, fmt.Sprintf(
+			"Watching the config change until %s, to take it back if the cluster suffers. Ctrl-C skips that", watchEnds.Local().Format(time.TimeOnly)))
+
+		return false, nil
+	case f.complete:
+		f.print(f.Folder.Cluster.Name, "All nodes are up to date")
+
+		return true, nil
+	case isBlocked && f.forever:
+		if m, state := s.stoppedMachine(); m != nil && !state.Record.Stuck {
+			f.print(f.Folder.Cluster.Name, f.remedies(m, state))
+		}
+
+		return false, nil
+	case isBlocked:
+		if f.screen != nil {
+			f.board.omitDetails(blockers)
+			f.show(watchEnds)
+		}
+
+		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(ctx, blockers))
+	default:
+		return false, f.checkStalled(ctx)
+	}
+}
+
+func (f *follower) checkStalled(ctx context.Context) error {
+	if f.forever || time.Since(f.changed) < f.Timeout {
+		return nil
+	}
+
+	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(ctx, f.last.pending()))
+}
+
+// show draws the board on a terminal, and otherwise logs its changes.
+func (f *follower) show(watchEnds time.Time) {
+	for _, failure := range f.board.newFailures() {
+		f.print(failure.name, failure.text())
+	}
+
+	f.printWarnings()
+
+	if !f.Live {
+		if !f.forever {
+			f.board.omitDetails(f.last.blockers())
+		}
+
+		for _, l := range f.board.unloggedLines(time.Now()) {
+			f.print(l.name, l.text())
+		}
+
+		return
+	}
+
+	if f.screen == nil {
+		f.screen = newScreen(f.Out)
+	}
+
+	f.screen.draw(newFrame(f.board.rows, f.started, watchEnds, time.Now()))
+}
+
+func (f *follower) printWarnings() {
+	for _, warning := range f.newWarnings() {
+		f.print("Warning", f.forFolder(warning))
+	}
+}
+
+func (f *follower) closeScreen() {
+	if f.screen != nil {
+		f.screen.close()
+		f.screen = nil
+	}
+}
+
+// print writes a line, unless it is the last one of that name.
+func (f *follower) print(name, text string) {
+	if f.printed[name] == text {
+		return
+	}
+
+	out := f.Out
+	if f.screen != nil {
+		out = f.screen
+	}
+
+	f.printed[name] = text
+	_, _ = fmt.Fprintf(out, "%7s  %s: %s\n", time.Since(f.started).Round(time.Second), name, prose.Printable(text))
+}
+
+// writeCredentials does not wait for the cluster: without a CNI, its Nodes are ready only after the user has installed one.
+func (f *follower) writeCredentials(ctx context.Context) error {
+	cluster := f.Folder.Cluster
+
+	for _, credentials := range []struct{ file, secret, key string }{
+		{local.KubeconfigFile, secret.Name(cluster.Name, secret.Kubeconfig), secret.KubeconfigDataName},
+		{local.TalosconfigFile, secrets.TalosconfigName(cluster.Name), secrets.TalosconfigKey},
+	} {
+		stored := &corev1.Secret{}
+		if f.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: credentials.secret}, stored) != nil {
+			continue
+		}
+
+		path := f.State.Path(credentials.file)
+		if written, _ := os.ReadFile(path); bytes.Equal(written, stored.Data[credentials.key]) {
+			continue
+		}
+
+		if err := f.State.Write(credentials.file, stored.Data[credentials.key]); err != nil {
+			return err
+		}
+
+		f.print(credentials.file, "Wrote "+path+f.validity(credentials.file))
+	}
+
+	return nil
+}

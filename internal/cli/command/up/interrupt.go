@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// interrupted reports what the run leaves behind. It reads that once the managers can no longer change it.
+func (f *follower) interrupted(ctx context.Context) error {
+	if f.complete {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollTimeout)
+	defer cancel()
+
+	stopErr := f.server.StopManagers()
+	if s, err := f.observe(ctx); err == nil {
+		f.latest = s
+	}
+
+	message := "interrupted: run the command again to continue"
+
+	if left := f.latest.leftovers(f.started); len(left) > 0 {
+		message += "\nUntil then:" + left.String()
+	}
+
+	if unfinished := f.last.pending().String(); unfinished != "" {
+		message += "\nUnfinished:" + unfinished
+	}
+
+	return errors.Join(refusef("%s", message), stopErr)
+}
+
+// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits finished changes from before a time.
+func (s snapshot) leftovers(since time.Time) progress {
+	states := make([]nodeops.State, len(s.machines))
+	failed := map[string]bool{}
+
+	for i := range s.machines {
+		states[i], _ = nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
+		failed[states[i].Failure.Rollout] = true
+	}
+
+	var (
+		effects []string
+		lines   progress
+	)
+
+	hostsOf := map[string][]string{}
+
+	for i := range states {
+		for _, effect := range []string{configLeft(&states[i], failed, since), imageLeft(&states[i]), cordonLeft(&states[i].Record)} {
+			if effect != "" && hostsOf[effect] == nil {
+				effects = append(effects, effect)
+			}
+
+			hostsOf[effect] = append(hostsOf[effect], consent.HostOf(&s.machines[i]))
+		}
+	}
+
+	for _, effect := range effects {
+		lines = append(lines, line{name: prose.Names(hostsOf[effect]), detail: effect})
+	}
+
+	return lines
+}
+
+func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
+	record, trial := &state.Record, &state.History.Trial
+	notConfirmed := state.History.Postponed != nil || state.History.Retries.Count > 0 && !record.Passed
+	underTest := state.Running() && record.Work.Goal == trial.Goal && state.History.Applied == record.Work.ConfigHash
+
+	switch {
+	case record.Step == nodeops.StepTry:
+		return "Talos undoes this change, unless it was confirmed just now: " + record.Work.Summary
+	case record.Step == nodeops.StepUndo:
+		return "Talos undoes this change: " + record.Work.Summary
+	case !trial.Reversible(), record.Step == nodeops.StepRecover, record.Step == nodeops.StepRetest, record.Step == nodeops.StepCompare:
+		return ""
+	case failedRollouts[trial.Rollout]:
+		return "this change has failed, and stays in effect: " + trial.Summary
+	case underTest:
+		return "this change stays in effect, although its checks have not finished: " + trial.Summary
+	case trial.Time.After(since) && !notConfirmed:
+		return "this change stays in effect: " + trial.Summary
+	default:
+		return ""
+	}
+}
+
+func imageLeft(state *nodeops.State) string {
+	if armed := state.History.Armed; armed != nil {
+		return "the next boot starts Talos " + armed.Work.Target.String()
+	}
+
+	if record := &state.Record; record.Work.Kind == nodeops.KindUpgrade && (record.Step == nodeops.StepVerify || record.Passed) {
+		return "this upgrade stays in effect, although its checks have not finished: " + record.Work.Summary
+	}
+
+	return ""
+}
+
+func cordonLeft(record *nodeops.Record) string {
+	switch record.Step { //nolint:exhaustive // The others come between the cordon and the uncordon.
+	case nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepAfterHook, nodeops.StepRetest, nodeops.StepCompare:
+		return ""
+	}
+
+	if record.Cordons() && !record.Step.InService() {
+		return "the Node stays cordoned"
+	}
+
+	return ""
+}

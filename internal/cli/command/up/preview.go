@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// preview is what a run will probably do. The consent.Gate stops whatever it misses.
+type preview struct {
+	lines       []string
+	disruptions consent.Set
+
+	// after has the objects that the run leaves, and installs are the hosts that may get their first config.
+	after    *manifest.Set
+	installs []*inventory.Subject
+
+	// retemplated names the hosts whose machine template changes.
+	retemplated []string
+}
+
+// newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ from the stored ones.
+func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
+	p := &preview{disruptions: consent.Set{}}
+
+	after := maps.Clone(c.stored)
+	maps.Copy(after, c.accepted)
+
+	for _, each := range c.changed {
+		if stored := c.stored[each.Ref]; stored == nil {
+			p.lines = append(p.lines, "Create "+each.Ref.String())
+		} else if !reflect.DeepEqual(stored, c.accepted[each.Ref]) {
+			p.lines = append(p.lines, "Update "+each.Ref.String())
+		}
+	}
+
+	// occupied are the hosts that have left the folder, but have a Machine.
+	var occupied []string
+
+	for _, entry := range c.left {
+		if entry.Kind == kindControlPlane {
+			return nil, fmt.Errorf("%s has left the folder, and deleting it would delete the whole control plane: restore its name", entry.Ref)
+		}
+
+		if entry.Kind == kindHost && now.machineOn(entry.Name) != nil {
+			occupied = append(occupied, entry.Name)
+		}
+
+		if prune {
+			delete(after, entry.Ref)
+			p.lines = append(p.lines, "Delete "+entry.Ref.String())
+		}
+	}
+
+	afterSide := sideOf(after)
+	p.after = afterSide.Findings.Set()
+
+	if err := cmp.Or(checkRemovals(occupied, afterSide, now), checkAddresses(p.after, now, pending)); err != nil {
+		return nil, err
+	}
+
+	if len(p.lines) > 0 {
+		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now, pending)
+	}
+
+	staying := now
+	if prune {
+		staying = p.addPruned(c.left, now)
+	}
+
+	p.addPools(afterSide, staying)
+	p.addDeclinedUpdates(now)
+	p.addRebootRequests(c, now)
+	p.addRotationRequest(c, now)
+	p.addPending(pending, now)
+
+	if !prune && len(occupied) > 0 && len(p.disruptions.Subjects(consent.Shrinks)) > 0 {
+		return nil, fmt.Errorf("TalosHost %s left the folder, and without --prune the Machine of another host could be deleted: "+
+			"add --prune, or restore the file", prose.Names(occupied))
+	}
+
+	return p, nil
+}
+
+func sideOf(objects map[manifest.Ref]*unstructured.Unstructured) analysis.Side {
+	sorted := slices.SortedFunc(maps.Values(objects), func(a, b *unstructured.Unstructured) int { return cmp.Compare(a.GetName(), b.GetName()) })
+	found := analysis.NewFindings(manifest.FromObjects(sorted))
+
+	return analysis.Side{Findings: found, Subjects: found.Subjects(func(string) {})}
+}
+
+func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending []analysis.MachineDiff) {
+	var shown []analysis.MachineDiff
+
+	for _, diff := range diffs {
+		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
+		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
+
+		if scalesDown || diff.Effect == analysis.EffectCreated || diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate {
+			continue
+		}
+
+		m := now.machineOf(diff.Object)
+		node, _ := nodeDiff(pending, m)
+
+		if shown = append(shown, diff.WithoutApplied(node)); m == nil {
+			continue
+		}
+
+		p.addChange(diff, m)
+
+		// The stored objects may describe an upgrade that never happened. Going back then looks like a downgrade.
+		if diff.Effect == analysis.EffectUnknown || diff.Effect == analysis.EffectImpossible {
+			p.disruptions.Add(consent.Unclear, consent.HostOf(m))
+		}
+
+		if diff.NewTemplate && diff.Effect == analysis.EffectReset {
+			p.addReplacement(m, now)
+		} else if diff.NewTemplate {
+			p.retemplated = append(p.retemplated, consent.HostOf(m))
+		}
+	}
+
+	p.lines = append(p.lines, groupedLines(shown)...)
+}
+
+func groupedLines(diffs []analysis.MachineDiff) []string {
+	var lines []string
+
+	for _, group := range analysis.GroupDiffs(diffs) {
+		names := strings.Join(xslices.Map(group, nameOf), ", ")
+		lines = append(append(lines, ""), group[0].LinesFor(names)...)
+	}
+
+	return lines
+}
+
+// unfinishedLines describes what a run has to do for a folder that is already applied, or returns nil.
+func unfinishedLines(folder string, now snapshot, pending []analysis.MachineDiff) []string {
+	var (
+		lines []string
+		diffs []analysis.MachineDiff
+	)
+
+	for i := range now.machines {
+		m := &now.machines[i]
+		host := consent.HostOf(m)
+		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+
+		switch diff, responded := nodeDiff(pending, m); {
+		case !m.DeletionTimestamp.IsZero():
+			lines = append(lines, "  "+host+": remove the node")
+		case responded && diff.Effect != analysis.EffectUnchanged:
+			diff.Object.Name = host
+			diffs = append(diffs, diff)
+		case state.Running():
+			lines = append(lines, "  "+host+": "+state.Record.Work.Summary)
+		case state.History.Sync.Pending():
+			lines = append(lines, "  "+host+": apply its manifests")
+		case !m.Status.NodeRef.IsDefined():
+			lines = append(lines, "  "+host+": join the cluster")
+		}
+	}
+
+	if len(lines)+len(diffs) == 0 {
+		return nil
+	}
+
+	return slices.Concat([]string{folder + " has no new edits, but this is still pending:"}, lines, groupedLines(diffs))
+}
+
+// nameOf adds the kind only to the name of a pool.
+func nameOf(diff analysis.MachineDiff) string {
+	if diff.Object.Kind == kindHost || diff.Object.Kind == machineconfig.KindMachine {
+		return diff.Object.Name
+	}
+
+	return diff.Object.String()
+}
+
+// nodeDiff returns how a Machine's node differs from the stored objects, if it has responded. m may be nil.
+func nodeDiff(pending []analysis.MachineDiff, m *clusterv1.Machine) (diff analysis.MachineDiff, responded bool) {
+	for _, diff := range pending {
+		if m != nil && diff.Object.Name == m.Name {
+			return diff, true
+		}
+	}
+
+	return diff, false
+}
+
+func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
+	if diff.Reboot {
+		p.disruptions.Add(consent.Reboots, consent.HostOf(m))
+	}
+
+	if slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return assess.WritesDisk(change.Type, change.Path) }) {
+		p.disruptions.Add(consent.Formats, consent.HostOf(m))
+	}
+}
+
+// rebootRequests are the paths of the annotations that reach Machines, by kind.
+var rebootRequests = map[string][]string{
+	machineconfig.KindMachine: {"metadata", "annotations"},
+	kindDeployment:            {"spec", "template", "metadata", "annotations"},
+	kindControlPlane:          {"spec", "machineTemplate", "metadata", "annotations"},
+}
+
+func (p *preview) addRebootRequests(c *changes, now snapshot) {
+	requestOf := func(object *unstructured.Unstructured) string {
+		if object == nil {
+			return ""
+		}
+
+		annotations, _, _ := unstructured.NestedStringMap(object.Object, rebootRequests[object.GetKind()]...)
+
+		return annotations[controlplanev1.RebootAnnotation]
+	}
+
+	for _, each := range c.changed {
+		if request := requestOf(c.accepted[each.Ref]); request != "" && request != requestOf(c.stored[each.Ref]) {
+			for _, m := range now.machinesOf(each.Ref) {
+				p.disruptions.Add(consent.Reboots, consent.HostOf(m))
+			}
+		}
+	}
+}
+
+// addRotationRequest counts any other value as a request, also one from an older commit.
+func (p *preview) addRotationRequest(c *changes, now snapshot) {
+	for ref, accepted := range c.accepted {
+		stored := c.stored[ref]
+		if ref.Kind != kindControlPlane || stored == nil || now.cluster == nil {
+			continue
+		}
+
+		for _, ca := range secrets.RotatableCAs() {
+			key := ca.Annotations().Ask
+			if request := accepted.GetAnnotations()[key]; request != "" && request != stored.GetAnnotations()[key] {
+				p.disruptions.Add(consent.RotationOf(ca), now.cluster.Name)
+			}
+		}
+	}
+}
+
+// addPending adds what an interrupted run or another command has left, and what undoes a change made with another tool.
+func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
+	for _, diff := range pending {
+		if m := now.machineOf(diff.Object); m != nil && m.DeletionTimestamp.IsZero() {
+			p.addChange(diff, m)
+		}
+	}
+
+	for i := range now.machines {
+		m := &now.machines[i]
+		p.disruptions.AddOperation(m)
+
+		if !m.DeletionTimestamp.IsZero() {
+			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// pool is a TalosControlPlane or a MachineDeployment.
+type pool struct {
+	kind, name   string
+	replicas     int
+	rolloutAfter metav1.Time
+}
+
+func poolsOf(set *manifest.Set) []pool {
+	var pools []pool
+
+	for _, tcp := range set.TalosControlPlanes {
+		pools = append(pools, pool{kindControlPlane, tcp.Name, int(ptr.Deref(tcp.Spec.Replicas, 1)), tcp.Spec.Rollout.After})
+	}
+
+	for _, d := range set.MachineDeployments {
+		pools = append(pools, pool{kindDeployment, d.Name, int(ptr.Deref(d.Spec.Replicas, 1)), d.Spec.Rollout.After})
+	}
+
+	return pools
+}
+
+// addPruned adds the Machines that go with the pruned objects, and returns the snapshot without them.
+func (p *preview) addPruned(left []local.Entry, now snapshot) snapshot {
+	staying := now
+	staying.machines = slices.Clone(now.machines)
+
+	for _, entry := range left {
+		for _, m := range now.machinesOf(entry.Ref) {
+			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
+			staying.machines = slices.DeleteFunc(staying.machines, func(other clusterv1.Machine) bool { return other.Name == m.Name })
+		}
+	}
+
+	return staying
+}
+
+// addPools compares each pool with the Machines that exist. That includes what an earlier run has stored and not carried out.
+func (p *preview) addPools(after analysis.Side, now snapshot) {
+	for _, each := range poolsOf(p.after) {
+		var machines, installed int
+
+		for _, m := range now.machinesOf(manifest.Ref{Kind: each.kind, Name: each.name}) {
+			if !m.DeletionTimestamp.IsZero() {
+				continue
+			}
+
+			machines++
+
+			if now.isInstalled(consent.HostOf(m)) {
+				installed++
+			}
+
+			if m.CreationTimestamp.Before(&each.rolloutAfter) {
+				p.addReplacement(m, now)
+			}
+		}
+
+		// The controller chooses the Machines.
+		if machines > each.replicas {
+			p.disruptions.Add(consent.Shrinks, each.name)
+		}
+
+		if installed < each.replicas {
+			p.installs = append(p.installs, freeHosts(each, after, now)...)
+		}
+	}
+}
+
+// addDeclinedUpdates adds the workers that Cluster API will replace, because Ichor would not update them in place.
+func (p *preview) addDeclinedUpdates(now snapshot) {
+	for _, tcp := range p.after.TalosControlPlanes {
+		for _, host := range p.retemplated {
+			m := now.machineOn(host)
+
+			if m != nil && !util.IsControlPlaneMachine(m) && (!nodeops.AppliesConfigs(tcp, m) || nodeops.SettingsFor(tcp, m).Replace) {
+				p.addReplacement(m, now)
+			}
+		}
+	}
+}
+
+// addReplacement adds the deletion of a Machine, and another install on the disks that its host has used.
+func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
+	host := now.host(consent.HostOf(m))
+	if p.disruptions.AddDeletion(m, host, false); host == nil {
+		return
+	}
+
+	if record, _ := hosts.RecordOf(host); record.Disks.System != "" && record.WillBeReset(host.Spec.Release.Policy, false) {
+		p.disruptions.AddInstall(host, record.Disks, record.Container)
+	}
+}
+
+// checkRemovals rejects renaming an occupied host, and removing all control-plane hosts.
+func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
+	for _, host := range after.Findings.Set().TalosHosts {
+		for _, name := range occupied {
+			if left := now.host(name); left != nil && now.host(host.Name) == nil && left.Spec.Address == host.Spec.Address {
+				return fmt.Errorf("TalosHost %s has the address of TalosHost %s, which has a Machine and cannot be renamed: restore the name. "+
+					"To reinstall the host, remove it with --prune, and add it in a later run", host.Name, name)
+			}
+		}
+	}
+
+	controlPlanes := now.machinesOf(manifest.Ref{Kind: kindControlPlane})
+	anyStays := slices.ContainsFunc(controlPlanes, func(m *clusterv1.Machine) bool {
+		return !slices.Contains(occupied, m.Labels[infrastructurev1.HostLabel])
+	})
+
+	hasSpare := slices.ContainsFunc(poolsOf(after.Findings.Set()), func(each pool) bool {
+		return each.kind == kindControlPlane && len(freeHosts(each, after, now)) > 0
+	})
+
+	if replacesOnlyNode := len(controlPlanes) == 1 && hasSpare; len(controlPlanes) > 0 && !anyStays && !replacesOnlyNode {
+		return errors.New("every control-plane host has left the folder: restore their files, and replace one at a time with a spare host")
+	}
+
+	return nil
+}
+
+// checkAddresses rejects giving a host the address at which the node of another host has just responded.
+func checkAddresses(after *manifest.Set, now snapshot, pending []analysis.MachineDiff) error {
+	var errs []error
+
+	for i := range now.hosts {
+		owner := &now.hosts[i]
+		_, responded := nodeDiff(pending, now.machineOn(owner.Name))
+
+		// The node of a host that is not ready may have responded at an earlier address.
+		if !responded || !conditions.IsTrue(owner, infrastructurev1.ReadyCondition) {
+			continue
+		}
+
+		for _, host := range after.TalosHosts {
+			if host.Name != owner.Name && host.Spec.Address == owner.Spec.Address {
+				errs = append(errs, fmt.Errorf("TalosHost %s has the address %s, at which the node of %s responds: restore the address. "+
+					"To move an address, change it on the machine first", host.Name, host.Spec.Address, owner.Name))
+			}
+		}
+	}
+
+	return errors.Join(errs...)
+}
+
+// freeHosts returns the hosts that the pool can install.
+func freeHosts(of pool, after analysis.Side, now snapshot) []*inventory.Subject {
+	return slices.DeleteFunc(slices.Clone(after.Subjects), func(subject *inventory.Subject) bool {
+		ofPool := subject.Owner().Kind == of.kind && subject.Owner().Name == of.name
+
+		return !ofPool || subject.Ref.Kind != kindHost || now.isInstalled(subject.Ref.Name)
+	})
+}
+
+// isInstalled reports whether a host has its config, and keeps it. The host of a deleted Machine is reset, and can be installed again.
+func (s snapshot) isInstalled(name string) bool {
+	host, machine := s.host(name), s.machineOn(name)
+	if host == nil || machine == nil || !machine.DeletionTimestamp.IsZero() {
+		return false
+	}
+
+	return host.Status.Phase == infrastructurev1.HostProvisioning || host.Status.Phase == infrastructurev1.HostProvisioned
+}

@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// stored holds the manifests of a healthy cluster with two hosts, plus a spare host.
+const stored = `
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: lab, namespace: ns},
+ spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosClusterConfig, metadata: {name: lab, namespace: ns},
+ spec: {clusterName: lab, talos: {version: v1.13.8, configContract: v1.13, installer: {platform: metal}}}}
+---
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: MachineDeployment, metadata: {name: workers, namespace: ns},
+ spec: {clusterName: lab, replicas: 1, template: {spec: {clusterName: lab, version: v1.35.4,
+  bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfigTemplate, name: workers}},
+  infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: workers}}}}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigTemplate, metadata: {name: workers, namespace: ns},
+ spec: {template: {spec: {platform: Metal, install: {disk: /dev/sda}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHostMachineTemplate, metadata: {name: workers, namespace: ns},
+ spec: {template: {spec: {hostSelector: {matchLabels: {role: worker}}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: worker, namespace: ns, labels: {role: worker}}, spec: {address: 192.0.2.21}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: spare, namespace: ns, labels: {role: worker}}, spec: {address: 192.0.2.22}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: tuning, namespace: ns},
+ spec: {layer: Cluster, clusterName: lab, documents: [{kind: Config, config: {machine: {sysctls: {vm.swappiness: "7"}}}}]}}
+`
+
+const activeControlPlane = `---
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
+ metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
+`
+
+func objectsOf(g Gomega, manifests string) map[manifest.Ref]*unstructured.Unstructured {
+	decoded, err := management.DecodeYAML([]byte("---" + manifests))
+	g.Expect(err).NotTo(HaveOccurred())
+
+	objects := map[manifest.Ref]*unstructured.Unstructured{}
+	for _, each := range decoded {
+		objects[manifest.Ref{Kind: each.GetKind(), Namespace: each.GetNamespace(), Name: each.GetName()}] = each
+	}
+
+	return objects
+}
+
+type names = map[consent.Kind][]string
+
+// named returns the subjects of a preview's disruptions, with the hosts whose disks it would look up.
+func named(p *preview) names {
+	all := names{}
+	for item := range p.disruptions {
+		all[item.Kind] = p.disruptions.Subjects(item.Kind)
+	}
+
+	for _, subject := range p.installs {
+		all[consent.Installs] = append(all[consent.Installs], subject.Ref.Name)
+	}
+
+	return all
+}
+
+func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
+	const volume = `{kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}}, `
+
+	for name, test := range map[string]struct {
+		old, replacement string
+		pending          []analysis.MachineDiff
+		want             []consent.Kind
+	}{
+		"no change":                {},
+		"a sysctl":                 {old: `"7"`, replacement: `"8"`},
+		"a Talos upgrade":          {old: "v1.13.8", replacement: "v1.13.9", want: []consent.Kind{consent.Reboots}},
+		"a Talos downgrade":        {old: "v1.13.8", replacement: "v1.13.7", want: []consent.Kind{consent.Unclear}},
+		"a Kubernetes upgrade":     {old: "v1.35.4", replacement: "v1.36.1"},
+		"a requested rollout":      {old: "replicas: 1", replacement: `replicas: 1, rollout: {after: "2026-01-01T00:00:00Z"}`, want: []consent.Kind{consent.Deletes}},
+		"a requested reboot":       {old: "1, template: {", replacement: "1, template: {metadata: {annotations: {controlplane.ichor.maesh.dev/reboot: a}}, ", want: []consent.Kind{consent.Reboots}},
+		"more replicas":            {old: "replicas: 1", replacement: "replicas: 2", want: []consent.Kind{consent.Installs}},
+		"fewer replicas":           {old: "replicas: 1", replacement: "replicas: 0", want: []consent.Kind{consent.Shrinks}},
+		"a volume on another disk": {old: "documents: [", replacement: "documents: [" + volume, want: []consent.Kind{consent.Formats}},
+		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true}}, want: []consent.Kind{consent.Reboots}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+			c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.Replace(manifests, test.old, test.replacement, 1))}
+
+			for ref := range c.accepted {
+				c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+			}
+
+			p, err := newPreview(c, false, healthy(), test.pending)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(slices.Collect(maps.Keys(named(p)))).To(ConsistOf(test.want), strings.Join(p.lines, "\n"))
+		})
+	}
+}
+
+func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
+
+	p, err := newPreview(c, true, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"worker (on-worker)"}, consent.Installs: {"spare"}}))
+}
+
+func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{
+		stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1)),
+		left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}},
+	}
+
+	g.Expect(newPreview(c, false, healthy(), nil)).Error().To(MatchError(ContainSubstring("add --prune")))
+	g.Expect(newPreview(c, true, healthy(), nil)).NotTo(BeNil())
+}
+
+func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
+	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
+		for _, prune := range []bool{false, true} {
+			g := NewWithT(t)
+			now := healthy()
+			now.hosts[worker].Spec.Address = "192.0.2.21"
+
+			c := &changes{
+				stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "name: worker,", "name: renamed,", 1)),
+				left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
+			}
+
+			g.Expect(newPreview(c, prune, now, nil)).Error().To(MatchError(ContainSubstring(want)))
+		}
+	}
+}
+
+// withControlPlane adds the manifests of the TalosControlPlane cp to stored.
+func withControlPlane(manifests string) string {
+	const ref = "controlPlaneRef: {apiGroup: controlplane.ichor.maesh.dev, kind: TalosControlPlane, name: cp}"
+
+	return strings.Replace(stored, "controlPlaneEndpoint", ref+", controlPlaneEndpoint", 1) + manifests
+}
+
+func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
+	const withSpare = `---
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, metadata: {name: cp, namespace: ns},
+ spec: {replicas: 1, version: v1.35.4, talosConfigSpec: {platform: Metal, install: {disk: /dev/sda}},
+  machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: cp}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHostMachineTemplate, metadata: {name: cp, namespace: ns},
+ spec: {template: {spec: {hostSelector: {matchLabels: {role: cp}}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: new, namespace: ns, labels: {role: cp}}, spec: {address: 192.0.2.12}}
+`
+
+	g := NewWithT(t)
+	c := &changes{stored: objectsOf(g, withControlPlane(withSpare)), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
+
+	p, err := newPreview(c, true, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"cp (on-cp)"}, consent.Installs: {"new"}}))
+}
+
+func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
+	manifests := withControlPlane(activeControlPlane)
+
+	for name, test := range map[string]struct {
+		edits            []string
+		deleted, rotated []string
+	}{
+		"in place":              {edits: []string{"v1.35.4", "v1.36.1"}},
+		"only planned":          {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}, deleted: []string{"worker (on-worker)"}},
+		"only reported":         {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}, deleted: []string{"worker (on-worker)"}},
+		"not activated":         {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}, deleted: []string{"worker (on-worker)"}},
+		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
+		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
+	} {
+		g := NewWithT(t)
+		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(manifests))}
+
+		for ref := range c.accepted {
+			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+		}
+
+		p, err := newPreview(c, false, healthy(), nil)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(named(p)[consent.Deletes]).To(Equal(test.deleted), name)
+		g.Expect(named(p)[consent.Rotates]).To(Equal(test.rotated), name)
+	}
+}
+
+func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{stored: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1))}
+
+	p, err := newPreview(c, false, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(named(p)).To(Equal(names{consent.Shrinks: {"workers"}}))
+}
+
+func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
+	g := NewWithT(t)
+	host, storage := local.Entry{Ref: manifest.Ref{Kind: kindHost}}, local.Entry{Ref: manifest.Ref{Kind: "TalosStorage"}}
+
+	first, later := pruneStages([]local.Entry{storage, host})
+	g.Expect(first).To(ConsistOf(host))
+	g.Expect(later).To(ConsistOf(storage))
+
+	first, later = pruneStages([]local.Entry{storage})
+	g.Expect(first).To(ConsistOf(storage))
+	g.Expect(later).To(BeEmpty())
+}
+
+// withTwoWorkers returns the changes of an edit, for a cluster in which the spare host has a Machine too.
+func withTwoWorkers(g Gomega, edits ...string) (*changes, snapshot) {
+	now := healthy()
+	now.hosts, now.machines = append(now.hosts, *now.hosts[worker].DeepCopy()), append(now.machines, *now.machines[worker].DeepCopy())
+	now.hosts[worker].Spec.Address = "192.0.2.21"
+
+	host, m := &now.hosts[worker+1], &now.machines[worker+1]
+	host.Name, host.Spec.Address, m.Name, m.Labels[infrastructurev1.HostLabel] = "spare", "192.0.2.22", "on-spare", "spare"
+
+	before := strings.Replace(stored, "replicas: 1", "replicas: 2", 1)
+	c := &changes{stored: objectsOf(g, before), accepted: objectsOf(g, strings.NewReplacer(edits...).Replace(before))}
+
+	for ref := range c.accepted {
+		c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+	}
+
+	return c, now
+}
+
+func TestNodesWithTheSameChangeShareOneYAMLDiff(t *testing.T) {
+	g := NewWithT(t)
+	c, now := withTwoWorkers(g, `"7"}`, `"8"}, kernel: {modules: [{name: a, parameters: [b=1]}]}`)
+
+	p, err := newPreview(c, false, now, nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(strings.Join(p.lines, "\n")).To(Equal(`Update TalosConfigPatch ns/tuning
+
+spare, worker: Immediate
+  Added Config:/machine/kernel/modules (Immediate)
+    + - name: a
+    +   parameters:
+    +   - b=1
+  Modified Config:/machine/sysctls/vm.swappiness (Immediate)
+    - "7"
+    + "8"`))
+}
+
+func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *testing.T) {
+	g := NewWithT(t)
+	c, now := withTwoWorkers(g, ".21", ".22", ".22", ".21")
+	responded := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}}}
+
+	g.Expect(newPreview(c, false, now, responded)).Error().
+		To(MatchError(HavePrefix("TalosHost spare has the address 192.0.2.21, at which the node of worker responds: restore")))
+	g.Expect(newPreview(c, false, now, nil)).NotTo(BeNil(), "the machines have swapped their addresses")
+
+	now.hosts[worker].Status.Conditions = nil
+	g.Expect(newPreview(c, false, now, responded)).NotTo(BeNil(), "the edit corrects a stored swap")
+}
+
+func TestResumedRunShowsWhatIsPending(t *testing.T) {
+	g, s := NewWithT(t), healthy()
+	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: analysis.EffectUnchanged}}
+	g.Expect(unfinishedLines("lab", s, pending)).To(BeEmpty())
+
+	pending[0].Effect = "Restart"
+	s.machines[cp].Annotations = map[string]string{}
+	g.Expect(nodeops.State{Record: nodeops.Record{ID: "1", Work: nodeops.Work{Summary: "change it"}}}.Store(s.machines[cp].Annotations)).To(Succeed())
+	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
+}

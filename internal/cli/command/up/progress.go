@@ -1,0 +1,380 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// activity tells whether a node or pool gets further without the user.
+type activity int
+
+const (
+	done activity = iota
+
+	// waiting depends on something else.
+	waiting
+
+	// working is expected to get further.
+	working
+
+	// down is a node that should run, and is unreachable.
+	down
+
+	// blocked needs the user.
+	blocked
+)
+
+// line is the status of a node or pool.
+type line struct {
+	name, step string
+
+	// detail comes from a controller. It may give advice that is wrong while the state can still pass by itself.
+	detail string
+
+	// cause is why the node's operation has failed. It is printed when it appears and at the end, and is not part of the text.
+	cause string
+
+	// removing is true if the line disappears once its step is over.
+	removing bool
+
+	// pool is true unless the line is that of a node.
+	pool bool
+
+	// factual is true if the detail describes an operation or a failure, and can be shown at once.
+	factual bool
+
+	// manual is true if the detail may advise an edit for which there is no command.
+	manual bool
+
+	activity activity
+}
+
+func (l line) text() string {
+	if l.step == "" || l.detail == "" {
+		return l.step + l.detail
+	}
+
+	return l.step + ": " + l.detail
+}
+
+// progress has a line for each node, and for each pool that is not complete.
+type progress []line
+
+func (p progress) with(wanted activity) progress {
+	return slices.DeleteFunc(slices.Clone(p), func(l line) bool { return l.activity != wanted })
+}
+
+func (p progress) pending() progress {
+	return slices.DeleteFunc(slices.Clone(p), func(l line) bool { return l.activity == done })
+}
+
+// blockers returns nothing as long as anything else is moving.
+func (p progress) blockers() progress {
+	if len(p.with(working)) > 0 {
+		return nil
+	}
+
+	return append(p.with(blocked), p.with(down)...)
+}
+
+func (p progress) String() string {
+	var text strings.Builder
+	for _, l := range p {
+		if l.text() != "" {
+			fmt.Fprintf(&text, "\n  %s: %s", l.name, l.text())
+		}
+	}
+
+	return text.String()
+}
+
+// assessProgress needs a snapshot with a Cluster. Its lines name each Machine by its host.
+func assessProgress(s snapshot) progress {
+	var lines progress
+
+	add := func(name string, l line) {
+		l.name = cmp.Or(l.name, name)
+		lines = append(lines, l)
+	}
+
+	for i := range s.machines {
+		add(consent.HostOf(&s.machines[i]), s.machineStatus(&s.machines[i]))
+	}
+
+	for i := range s.hosts {
+		host := &s.hosts[i]
+		deleting, hasMachine := !host.DeletionTimestamp.IsZero(), s.machineOn(host.Name) != nil
+
+		if deleting && !hasMachine {
+			add(host.Name, releaseStatus(host))
+		}
+	}
+
+	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
+	nodes := len(lines)
+
+	for i := range s.deployments {
+		if status := s.deploymentStatus(&s.deployments[i]); status.activity != done {
+			add(s.deployments[i].Name, status)
+		}
+	}
+
+	if status := s.controlPlaneStatus(); status.activity != done {
+		add(s.controlPlane.Name, status)
+	}
+
+	for i := range lines {
+		lines[i].pool = i >= nodes
+	}
+
+	return s.withHostNames(lines)
+}
+
+var machineName = regexp.MustCompile(`(Machine )?[a-z0-9]([a-z0-9.-]*[a-z0-9])?`)
+
+func (s snapshot) withHostNames(lines progress) progress {
+	names := map[string]string{}
+
+	for i := range s.machines {
+		m := &s.machines[i]
+		names[m.Name], names["Machine "+m.Name] = consent.HostOf(m), consent.HostOf(m)
+	}
+
+	rename := func(message string) string {
+		oneLine := strings.Join(strings.Fields(message), " ")
+
+		return machineName.ReplaceAllStringFunc(oneLine, func(word string) string { return cmp.Or(names[word], word) })
+	}
+
+	for i := range lines {
+		lines[i].detail, lines[i].cause = rename(lines[i].detail), rename(lines[i].cause)
+	}
+
+	return lines
+}
+
+func (s snapshot) machineStatus(m *clusterv1.Machine) line {
+	row, host := s.row(m), s.host(m.Labels[infrastructurev1.HostLabel])
+	_, leased := s.lease[m.Name]
+
+	switch {
+	case !m.DeletionTimestamp.IsZero():
+		return s.deletionStatus(m, host)
+	case row.Reason == controlplanev1.OperationStuckReason:
+		stuck := lineFor("Stuck at step "+string(row.Step), row.Reason, row.Message+". To end the operation, run "+prose.Command("abort", m.Name), m)
+		stuck.factual = true
+
+		return stuck
+	case leased:
+		return operationStatus(row)
+	case host == nil:
+		return claimStatus(m)
+	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
+		return hostStatus(host, m)
+	case hosts.HasOldValuesOf(m, host):
+		return line{step: "Reading the host's values", activity: waiting}
+	default:
+		return nodeStatus(host, m, row)
+	}
+}
+
+// claimStatus has no step while a claim takes its ordinary course. The user would otherwise see the same node under two names.
+func claimStatus(m *clusterv1.Machine) line {
+	const infrastructure = clusterv1.MachineInfrastructureReadyCondition
+
+	status := lineFor("", conditions.GetReason(m, infrastructure), conditions.GetMessage(m, infrastructure), m)
+	if status.activity == blocked {
+		status.step = "Waiting for a host"
+	}
+
+	return status
+}
+
+func failureStatus(step string, activity activity, row schedule.Row) line {
+	return line{step: step, cause: row.Failure, detail: row.Recovery, factual: true, activity: activity}
+}
+
+func operationStatus(row schedule.Row) line {
+	stepKnown := row.Step != "" && row.Description != ""
+
+	switch {
+	case row.Reason == controlplanev1.OperationFailedReason:
+		return failureStatus("Recovering", working, row)
+	case !stepKnown:
+		return line{step: "Starting or finishing an operation", activity: working}
+	default:
+		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
+
+		return line{step: step, detail: row.Message, factual: true, activity: working}
+	}
+}
+
+func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
+	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
+	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
+
+	adopting, unreachable := isAdopting(host, m), reason == infrastructurev1.UnreachableReason
+
+	switch {
+	case adopting && reason == infrastructurev1.AlreadyConfiguredReason:
+		return line{step: "Adopting", activity: working} // The condition precedes the claim.
+	case adopting && unreachable:
+		status.step, status.activity = "Adopting", down // The first probes may precede the cluster's credentials.
+	case adopting:
+		status.step = "Adopting"
+	case unreachable:
+		status.step, status.factual, status.activity = "Unreachable", true, down
+	case reason == infrastructurev1.ProvisioningReason:
+		status.step = "Starting Talos"
+	case reason == infrastructurev1.WaitingForBootstrapDataReason:
+		status.detail = cmp.Or(conditions.GetMessage(m, clusterv1.MachineBootstrapConfigReadyCondition), status.detail)
+	case status.activity == blocked:
+		status.step = "Waiting for its host"
+	}
+
+	return status
+}
+
+// isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
+func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
+	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
+	hasNode := m.Status.NodeRef.IsDefined()
+	unclaimed := record.Phase == infrastructurev1.HostAvailable
+
+	return !hasNode && (record.Adopted || unclaimed)
+}
+
+func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row schedule.Row) line {
+	hasNode := m.Status.NodeRef.IsDefined()
+	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
+	pending := assessed && row.Reason != controlplanev1.PlanUpToDateReason
+	needsUser := activityOf(row.Reason) == blocked
+	unhealthy := row.Message != "" // Without pending work, a row has no other message.
+
+	switch {
+	case row.Reason == controlplanev1.OperationFailedReason:
+		return failureStatus("Failed", blocked, row)
+	case pending && (hasNode || needsUser):
+		return queuedStatus(m, row)
+	case isAdopting(host, m):
+		return line{step: "Adopting", activity: waiting}
+	case !hasNode:
+		return line{step: "Joining the cluster", activity: waiting}
+	case !assessed:
+		return line{step: "Checking the node", detail: row.Message, activity: waiting}
+	case unhealthy:
+		return line{step: "Waiting for the node to be healthy", detail: row.Message, factual: true, activity: waiting}
+	case !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition):
+		return line{step: "Waiting for its Node to be ready", detail: conditions.GetMessage(m, clusterv1.MachineNodeReadyCondition), activity: waiting}
+	case awaitsUpdate(m):
+		return line{step: "Waiting for its update", activity: waiting}
+	default:
+		return line{step: "Up to date, with Talos " + row.Current.Version}
+	}
+}
+
+// queuedStatus names at once what pending work waits for, but holds back advice.
+func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
+	status := lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
+	status.factual = status.activity == working || row.Reason == controlplanev1.OperationQueuedReason
+
+	if row.Reason == controlplanev1.NodesUnavailableReason {
+		status.step += ", once the other nodes are available"
+	}
+
+	return status
+}
+
+// awaitsUpdate reports whether Cluster API is updating the Machine in place, or considers it outdated.
+func awaitsUpdate(m *clusterv1.Machine) bool {
+	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
+
+	return updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition)
+}
+
+// deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
+func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
+	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
+	current := len(xslices.Filter(machines, func(m *clusterv1.Machine) bool {
+		hasVersion := m.Spec.Version == d.Spec.Template.Spec.Version
+
+		return hasVersion && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
+	}))
+	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
+	statusStale := d.Status.ObservedGeneration != d.Generation
+
+	switch {
+	case !d.DeletionTimestamp.IsZero():
+		return line{step: "Deleting the MachineDeployment", activity: waiting}
+	case current < replicas:
+		return line{step: fmt.Sprintf("%d of %d Machines have the current template", current, replicas), activity: waiting}
+	case len(machines) > replicas:
+		return line{step: fmt.Sprintf("Scaling down from %d to %d Machines", len(machines), replicas), activity: waiting}
+	case statusStale:
+		return line{activity: waiting}
+	default:
+		return line{}
+	}
+}
+
+// rolloutName names the line about a failed change, which concerns all pools. No object can have that name.
+const rolloutName = "Rollout"
+
+func (s snapshot) controlPlaneStatus() line {
+	tcp := &s.controlPlane
+	own := tcp.Status.Plan
+	aftermath := prose.JoinNonEmpty("; ", s.plan.Aftermath, s.plan.EndpointDown)
+
+	statusStale := tcp.Status.ObservedGeneration != tcp.Generation
+	upToDate := own.Reason == controlplanev1.PlanUpToDateReason
+	repeatsNodes := own.Reason == s.plan.Reason || own.Reason == controlplanev1.PlanOperationRunningReason
+	replicasReady := ptr.Deref(tcp.Status.ReadyReplicas, 0) == ptr.Deref(tcp.Spec.Replicas, 1)
+
+	switch {
+	case s.plan.TakingBack:
+		return line{name: rolloutName, step: "Taking a change back", detail: aftermath, factual: true, activity: working}
+	case s.plan.Reason == controlplanev1.OperationFailedReason:
+		return line{name: rolloutName, step: "Stopped", detail: aftermath, activity: blocked}
+	case statusStale:
+		return line{activity: waiting}
+	case !upToDate && !repeatsNodes:
+		return lineFor("", own.Reason, own.Message, nil)
+	case s.plan.EndpointDown != "":
+		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
+	case s.plan.Reason == controlplanev1.CARotationInProgressReason:
+		return line{detail: s.plan.Message, factual: true, activity: waiting}
+	case s.onlyPlanExplainsWait():
+		return line{detail: s.plan.Message, activity: waiting}
+	case !upToDate || !replicasReady:
+		return line{activity: waiting} // The lines of the nodes have the cause.
+	default:
+		return line{}
+	}
+}
+
+// onlyPlanExplainsWait reports whether the plan is incomplete for a reason that the line of no node shows.
+func (s snapshot) onlyPlanExplainsWait() bool {
+	noNodes := s.plan.Total == 0
+	nodesUpToDate := s.plan.UpToDate == s.plan.Total
+	planComplete := s.plan.Reason == controlplanev1.PlanUpToDateReason
+
+	return noNodes || nodesUpToDate && !planComplete
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"fmt"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// ask shows disruptions, and lets the controllers carry them out if the user accepts.
+func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) error {
+	if len(disruptions) == 0 {
+		return nil
+	}
+
+	r.printf("%s\n%s\n", heading, prose.Printable(disruptions.String()))
+
+	if r.DryRun {
+		return nil
+	}
+
+	if err := r.Confirm(ctx); err != nil {
+		return fmt.Errorf("%w%s", err, r.forFolder(r.latest.cancelHints(disruptions)))
+	}
+
+	r.gate.Accept(disruptions)
+
+	return nil
+}
+
+// cancelHints returns a line for each disruption that a command has requested. No edit of the folder would end the question.
+func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
+	for i := range s.machines {
+		m := &s.machines[i]
+		host := consent.HostOf(m)
+
+		if disruptions.Has(consent.Reboots, host) && remedy.RebootRequested(m) && !remedy.InManifest(m, controlplanev1.RebootAnnotation) {
+			lines += "\nTo withdraw the request to reboot " + host + ", run " + prose.Command("reboot", host, "--cancel")
+		}
+	}
+
+	commands := map[secrets.CA]string{secrets.TalosCA: "rotate-ca", secrets.KubernetesCA: "rotate-ca --kubernetes"}
+
+	for _, ca := range secrets.RotatableCAs() {
+		key := ca.Annotations().Ask
+		if len(disruptions.Subjects(consent.RotationOf(ca))) > 0 && s.controlPlane.Annotations[key] != "" && !remedy.InManifest(&s.controlPlane, key) {
+			lines += "\nTo withdraw the request to rotate the CA, run " + prose.Command(commands[ca], "--cancel")
+		}
+	}
+
+	return lines
+}
+
+// addVolumeDisks names the disks that the new volumes of running nodes select. The question still names a node that does not respond.
+func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) {
+	if len(disruptions.Subjects(consent.Formats)) == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+
+	pool := talos.NewPool(talos.Options{})
+	defer pool.Close()
+
+	nodes, err := analysis.ConnectNodes(ctx, r.client, pool, r.latest.cluster)
+	if err != nil {
+		return
+	}
+
+	renderer := inventory.NewPreviewRenderer(objects)
+
+	for _, subject := range analysis.NewFindings(objects).Subjects(func(string) {}) {
+		m := r.latest.machineOf(subject.Ref)
+		if m == nil || !disruptions.Has(consent.Formats, consent.HostOf(m)) {
+			continue
+		}
+
+		config, err := renderer.Render(subject, false)
+		if host := r.latest.host(consent.HostOf(m)); err == nil && host != nil {
+			disks, _ := nodes.NewVolumeDisks(ctx, m.Name, config.Bytes) // An error leaves none.
+			disruptions.AddVolumes(host, disks)
+		}
+	}
+}

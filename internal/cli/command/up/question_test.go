@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+)
+
+// The control plane resets a node that never joined etcd, and stores no record that the gate could reject.
+func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
+	w, s := newWorld(t, 1, nil), healthy()
+	w.must(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(&s.hosts[cp]))
+	s.hosts[cp].Spec.Release.WipeDisks = []string{"/dev/sdb"}
+
+	var shown strings.Builder
+
+	f := &follower{run: &run{client: w.api, gate: consent.NewGate("lab"), latest: s, Options: Options{
+		Folder: &Folder{Cluster: s.cluster}, Out: &shown, Confirm: func(context.Context) error { return nil },
+	}}}
+
+	w.Expect(f.gate.Admits(&s.machines[cp], nil)).To(BeFalse())
+	w.must(f.askForPending(t.Context()))
+	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+)
+
+// snapshot is what the management cluster reports at one time.
+type snapshot struct {
+	// cluster is nil if it does not exist.
+	cluster      *clusterv1.Cluster
+	controlPlane controlplanev1.TalosControlPlane
+
+	deployments []clusterv1.MachineDeployment
+	machines    []clusterv1.Machine
+	hosts       []infrastructurev1.TalosHost
+
+	plan  schedule.Plan
+	lease map[string]disruption.Entry
+}
+
+func (r *run) observe(ctx context.Context) (snapshot, error) {
+	var (
+		s           snapshot
+		deployments clusterv1.MachineDeploymentList
+		machines    clusterv1.MachineList
+		hosts       infrastructurev1.TalosHostList
+	)
+
+	cluster := &clusterv1.Cluster{}
+	if err := r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.Cluster), cluster); err != nil {
+		return s, client.IgnoreNotFound(err)
+	}
+
+	namespace := client.InNamespace(cluster.Namespace)
+	err := errors.Join(
+		client.IgnoreNotFound(r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.controlPlane), &s.controlPlane)),
+		r.reader.List(ctx, &deployments, namespace), r.reader.List(ctx, &machines, namespace), r.reader.List(ctx, &hosts, namespace))
+
+	plan, planErr := disruption.ReadPlan(ctx, r.reader, cluster)
+	lease, leaseErr := disruption.Read(ctx, r.reader, cluster)
+
+	if err := cmp.Or(err, planErr, leaseErr); err != nil {
+		return s, fmt.Errorf("read Cluster %s: %w", cluster.Name, err)
+	}
+
+	s.cluster, s.deployments, s.machines, s.hosts, s.plan, s.lease = cluster, deployments.Items, machines.Items, hosts.Items, plan, lease.Entries
+
+	return s, nil
+}
+
+func (s snapshot) host(name string) *infrastructurev1.TalosHost {
+	return consent.FindHost(s.hosts, name)
+}
+
+func (s snapshot) machineOn(host string) *clusterv1.Machine {
+	return s.machineOf(manifest.Ref{Kind: kindHost, Name: host})
+}
+
+// machinesOf returns the Machines that an object stands for: those of a pool, the one on a host, or itself.
+func (s snapshot) machinesOf(object manifest.Ref) []*clusterv1.Machine {
+	var found []*clusterv1.Machine
+
+	for i := range s.machines {
+		m := &s.machines[i]
+
+		if object.Kind == kindControlPlane && util.IsControlPlaneMachine(m) ||
+			object.Kind == kindDeployment && m.Labels[clusterv1.MachineDeploymentNameLabel] == object.Name ||
+			object.Kind == kindHost && m.Labels[infrastructurev1.HostLabel] == object.Name ||
+			object.Kind == machineconfig.KindMachine && m.Name == object.Name {
+			found = append(found, m)
+		}
+	}
+
+	return found
+}
+
+// machineOf returns the Machine that a host or a Machine stands for, or nil.
+func (s snapshot) machineOf(object manifest.Ref) *clusterv1.Machine {
+	if found := s.machinesOf(object); len(found) > 0 && (object.Kind == kindHost || object.Kind == machineconfig.KindMachine) {
+		return found[0]
+	}
+
+	return nil
+}
+
+func (s snapshot) row(m *clusterv1.Machine) schedule.Row {
+	if i := slices.IndexFunc(s.plan.Nodes, func(row schedule.Row) bool { return row.Machine == m.Name }); i >= 0 {
+		return s.plan.Nodes[i]
+	}
+
+	return schedule.Row{}
+}
+
+// adopted reports whether any host ran its node before Ichor claimed it.
+func (s snapshot) adopted() bool {
+	return slices.ContainsFunc(s.hosts, func(host infrastructurev1.TalosHost) bool {
+		record, _ := hosts.RecordOf(&host) // The host's condition reports an invalid one.
+
+		return record.Adopted
+	})
+}
+
+func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }
+
+func (s snapshot) adoptionComplete() bool {
+	_, complete := s.controlPlane.Annotations[controlplanev1.AdoptedAnnotation]
+
+	return complete
+}

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// verifier holds manifests that are loaded as validate would load them.
+type verifier struct {
+	model *Model
+	set   *manifest.Set
+
+	// machines are the nodes by name, and templates are the machines that would be created later.
+	machines  map[string]*inventory.Subject
+	templates []*inventory.Subject
+}
+
+func (model *Model) load(manifests []byte, schemas *admission.Rules) (*manifest.Set, error) {
+	return manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
+}
+
+func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*verifier, error) {
+	set, err := model.load(manifests, schemas)
+	if err != nil {
+		return nil, err
+	}
+
+	// Only new nodes get the endpoints in their certificates, so those are no difference to an adopted one.
+	for _, config := range set.TalosClusterConfigs {
+		config.Spec.TalosAPI.Endpoints = nil
+	}
+
+	p := &verifier{model: model, set: set, machines: map[string]*inventory.Subject{}}
+	subjects, _, err := inventory.Subjects(set)
+
+	for _, subject := range subjects {
+		if subject.Ref.Kind == machineconfig.KindMachine {
+			p.machines[subject.Ref.Name] = subject
+		} else {
+			p.templates = append(p.templates, subject)
+		}
+	}
+
+	return p, errors.Join(err, problemsOf(set))
+}
+
+func (p *verifier) renderer() *inventory.Renderer {
+	renderer := inventory.NewRenderer(p.set)
+	renderer.Proposed = true
+
+	return renderer
+}
+
+// Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference that is not
+// accepted, and on one that no running node can take.
+func (model *Model) Verify(manifests []byte, accepted []string, schemas *admission.Rules) error {
+	p, err := model.newVerifier(manifests, schemas)
+	if err != nil {
+		return err
+	}
+
+	return p.check(accepted)
+}
+
+// VerifiedFolder returns a Folder that passes Verify and the validate command. What a validation rule finds in the nodes' configs is recorded as allowed.
+func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
+	draft, err := model.folder()
+	if err != nil {
+		return nil, err
+	}
+
+	p, err := model.newVerifier(draft.manifests(), schemas)
+	if err != nil {
+		return nil, err
+	}
+
+	p.recordAllowedRules()
+
+	if err := p.check(accepted); err != nil {
+		return nil, err
+	}
+
+	folder, err := model.folder()
+	if err != nil {
+		return nil, err
+	}
+
+	return folder, model.validate(folder, schemas)
+}
+
+// validate returns the errors that the validate command would report for the folder.
+func (model *Model) validate(folder *Folder, schemas *admission.Rules) error {
+	set, err := model.load(folder.manifests(), schemas)
+	if err != nil {
+		return err
+	}
+
+	return errors.Join(xslices.Map(analysis.Errors(set), func(finding string) error {
+		return fmt.Errorf("validate would reject the manifests, so correct this with talosctl first: %s", finding)
+	})...)
+}
+
+func (p *verifier) check(accepted []string) error {
+	renderer := p.renderer()
+
+	for _, subject := range p.templates {
+		if _, err := renderer.Render(subject, false); err != nil {
+			p.model.note("a new Machine of %s gets no config until this is corrected: %v", subject.Ref, err)
+		}
+	}
+
+	var errs []error
+
+	found := &differences{nodes: map[difference][]string{}}
+
+	for _, m := range p.model.Members {
+		rendered, err := renderer.Render(p.machines[m.Name], false)
+		if err != nil {
+			errs = append(errs, m.errorf("%w%s", err, m.remedyFor(err)))
+
+			continue
+		}
+
+		for _, warning := range rendered.Warnings {
+			p.model.note("%s", warning)
+		}
+
+		errs = append(errs, found.compare(m, rendered.Bytes))
+	}
+
+	return errors.Join(append(errs, p.model.evaluate(found, accepted))...)
+}
+
+// remedyFor completes the message of a failed render.
+func (m *Member) remedyFor(err error) string {
+	faults := machineconfig.Errors(err)
+
+	overridable := func(fault *machineconfig.Error) bool { return fault.Rule.Severity() != rules.SeverityProtected }
+	aboutVersion := func(fault *machineconfig.Error) bool { return fault.Source.Path == "spec.version" }
+
+	switch {
+	case m.Reported.Version == "" && slices.ContainsFunc(faults, aboutVersion):
+		return "; the installer image in a file is often outdated, so set --talos-version to the one that the nodes run"
+	case slices.ContainsFunc(faults, overridable):
+		return "; to keep a setting that a rule other than " + string(rules.ClusterSecret) + " rejects, pass --allow with the rule's ID"
+	default:
+		return "; no flag overrides this, so change the node with talosctl first"
+	}
+}
+
+func problemsOf(set *manifest.Set) error {
+	failed := xslices.Filter(set.Problems, func(problem manifest.Problem) bool { return !problem.Warning })
+
+	return errors.Join(xslices.Map(failed, func(problem manifest.Problem) error {
+		return fmt.Errorf("the generated %s is invalid: %s: %s", problem.Object.Ref, problem.Field, problem.Message)
+	})...)
+}
+
+// difference never holds a value.
+type difference struct {
+	path   string
+	change configchange.Type
+	effect configchange.Effect
+}
+
+type differences struct {
+	all   []difference
+	nodes map[difference][]string
+}
+
+func (d *differences) compare(m *Member, rendered []byte) error {
+	desired, err := configchange.Parse(rendered)
+	if err != nil {
+		return m.errorf("%w", err)
+	}
+
+	for _, change := range configchange.Diff(m.running, desired, m.talos, configchange.Node{}).Effective() {
+		// Node operations leave the installer image of an adopted config alone.
+		if (configchange.Changes{change}).OnlyInstallerImage() {
+			continue
+		}
+
+		each := difference{change.String(), change.Type, change.Effect}
+		if d.nodes[each] = append(d.nodes[each], m.Source); len(d.nodes[each]) == 1 {
+			d.all = append(d.all, each)
+		}
+	}
+
+	return nil
+}
+
+func (model *Model) evaluate(found *differences, accepted []string) error {
+	var errs []error
+
+	for _, each := range found.all {
+		what := fmt.Sprintf("%s would be %s on %s, because Ichor generates this value and no patch can keep the present one",
+			each.path, strings.ToLower(string(each.change)), prose.Names(found.nodes[each]))
+
+		switch {
+		case each.effect == configchange.Impossible:
+			errs = append(errs, fmt.Errorf("%s. Ichor cannot make that change on a running node: make the nodes agree with talosctl first", what))
+		case slices.Contains(accepted, each.path):
+			model.note("%s (%s), once node operations are enabled", what, each.effect)
+		default:
+			errs = append(errs, fmt.Errorf("%s. The effect is %s: to accept it, pass --accept-change %s", what, each.effect, each.path))
+		}
+	}
+
+	for _, path := range accepted {
+		if !slices.ContainsFunc(found.all, func(each difference) bool { return each.path == path }) {
+			model.note("--accept-change %s matches no difference", path)
+		}
+	}
+
+	return errors.Join(errs...)
+}

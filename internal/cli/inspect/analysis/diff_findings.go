@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+)
+
+// checkFiles runs the checks of validate that need no rendered config. The subjects may be incomplete if a machine was named.
+func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*inventory.Subject, complete bool) {
+	fs.checkObjects()
+	fs.checkCopiedHosts()
+
+	for _, patches := range renderer.AllPatches() {
+		for _, patch := range patches {
+			fs.addWarnings(patch.UnfilledVariables(), "")
+		}
+	}
+
+	if complete {
+		fs.warnUnused(subjects)
+	}
+}
+
+// addIntroduced adds the findings that a change introduces, and those that it extends to more machines.
+func (fs *Findings) addIntroduced(before, after *Findings) {
+	known := map[string][]string{}
+	for _, each := range before.all {
+		known[each.identity()] = each.Machines
+	}
+
+	for _, each := range after.all {
+		earlier, existed := known[each.identity()]
+		finding := *each
+		finding.Machines = slices.DeleteFunc(slices.Clone(each.Machines), func(machine string) bool { return slices.Contains(earlier, machine) })
+
+		if !existed || len(finding.Machines) > 0 {
+			fs.Add(finding, "")
+		}
+	}
+}
+
+// identity is the same for a finding in two sets of files.
+func (f *Finding) identity() string {
+	bare := *f
+	bare.Location, bare.Machines = nil, nil
+
+	return string(f.Severity) + " " + bare.String()
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+)
+
+// controlPlaneWith returns a cluster that has a control plane, and further objects.
+func controlPlaneWith(g Gomega, texts ...string) Side {
+	var objects []*unstructured.Unstructured
+
+	for _, text := range append(texts,
+		`{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: lab}, spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443},
+		  controlPlaneRef: {apiGroup: controlplane.ichor.maesh.dev, kind: TalosControlPlane, name: cp}}}`,
+		`{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosClusterConfig, metadata: {name: lab}, spec: {clusterName: lab, talos: {version: v1.14.1}}}`,
+		`{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, metadata: {name: cp}, spec: {version: v1.35.4}}`,
+	) {
+		object := &unstructured.Unstructured{}
+		g.Expect(yaml.Unmarshal([]byte(text), object)).To(Succeed())
+		object.SetNamespace("ns")
+		objects = append(objects, object)
+	}
+
+	found := NewFindings(manifest.FromObjects(objects))
+
+	return Side{Findings: found, Subjects: found.Subjects(func(string) {})}
+}
+
+func patchWith(name, document string) string {
+	return fmt.Sprintf(`{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: %s, generation: 1},
+	  spec: {layer: Role, role: ControlPlane, clusterName: lab, documents: [%s]}}`, name, document)
+}
+
+func appManifest(release string) string {
+	return fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {name: app}, spec: {containers: [{name: app, image: "app:%[1]s"}]}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: app, annotations: {key: hunter%[1]s}}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: app-%[1]s}}`, release)
+}
+
+func inlineApp(release string) []string {
+	return []string{patchWith("app", fmt.Sprintf("{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: app, manifest: %q}}", appManifest(release)))}
+}
+
+func secretApp(release string) []string {
+	return []string{
+		patchWith("app", "{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: app, manifestFrom: {secretKeyRef: {name: app, key: m}}}}"),
+		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: app}, data: {m: %s}}", base64.StdEncoding.EncodeToString([]byte(appManifest(release)))),
+	}
+}
+
+func rendered(g Gomega, side Side) diffSide {
+	result, err := renderSide(inventory.NewRenderer(side.Findings.Set()), side.Subjects[0])
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return result
+}
+
+func TestPreviewShowsTheObjectsOfAManifestWithoutSecrets(t *testing.T) {
+	const want = `Modified KubeInlineManifestConfig/app:/manifest (Immediate)
+Removed ConfigMap app-1 in the manifests
+Added ConfigMap app-2 in the manifests
+Modified Pod app in the manifests
+  spec.containers[0].image%s
+Modified Secret app in the manifests
+  metadata.annotations.key`
+
+	g := NewWithT(t)
+
+	for name, test := range map[string]struct {
+		before, after []string
+		values        string
+	}{
+		"in the patch":    {inlineApp("1"), inlineApp("2"), "\n    - app:1\n    + app:2"},
+		"into a Secret":   {inlineApp("1"), secretApp("2"), ""},
+		"out of a Secret": {secretApp("1"), inlineApp("2"), ""},
+	} {
+		diffs := CompareFiles(controlPlaneWith(g, test.before...), controlPlaneWith(g, test.after...), true)
+		g.Expect(diffs).To(HaveLen(1), name)
+		g.Expect(strings.Join(diffs[0].ChangeLines(), "\n")).To(Equal(fmt.Sprintf(want, test.values)), name)
+	}
+
+	node := nodeops.Node{System: nodeops.System{Version: "v1.14.1"}, Active: rendered(g, controlPlaneWith(g, secretApp("1")...)).config}
+	diff := rendered(g, controlPlaneWith(g, inlineApp("2")...)).diffFromNode(manifest.Ref{}, assess.Subject{Node: node})
+	g.Expect(yaml.Marshal(diff)).To(And(ContainSubstring("app:2"), Not(MatchRegexp("app:1|hunter"))))
+}
+
+func TestOriginsAreThePatchesThatChangeTheConfig(t *testing.T) {
+	const inputs = `[{"kind": "TalosConfigPatch", "name": "app", "generation": 1}, {"kind": "TalosConfigPatch", "name": "old", "generation": 1}]`
+
+	g := NewWithT(t)
+	sysctl := func(name, key string) string {
+		return patchWith(name, "{kind: SysctlConfig, sysctlConfig: {params: {"+key+": '1'}}}")
+	}
+	old := sysctl("old", "vm.swappiness")
+	previous := rendered(g, controlPlaneWith(g, append(secretApp("1"), old)...)).config
+
+	for want, objects := range map[string][]string{
+		"new": append(secretApp("1"), old, sysctl("new", "fs.aio-max-nr")),
+		"app": append(secretApp("2"), old),
+		"old": secretApp("1"),
+	} {
+		side := controlPlaneWith(g, objects...)
+		g.Expect(Origins(side.Findings.Set(), side.Subjects[0], previous, inputs)).To(ConsistOf(HaveField("Name", want)))
+	}
+}

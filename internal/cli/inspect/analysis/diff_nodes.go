@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+)
+
+// CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
+func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *Findings) ([]MachineDiff, error) {
+	renderer := inventory.NewRenderer(found.set)
+
+	pool, clusters := talos.NewPool(talos.Options{}), map[string]*talos.Nodes{}
+	defer pool.Close()
+
+	diffs, paths := []MachineDiff{}, PathsOfMachines(found.set)
+
+	for _, subject := range subjects {
+		if warning := paths.earlyRollout(subject); warning != "" {
+			found.warn(subject.Owner(), "spec.template.spec.version", "", "%s", warning)
+		}
+
+		machine := machineOf(found.set, subject)
+		if machine == nil {
+			continue
+		}
+
+		if clusters[subject.Cluster.Name] == nil {
+			nodes, err := ConnectNodes(ctx, c, pool, subject.Cluster)
+			if err != nil {
+				return nil, err
+			}
+
+			clusters[subject.Cluster.Name] = nodes
+		}
+
+		followControlPlane(found.set, machine, subject)
+
+		node, probeErr := clusters[subject.Cluster.Name].Probe(ctx, subject.Ref.Name)
+		state, stateErr := nodeops.StateOf(machine)
+		desired, renderErr := renderSide(renderer, subject)
+
+		if err := cmp.Or(probeErr, stateErr, renderErr); err != nil {
+			found.AddRender(subject, err)
+
+			continue
+		}
+
+		running := assess.Subject{Node: node, History: state.History, Annotations: machine.Annotations, ProviderID: machine.Spec.ProviderID}
+		if info := machine.Status.NodeInfo; info != nil {
+			running.KubeletVersion = info.KubeletVersion
+		}
+
+		desired.stops = paths.Stops(subject)
+
+		diff := desired.diffFromNode(subject.Ref, running)
+		paths.describe(&diff, subject)
+		diffs = append(diffs, diff)
+	}
+
+	return diffs, nil
+}
+
+// diffFromNode does not export the old values, because any value of a running node may be a secret.
+func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) MachineDiff {
+	diff := s.diffFrom(object, running, configchange.Config{})
+	if len(diff.Changes) == 0 {
+		return diff
+	}
+
+	diff.addObjects(s, running.Node, nil)
+
+	for _, changed := range diff.Objects {
+		for i := range changed.Fields {
+			changed.Fields[i].From = nil
+		}
+	}
+
+	active, _ := configchange.Parse(running.Node.Active) // It has changes, so it is readable.
+	diff.running = map[string]any{}
+
+	for _, change := range s.diffFrom(object, running, active).Changes {
+		diff.running[change.Path] = change.From
+	}
+
+	return diff
+}
+
+// machineOf returns nil for a subject that stands for a template or a MachinePool.
+func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine {
+	if subject.Ref.Kind != machineconfig.KindMachine {
+		return nil
+	}
+
+	return manifest.Find(set.Machines, subject.Ref.Namespace, subject.Ref.Name)
+}
+
+// followControlPlane gives a Machine the spec that its control plane is about to apply in place.
+func followControlPlane(set *manifest.Set, machine *clusterv1.Machine, subject *inventory.Subject) {
+	for _, tcp := range set.TalosControlPlanes {
+		if metav1.IsControlledBy(machine, tcp) && controlplane.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {
+			subject.TalosConfig.Spec, subject.Machine.KubernetesVersion = tcp.Spec.TalosConfigSpec, tcp.Spec.Version
+		}
+	}
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// inPlaceLabel selects the namespaces that the shipped ExtensionConfig serves.
+const inPlaceLabel = "controlplane.ichor.maesh.dev/in-place-updates"
+
+// groupRollout is what an owner does with its Machines after an edit.
+type groupRollout struct {
+	treatment controlplane.Treatment
+
+	// causes name what has changed.
+	causes []string
+
+	// surges is true if Cluster API replaces one Machine before it updates the others in place.
+	surges bool
+
+	notes []string
+}
+
+// rolloutOf predicts the rollout of the group that a subject stands for. contract is that of its running machines.
+func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, contract string) groupRollout {
+	r := groupRollout{causes: templateChanges(old, subject)}
+
+	switch kind := subject.Owner().Kind; {
+	case kind == machineconfig.KindMachine || len(r.causes) == 0:
+		return groupRollout{}
+	case kind == inventory.KindTalosControlPlane:
+		r.ofControlPlane(old, subject, contract)
+	case kind == inventory.KindMachineSet || old.Replicas == 0 || subject.Replicas == 0:
+		r.treatment = controlplane.OnDelete
+	case kind == machineconfig.KindMachinePool:
+		r.treatment, r.notes = controlplane.Replace, []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
+	default:
+		c.ofDeployment(&r, old, subject)
+	}
+
+	return r
+}
+
+func templateChanges(old, subject *inventory.Subject) (causes []string) {
+	add := func(changed bool, cause string) {
+		if changed {
+			causes = append(causes, cause)
+		}
+	}
+
+	add(old.Machine.KubernetesVersion != subject.Machine.KubernetesVersion, "Kubernetes version")
+	add(old.Template != subject.Template || !equality.Semantic.DeepEqual(old.TalosConfig.Spec, subject.TalosConfig.Spec), "bootstrap config")
+	add(old.Infrastructure != subject.Infrastructure, "infrastructure template")
+	add(old.FailureDomain != subject.FailureDomain, "failure domain")
+	add(isForced(old, subject), "rollout.after "+subject.RolloutAfter.UTC().Format(time.RFC3339))
+
+	return causes
+}
+
+func isForced(old, subject *inventory.Subject) bool {
+	return subject.RolloutAfter.After(old.RolloutAfter.Time)
+}
+
+// ofControlPlane asks the control plane's planner about a Machine that was created from the earlier spec.
+func (r *groupRollout) ofControlPlane(old, subject *inventory.Subject, contract string) {
+	stored := controlplane.Stored{
+		Machine: &clusterv1.Machine{
+			ObjectMeta: metav1.ObjectMeta{CreationTimestamp: old.RolloutAfter}, Spec: clusterv1.MachineSpec{Version: old.ControlPlane.Spec.Version},
+		},
+		Config: old.TalosConfig, Contract: contract,
+		InfrastructureAnnotations: map[string]string{
+			clusterv1.TemplateClonedFromNameAnnotation:      old.Infrastructure.Name,
+			clusterv1.TemplateClonedFromGroupKindAnnotation: old.Infrastructure.GroupKind().String(),
+		},
+	}
+
+	spec := &subject.ControlPlane.Spec
+	differences := controlplane.Differences(spec, stored, subject.RolloutAfter.Time)
+
+	if r.treatment = controlplane.TreatmentOf(spec, differences); r.treatment == controlplane.Stuck {
+		fixed := slices.DeleteFunc(differences, func(d controlplane.Difference) bool { return d.InPlace })
+		r.notes = []string{fmt.Sprintf("%s cannot change in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace",
+			prose.Names(xslices.Map(fixed, func(d controlplane.Difference) string { return "spec." + d.Field })))}
+	}
+}
+
+func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.Subject) {
+	owner := subject.Owner()
+	strategy := manifest.Find(c.after.set.MachineDeployments, owner.Namespace, owner.Name).Spec.Rollout.Strategy
+
+	// up registers the extension without a manifest.
+	assumesExtension := (onHost(subject) || subject.Machine.AwaitsHost) && old.Infrastructure == subject.Infrastructure
+
+	switch {
+	case strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType:
+		r.treatment = controlplane.OnDelete
+	case !c.extensionAccepts(old, subject):
+		r.treatment = controlplane.Replace
+	case enablesExtension(c.after.set, owner.Namespace):
+		r.treatment, r.surges = controlplane.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
+	case assumesExtension:
+		r.treatment = controlplane.InPlace
+		r.notes = []string{"the machine template changes, which replaces the Machines unless in-place updates are enabled"}
+	default:
+		r.treatment = controlplane.Replace
+		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, add Namespace %s with its label %s to the input",
+			owner.Namespace, inPlaceLabel)}
+	}
+}
+
+func enablesExtension(set *manifest.Set, namespace string) bool {
+	return slices.ContainsFunc(set.All(), func(object *manifest.Object) bool {
+		return object.Kind == "Namespace" && object.Name == namespace && object.Unstructured().GetLabels()[inPlaceLabel] == "Enabled"
+	})
+}
+
+// extensionAccepts reports whether Ichor's runtime extension covers the whole change. It assumes that node operations are activated.
+func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject) bool {
+	if subject.ControlPlane == nil || isForced(old, subject) || old.FailureDomain != subject.FailureDomain {
+		return false
+	}
+
+	activated := subject.ControlPlane.DeepCopy()
+	metav1.SetMetaDataAnnotation(&activated.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: subject.Machine.Labels}}
+	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
+	sameInfrastructure := sameSpec || old.Infrastructure == subject.Infrastructure
+
+	return sameInfrastructure && nodeops.AppliesConfigs(activated, machine) && controlplane.ConfigChangesInPlace(&old.TalosConfig.Spec, &subject.TalosConfig.Spec)
+}
+
+// sameInfrastructureSpec compares the content of the infrastructure templates, if both are in the input.
+func (c *fileComparison) sameInfrastructureSpec(old, subject *inventory.Subject) (same, known bool) {
+	was := c.before.set.Referenced(old.Infrastructure.GroupKind(), old.Ref.Namespace, old.Infrastructure.Name)
+	is := c.after.set.Referenced(subject.Infrastructure.GroupKind(), subject.Ref.Namespace, subject.Infrastructure.Name)
+
+	if was == nil || is == nil || was.GVK != is.GVK {
+		return false, false
+	}
+
+	return equality.Semantic.DeepEqual(was.Unstructured().Object["spec"], is.Unstructured().Object["spec"]), true
+}
+
+// needsSurge reports whether no Machine may be unavailable. Cluster API's defaults are a maxSurge of 1 and a maxUnavailable of 0.
+func needsSurge(limits clusterv1.MachineDeploymentRolloutStrategyRollingUpdate, replicas int32) bool {
+	scale := func(limit *intstr.IntOrString, unset int32, roundUp bool) int {
+		// Cluster API rejects an invalid percentage.
+		count, _ := intstr.GetScaledValueFromIntOrPercent(new(ptr.Deref(limit, intstr.FromInt32(unset))), int(max(replicas, 1)), roundUp)
+
+		return count
+	}
+
+	return scale(limits.MaxUnavailable, 0, false) == 0 && scale(limits.MaxSurge, 1, true) > 0
+}

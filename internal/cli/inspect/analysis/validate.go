@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+)
+
+// ValidateResult is the output of the validate command.
+type ValidateResult struct {
+	// Valid is true when there are no errors.
+	Valid bool `json:"valid"`
+
+	// Errors and Warnings count the findings.
+	Errors   int `json:"errors"`
+	Warnings int `json:"warnings"`
+
+	// Machines are those whose config was rendered and found valid, sorted.
+	Machines []string `json:"machines"`
+
+	// Findings in the order of the input.
+	Findings []*Finding `json:"findings"`
+}
+
+// Notes receives remarks that are not findings.
+type Notes struct {
+	// Important explains why a result is incomplete. Verbose reports what was ignored.
+	Important, Verbose func(message string)
+}
+
+// Errors returns the errors that Validate finds, without their position in the input.
+func Errors(set *manifest.Set) []string {
+	var messages []string
+
+	ignore := func(string) {}
+
+	for _, finding := range Validate(set, Notes{Important: ignore, Verbose: ignore}).Findings {
+		if finding.Location = nil; finding.Severity == SeverityError {
+			messages = append(messages, finding.String())
+		}
+	}
+
+	return messages
+}
+
+// Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks only a new machine
+// is an error in a live set, where the controller would reject it, and a warning in files, which do not show what nodes run.
+func Validate(set *manifest.Set, notes Notes) ValidateResult {
+	found := &Findings{set: set}
+	found.AddProblems()
+	found.checkObjects()
+
+	result := ValidateResult{Machines: []string{}}
+
+	// Render only if every object is valid, to avoid follow-on errors in the objects that reference an invalid one.
+	if found.Count(SeverityError) == 0 {
+		result.Machines = renderAll(set, found, notes)
+	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
+		notes.Important("machine configs are not checked until these errors are fixed")
+	}
+
+	found.checkCopiedHosts()
+	found.sort()
+
+	result.Findings = slices.Concat([]*Finding{}, found.all)
+	result.Errors, result.Warnings = found.Count(SeverityError), found.Count(SeverityWarning)
+	result.Valid = result.Errors == 0
+
+	return result
+}
+
+// Subjects returns the machines in the set and adds their unresolved references to the findings.
+func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject {
+	subjects, others, err := inventory.Subjects(fs.set)
+	for _, missing := range inventory.MissingErrors(err) {
+		fs.Add(Finding{Severity: SeverityError, Object: &missing.From, Path: missing.Field, Message: missing.Error()}, "")
+	}
+
+	for _, other := range others {
+		ignored(fmt.Sprintf("%s has no configRef to an Ichor kind and is ignored", other))
+	}
+
+	return subjects
+}
+
+// renderAll renders every machine and returns the names of those without errors.
+func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
+	subjects := found.Subjects(notes.Verbose)
+	complete := found.Count(SeverityError) == 0
+
+	if complete && len(subjects) == 0 {
+		notes.Important("the input has no machines, so no complete config is checked: add the files of the Cluster and its machines with -f")
+	}
+
+	renderer := inventory.NewRenderer(set)
+	renderer.AllowMissing, renderer.Placeholders, renderer.Proposed = true, true, true
+	renderer.FirstInstall = true
+
+	for namespace, patches := range renderer.AllPatches() {
+		found.addPatches(namespace, patches)
+	}
+
+	names := []string{}
+
+	for _, subject := range subjects {
+		rendered, err := renderer.Render(subject, true)
+		found.AddSamples(rendered)
+
+		for _, missing := range rendered.Missing {
+			found.warn(missing.Ref, missing.Field, "", "%s", missing.Message)
+		}
+
+		if err != nil {
+			found.AddRender(subject, err)
+
+			continue
+		}
+
+		names = append(names, subject.Machine.Name)
+		found.AddWarnings(subject, rendered)
+		found.checkVersions(subject, rendered)
+		found.checkHost(subject, rendered)
+		found.checkReplicas(subject, rendered)
+
+		for _, source := range rendered.Provenance.Ineffective {
+			if source.Kind == machineconfig.KindTalosConfigPatch {
+				ref, path := subject.Object(source)
+				found.warn(ref, path, subject.Machine.Name, "changes nothing: the values are already set, or the deleted fields do not exist")
+			}
+		}
+	}
+
+	// An object that appears unused may target a machine whose references could not be resolved.
+	if complete {
+		found.warnUnused(subjects)
+	}
+
+	slices.Sort(names)
+
+	return names
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inventory
+
+import (
+	"fmt"
+
+	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	corev1 "k8s.io/api/core/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// bundle holds a cluster's secrets.
+type bundle struct {
+	cluster manifest.Ref
+
+	// content is nil for a throwaway bundle until prepare is called.
+	content *secrets.Bundle
+
+	// rotation is the state of the rotation of its Talos CA.
+	rotation secrets.CARotation
+
+	// contract is the config contract that was pinned for the cluster, or unset.
+	contract version.Contract
+
+	// knownRules are the rules that existed when the cluster was created, if the input shows them.
+	knownRules string
+
+	// supplied holds the user-provided CA Secrets.
+	supplied  []*corev1.Secret
+	throwaway bool
+}
+
+// bundleOf returns the secrets bundle of the machine's cluster. It prefers the controller-managed Secret, then the
+// user-provided one, and falls back to a throwaway bundle that is generated later.
+func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterConfig) (*bundle, error) {
+	cluster := manifest.RefTo(machineconfig.KindCluster, subject.Cluster)
+	if known, ok := r.ownBundles[cluster]; ok {
+		return known, nil
+	}
+
+	// The sides of a comparison share a bundle, unless each has one.
+	known := r.bundles[cluster]
+	if known != nil && (known.throwaway || userSecret(r.set, config) == nil) {
+		return known, nil
+	}
+
+	found := &bundle{cluster: cluster}
+
+	for _, name := range secrets.AuthorityNames(cluster.Name) {
+		if secret := manifest.Find(r.set.Secrets, cluster.Namespace, name); secret != nil {
+			found.supplied = append(found.supplied, secret)
+		}
+	}
+
+	if err := found.read(r, config); err != nil {
+		return nil, err
+	}
+
+	if known != nil && known.rotatedFrom(found) {
+		found = known
+	}
+
+	r.bundles[cluster], r.ownBundles[cluster] = found, found
+
+	return found, nil
+}
+
+// rotatedFrom reports whether another bundle is the source of this one, from before a CA rotation.
+func (b *bundle) rotatedFrom(other *bundle) bool {
+	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
+}
+
+func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err error) {
+	own := manifest.Find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
+
+	users := userSecret(r.set, config)
+	if users == nil && config != nil && config.Spec.SecretsRef != nil && !r.AllowMissing {
+		return &machineconfig.Error{
+			Reason: machineconfig.ReasonInvalidReference,
+			Source: machineconfig.Source{
+				Layer: machineconfig.LayerBase, Kind: machineconfig.KindTalosClusterConfig, Name: config.Name, Path: "spec.secretsRef",
+			},
+			Err: fmt.Errorf("secret %q is not in the input: add its manifest", config.Spec.SecretsRef.Name),
+		}
+	}
+
+	switch {
+	case own == nil && users == nil:
+		b.throwaway = true
+
+		return nil
+	case own == nil:
+		b.content, _, err = decode(users)
+		if err != nil {
+			return err
+		}
+
+		b.content, err = secrets.Adopt(b.content, b.cluster.Name, b.supplied...)
+
+		return bundleError(users.Name, err)
+	}
+
+	b.knownRules = own.Annotations[bootstrapv1.KnownRulesAnnotation]
+
+	if b.content, b.contract, err = decode(own); err != nil {
+		return err
+	}
+
+	if b.rotation, err = secrets.CARotationOf(own); err != nil {
+		return bundleError(own.Name, err)
+	}
+
+	if err = b.rotation.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
+		return bundleError(own.Name, err)
+	}
+
+	other, _, err := decode(users)
+	if err != nil {
+		return err
+	}
+
+	return bundleError(users.Name, b.rotation.CheckSameBundle(b.content, users.Name, other))
+}
+
+// userSecret returns the Secret named by the TalosClusterConfig's secretsRef, or nil.
+func userSecret(set *manifest.Set, config *bootstrapv1.TalosClusterConfig) *corev1.Secret {
+	if config == nil || config.Spec.SecretsRef == nil {
+		return nil
+	}
+
+	return manifest.Find(set.Secrets, config.Namespace, config.Spec.SecretsRef.Name)
+}
+
+func decode(secret *corev1.Secret) (*secrets.Bundle, version.Contract, error) {
+	content, contract, err := secrets.FromSecret(secret, machinerysecrets.NewClock())
+
+	return content, contract, bundleError(secret.Name, err)
+}
+
+// bundleError wraps err in an Error that names the Secret. It returns nil if err is nil.
+func bundleError(secret string, err error) error {
+	if err == nil {
+		return nil
+	}
+
+	return &machineconfig.Error{
+		Reason: machineconfig.ReasonInvalidReference,
+		Source: machineconfig.Source{Layer: machineconfig.LayerBase, Kind: machineconfig.KindSecret, Name: secret},
+		Err:    err,
+	}
+}
+
+// prepare generates a throwaway bundle or validates a provided one.
+func (b *bundle) prepare(contract version.Contract) error {
+	if !b.throwaway {
+		return bundleError(secrets.BundleName(b.cluster.Name), secrets.Check(b.content, contract))
+	}
+
+	if b.content != nil {
+		return nil
+	}
+
+	// An RSA service account key takes a second to generate and makes no visible difference.
+	content, err := secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
+	if err != nil {
+		return fmt.Errorf("generate a throwaway secrets bundle: %w", err)
+	}
+
+	b.content, err = secrets.Adopt(content, b.cluster.Name, b.supplied...)
+
+	return bundleError(secrets.BundleName(b.cluster.Name), err)
+}

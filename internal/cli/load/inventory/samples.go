@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inventory
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+)
+
+// Sample stands in for a value that a controller assigns later.
+type Sample struct {
+	// Object and Path locate the field that gets or requests the value.
+	Object manifest.Ref `json:"object"`
+	Path   string       `json:"path"`
+
+	Value string `json:"value"`
+}
+
+// maxMixedClaims is how many of a machine's address claims can differ in their IP family.
+const maxMixedClaims = 4
+
+// Render renders the config of one machine. Use machineconfig.Errors to inspect the error.
+func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
+	if !r.Samples && !r.AllowMissing {
+		return r.render(subject, provenance)
+	}
+
+	attempt := func(ipv6 int) (Result, error) {
+		own := *subject
+		samples := append(own.sampleEndpoint(r.AllowMissing), own.sampleAddresses(ipv6)...)
+
+		result, err := r.render(&own, provenance)
+		result.Samples = samples
+
+		return result, err
+	}
+
+	result, err := attempt(0)
+
+	// Only the pool knows its IP family, so a config is wrong only if it fits no combination.
+	for ipv6 := 1; err != nil && ipv6 < 1<<min(len(subject.openClaims()), maxMixedClaims); ipv6++ {
+		if other, otherErr := attempt(ipv6); otherErr == nil {
+			return other, nil
+		}
+	}
+
+	return result, err
+}
+
+// sampleEndpoint gives the subject a copy of its Cluster with an endpoint, if an infrastructure provider is yet to set that.
+// allowMissing does so without a provider too.
+func (s *Subject) sampleEndpoint(allowMissing bool) []Sample {
+	endpoint := s.Cluster.Spec.ControlPlaneEndpoint
+
+	awaited := endpoint.Host == "" && (s.Cluster.Spec.InfrastructureRef.IsDefined() || allowMissing && endpoint.Port == 0)
+	if !awaited {
+		return nil
+	}
+
+	sample := clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}
+
+	s.Cluster = s.Cluster.DeepCopy()
+	s.Cluster.Spec.ControlPlaneEndpoint = sample
+
+	return []Sample{{manifest.RefTo(machineconfig.KindCluster, s.Cluster), "spec.controlPlaneEndpoint", sample.String()}}
+}
+
+func (s *Subject) openClaims() []bootstrapv1.AddressClaim {
+	if values.OfConfig(s.TalosConfig) != nil {
+		return nil
+	}
+
+	return s.TalosConfig.Spec.AddressClaims
+}
+
+// sampleAddresses gives the subject a copy of its TalosConfig with addresses from the ranges for benchmarks. The bits of ipv6 select
+// each claim's family.
+func (s *Subject) sampleAddresses(ipv6 int) []Sample {
+	var samples []Sample
+
+	allocated := values.Set{}
+
+	for i, claim := range s.openClaims() {
+		form, prefix := "198.18.%d.1", int32(24)
+		if ipv6>>(i%maxMixedClaims)&1 == 1 {
+			form, prefix = "2001:2:0:%x::1", 64
+		}
+
+		gateway := netip.MustParseAddr(fmt.Sprintf(form, i))
+		address := gateway.Next().String()
+		maps.Copy(allocated, values.OfAddress(claim.Name, address, prefix, gateway.String()))
+
+		ref, path := s.Object(machineconfig.Source{Kind: machineconfig.KindTalosConfig, Name: s.TalosConfig.Name, Path: fmt.Sprintf("spec.addressClaims[%d]", i)})
+		samples = append(samples, Sample{ref, path, address})
+	}
+
+	if len(samples) > 0 {
+		s.TalosConfig = s.TalosConfig.DeepCopy()
+		metav1.SetMetaDataAnnotation(&s.TalosConfig.ObjectMeta, bootstrapv1.AddressesAnnotation, allocated.Encode())
+	}
+
+	return samples
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package consent_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
+	g := NewWithT(t)
+	idle := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "m", Labels: map[string]string{infrastructurev1.HostLabel: "h"}}}
+	running := func(step nodeops.Step, work nodeops.Work) *clusterv1.Machine {
+		m := idle.DeepCopy()
+		m.Annotations = map[string]string{}
+		g.Expect(nodeops.State{Record: nodeops.Record{ID: "id", Step: step, Work: work}}.Store(m.Annotations)).To(Succeed())
+
+		return m
+	}
+	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
+
+	gate := consent.NewGate("lab")
+	disruptive := func() []bool {
+		return []bool{
+			gate.Admits(idle, nil), gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
+			gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})), gate.Admits(&corev1.Secret{}, rotating),
+		}
+	}
+
+	g.Expect(gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{}))).To(BeTrue(), "a live change")
+	g.Expect(gate.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Impact: nodeops.ImpactReboot}))).To(BeTrue(), "the end of a reboot")
+	g.Expect(gate.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
+
+	gate.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})
+	g.Expect(disruptive()).To(HaveEach(false))
+	g.Expect(gate.Wanted().String()).To(And(ContainSubstring("Deletes the Machine of h (m)"), ContainSubstring("Reboots h\n")))
+
+	gate.Accept(gate.Wanted())
+	g.Expect(disruptive()).To(HaveEach(true))
+	g.Expect(gate.Wanted()).To(BeEmpty())
+}
+
+// The real life cycle of a host runs behind the gate, while its disks and its address are edited, and runs are declined or interrupted.
+func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
+	g := NewWithT(t)
+	calls := map[hosts.Call]int{}
+
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: "h"}}
+		gate, accepted := consent.NewGate("lab"), ""
+		s := hosts.Snapshot{Timing: hosts.DefaultTiming(), Record: hosts.Record{Phase: infrastructurev1.HostAvailable}, Node: hosts.Node{Mode: hosts.Maintenance}}
+		s.Install.Disks.System, s.Spec.Address = "/dev/sda", "192.0.2.1"
+
+		for range 100 {
+			s.Now = s.Now.Add(20 * time.Second)
+
+			switch disk := fmt.Sprint("/dev/vd", random.IntN(3)); random.IntN(14) {
+			case 0:
+				s.Install.Disks = hosts.Disks{System: disk, Volumes: disk + "-data"}
+			case 1:
+				s.Spec.Release.WipeDisks = []string{disk + "-wiped"}
+			case 2:
+				s.Spec.Address = fmt.Sprint("192.0.2.", random.IntN(3))
+			case 3:
+				s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting, Machine: hosts.Deleting, Drained: true}
+			case 4:
+				s.Claimant = hosts.Claimant{}
+			case 5:
+				gate, accepted = consent.NewGate("lab"), ""
+			case 6, 7, 8:
+				accepted += gate.Wanted().String()
+				gate.Accept(gate.Wanted())
+			}
+
+			if s.Record.Phase == infrastructurev1.HostAvailable {
+				s.Record.Phase, s.Record.Claim.HostMachineName = infrastructurev1.HostClaimed, "m"
+				s.Claimant = hosts.Claimant{HostMachine: hosts.Present, Machine: hosts.Present, Host: "h", HasBootstrapData: true}
+			}
+
+			s.Name, host.Spec = host.Name, s.Spec
+			decision, changed := hosts.Next(s), host.DeepCopy()
+			g.Expect(decision.Record.Store(changed)).To(Succeed())
+
+			if !gate.Admits(host, changed) {
+				continue
+			}
+
+			name := "h (" + s.Spec.Address + "): "
+
+			if decision.Call == hosts.ApplyConfig {
+				g.Expect(accepted).To(ContainSubstring("install Talos on "+name+s.Install.Disks.System+"\n"), "seed %d", seed)
+				g.Expect(accepted).To(ContainSubstring(name+s.Install.Disks.Volumes), "seed %d", seed)
+				s.Node = hosts.Node{Mode: []hosts.Mode{hosts.Maintenance, hosts.Member}[random.IntN(2)], Installed: true}
+			}
+
+			if decision.Call == hosts.Reset {
+				for _, disk := range append([]string{"Talos' state and data on " + s.Record.Disks.System}, s.Spec.Release.WipeDisks...) {
+					g.Expect(accepted).To(ContainSubstring("to reset "+name+disk), "seed %d", seed)
+				}
+
+				s.Node = hosts.Node{Mode: hosts.Maintenance}
+			}
+
+			host, s.Record = changed, decision.Record
+			calls[decision.Call]++
+		}
+	}
+
+	g.Expect(calls).To(And(HaveKey(hosts.ApplyConfig), HaveKey(hosts.Reset)))
+}
+
+func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
+	g := NewWithT(t)
+	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
+	disruptions.AddInstall(host, hosts.Disks{}, true)
+	g.Expect(disruptions).To(BeEmpty())
+
+	record := hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}
+	g.Expect(record.Store(host)).To(Succeed())
+
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, true)
+	g.Expect(disruptions.Subjects(consent.Resets)).To(BeEmpty())
+
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
+	g.Expect(disruptions.Subjects(consent.Resets)).To(HaveLen(1))
+}
+
+func TestResetPromptWarnsThatADevicePathMayNameAnotherDisk(t *testing.T) {
+	g := NewWithT(t)
+	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
+	host.Spec.Release.WipeDisks, host.Status.Disks = []string{"/dev/sdb"}, []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}
+	g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(host)).To(Succeed())
+
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
+	g.Expect(disruptions.String()).To(MatchRegexp("whichever disk is now /dev/sdb; before the install, that was .*serial S1"))
+}

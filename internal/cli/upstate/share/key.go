@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package share
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/client-go/rest"
+	kubeadmbootstrapv1 "sigs.k8s.io/cluster-api/api/bootstrap/kubeadm/v1beta2"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/certs"
+	"sigs.k8s.io/cluster-api/util/kubeconfig"
+	"sigs.k8s.io/cluster-api/util/secret"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// readKey returns nil if the state directory has no key.
+func readKey(state *local.State) (key *statekey.Key, err error) {
+	err = readFile(state, local.SecretsFile, func(content []byte) error {
+		stored := &corev1.Secret{}
+		if err := yaml.Unmarshal(content, stored); err != nil {
+			return err
+		}
+
+		key, err = statekey.FromSecret(stored)
+
+		return err
+	})
+
+	return key, err
+}
+
+func writeKey(state *local.State, key *statekey.Key, cluster *clusterv1.Cluster) error {
+	content, err := yaml.Marshal(key.Secret(cluster.Namespace, cluster.Name))
+	if err != nil {
+		return err
+	}
+
+	return state.Write(local.SecretsFile, content)
+}
+
+func (s *Session) readSecret(ctx context.Context, objects client.Reader, name string) (*corev1.Secret, error) {
+	stored := &corev1.Secret{}
+
+	return stored, objects.Get(ctx, client.ObjectKey{Namespace: s.Cluster.Namespace, Name: name}, stored)
+}
+
+// readCA returns the Kubernetes CA that issues. In a rotation, the bundle has it before <cluster>-ca does.
+func (s *Session) readCA(ctx context.Context, objects client.Reader) (statekey.CA, secrets.CARotation, error) {
+	if bundle, rotation, err := analysis.ReadBundle(ctx, objects, s.Cluster); err == nil && rotation.KubernetesRequest != "" {
+		return *bundle.Certs.K8s, rotation, nil
+	}
+
+	stored, err := s.readSecret(ctx, objects, secret.Name(s.Cluster.Name, secret.ClusterCA))
+
+	return statekey.CAOf(stored), secrets.CARotation{}, err
+}
+
+// chooseKey settles on a key for the CA that the cluster really has. It leaves none while the cluster has no CA yet.
+func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
+	ca, rotation, err := s.readCA(ctx, objects)
+	if err != nil {
+		return client.IgnoreNotFound(err)
+	}
+
+	// While some API servers still have the old CA, the next run needs both certificates too.
+	s.access = statekey.CA{Crt: rotation.TrustedKubernetesCAs(ca.Crt), Key: ca.Key}
+	if s.keyChosen && s.key.IsFor(s.access) {
+		return nil
+	}
+
+	given, path := s.Given, s.State.Path(local.SecretsFile)
+
+	// An earlier run has applied the secrets file, and ended before the cluster had a CA.
+	if applied, err := s.readSecret(ctx, objects, statekey.Name(s.Cluster.Name)); err == nil && given == nil && s.key == nil {
+		given, _ = statekey.FromSecret(applied) // That run has checked it.
+	}
+
+	rotatedSince := given != nil && rotation.HasReplaced(secrets.Fingerprints(given.CA.Crt))
+
+	switch {
+	case given.IsFor(ca), given.IsFor(s.access):
+		s.key = given
+	case rotatedSince:
+		s.key = cmp.Or(s.key, given)
+	case given != nil:
+		s.deferNotef("Secret %s in your secrets file is for another Kubernetes CA, and is ignored: replace it with the one in %s", statekey.Name(s.Cluster.Name), path)
+	}
+
+	if s.key == nil {
+		s.key = statekey.New(ca)
+		s.deferNotef("%s is the secrets file with which other computers can manage this cluster. Encrypt it, and keep it with the folder", path)
+	}
+
+	s.noteRotation(rotation, rotatedSince)
+	s.key, s.keyChosen = s.key.With(s.access), true
+
+	return writeKey(s.State, s.key, s.Cluster)
+}
+
+// noteRotation asks for a new secrets file once that has only the new CA. A new cluster would get the revoked one from the old file.
+func (s *Session) noteRotation(rotation secrets.CARotation, givenIsOlder bool) {
+	outdated := givenIsOlder || rotation.HasReplaced(secrets.Fingerprints(s.key.CA.Crt))
+
+	if outdated && len(rotation.AcceptedFor(secrets.KubernetesCA)) == 0 {
+		s.deferNotef("The Kubernetes CA has been rotated: replace Secret %s in your secrets file with the one in %s",
+			statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile))
+	}
+}
+
+// SupplyKey gives the controllers the key of the copy, from which they derive the next Kubernetes CA. They lack it if the run has
+// generated the key, or has ignored the one in the secrets file.
+func (s *Session) SupplyKey(ctx context.Context, management client.Client) error {
+	s.mu.Lock()
+	key, chosen := s.key, s.keyChosen
+	s.mu.Unlock()
+
+	if !chosen {
+		return nil
+	}
+
+	wanted := key.Secret(s.Cluster.Namespace, s.Cluster.Name)
+	stored, err := s.readSecret(ctx, management, wanted.Name)
+
+	switch {
+	case apierrors.IsNotFound(err):
+		err = management.Create(ctx, wanted)
+	case err == nil && !bytes.Equal(stored.Data[statekey.DataKey], wanted.Data[statekey.DataKey]):
+		stored.Data = wanted.Data
+		err = management.Update(ctx, stored)
+	}
+
+	return secrets.WithoutWords(err)
+}
+
+// Connect returns an administrator's client for the Secrets and Nodes of a cluster. Each request has its own connection, because the
+// endpoint may move to another node.
+func Connect(cluster *clusterv1.Cluster, ca statekey.CA) (client.Client, error) {
+	certificate, certificateErr := certs.DecodeCertPEM(ca.Crt)
+	key, keyErr := certs.DecodePrivateKeyPEM(ca.Key)
+
+	if certificateErr != nil || keyErr != nil || certificate == nil {
+		return nil, errors.New("the Kubernetes CA is invalid") // The errors may quote it.
+	}
+
+	config := &rest.Config{Host: "https://" + cluster.Spec.ControlPlaneEndpoint.String(), QPS: -1, UserAgent: "ichor-up"}
+
+	issued, err := kubeconfig.New(cluster.Name, config.Host, certificate, key, kubeconfig.KeyEncryptionAlgorithm(kubeadmbootstrapv1.EncryptionAlgorithmECDSAP256))
+	if err != nil {
+		return nil, err
+	}
+
+	user := issued.AuthInfos[issued.Contexts[issued.CurrentContext].AuthInfo]
+
+	tlsConfig, err := rest.TLSConfigFor(&rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: ca.Crt, CertData: user.ClientCertificateData, KeyData: user.ClientKeyData}})
+	if err != nil {
+		return nil, err
+	}
+
+	config.Transport = &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
+
+	// Discovery would ignore the deadline of a request.
+	mapper := meta.NewDefaultRESTMapper(nil)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("Secret"), meta.RESTScopeNamespace)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("Node"), meta.RESTScopeRoot)
+
+	return client.New(config, client.Options{Mapper: mapper})
+}
