@@ -3,7 +3,9 @@
 package nodeops
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -51,6 +53,7 @@ func (m ManifestSync) Pending() bool { return !m.Since.IsZero() }
 
 // Including adds what an earlier sync has left undone.
 func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
+	m.Before.Downloads = m.downloadsBefore(earlier)
 	m.Manifests = union(earlier.Manifests, m.Manifests)
 	m.ExtraManifests = union(earlier.ExtraManifests, m.ExtraManifests)
 	m.Before.Objects = union(earlier.Before.Objects, m.Before.Objects)
@@ -61,6 +64,22 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	}
 
 	return m
+}
+
+// downloadsBefore keeps the older digest of a manifest that only the earlier sync has to apply. The newer one is that of the pending
+// content, which would then be skipped like a failed download.
+func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
+	downloads := maps.Clone(m.Before.Downloads)
+
+	for _, id := range earlier.ExtraManifests {
+		_, name, _ := strings.Cut(id, "-") // The priority comes first.
+
+		if downloads[name] != "" && !slices.Contains(m.ExtraManifests, id) {
+			downloads[name] = earlier.Before.Downloads[name]
+		}
+	}
+
+	return downloads
 }
 
 func union[T comparable](first, second []T) []T {
