@@ -38,7 +38,7 @@ pad="X-Padding: $(printf %04000d 0)"
 var scriptChecks = []nodeops.CanaryCheck{
 	{Name: nodeops.CanaryService, Problem: "a new pod cannot connect to the Service default/kubernetes"},
 	{Name: nodeops.CanaryDNS, Problem: "a new pod cannot resolve kubernetes.default through the cluster DNS"},
-	{Name: nodeops.CanaryUpstream, Problem: "the cluster DNS no longer answers a new pod's query for a name outside the cluster"},
+	{Name: nodeops.CanaryUpstream, Problem: "the cluster DNS does not respond to a new pod's query for a name outside the cluster"},
 	{Name: nodeops.CanaryPeer, Problem: "a new pod cannot exchange full-size packets with a pod on another node"},
 }
 
