@@ -90,12 +90,13 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	}
 
 	rotatedSince := given != nil && rotation.HasReplaced(secrets.Fingerprints(given.CA.Crt))
+	current := given.IsFor(ca) || given.IsFor(s.access)
 
 	switch {
-	case given.IsFor(ca), given.IsFor(s.access):
+	case rotatedSince, current && rotation.Rotates(secrets.KubernetesCA):
+		s.keepKey(given)
+	case current:
 		s.key = given
-	case rotatedSince:
-		s.key = cmp.Or(s.key, given)
 	case given != nil:
 		s.deferNotef("Secret %s in your secrets file is for another Kubernetes CA, and is ignored: replace it with the one in %s", statekey.Name(s.Cluster.Name), path)
 	}
@@ -109,6 +110,16 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	s.key, s.keyChosen = s.key.With(s.access), true
 
 	return writeKey(s.State, s.key, s.Cluster)
+}
+
+// keepKey does not let a secrets file with the old CA replace the key. Such a file reaches the cluster only with the key from which the
+// new CA derives.
+func (s *Session) keepKey(given *statekey.Key) {
+	if s.key = cmp.Or(s.key, given); !s.key.SealsLike(given) {
+		s.deferNotef("data.%s of Secret %s in your secrets file is ignored, and gives no access after the rotation of the Kubernetes CA. "+
+			"To replace the key, copy the Secret from %s once the rotation has finished, and change the key in that copy",
+			statekey.DataKey, statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile))
+	}
 }
 
 // noteRotation asks for a new secrets file once that has only the new CA. A new cluster would get the revoked one from the old file.

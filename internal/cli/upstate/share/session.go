@@ -90,8 +90,10 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	if first := cmp.Or(s.key, s.Given); first != nil {
 		s.readFirst(ctx, first)
 
-		// The cluster may have been created again.
-		if s.found == nil && s.Given != nil && !s.Given.IsFor(first.CA) {
+		// The cluster may have been created again, or its CA may derive from a key that has replaced this computer's.
+		tried := s.Given.IsFor(first.CA) && s.Given.SealsLike(first)
+
+		if s.found == nil && s.Given != nil && !tried {
 			s.readFirst(ctx, s.Given)
 		}
 	}

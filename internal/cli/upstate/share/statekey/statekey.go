@@ -99,6 +99,9 @@ func (k *Key) Secret(namespace, cluster string) *corev1.Secret {
 // IsFor reports whether the key belongs to the cluster with a CA. A nil key belongs to none.
 func (k *Key) IsFor(ca CA) bool { return k != nil && bytes.Equal(k.CA.Crt, ca.Crt) }
 
+// SealsLike reports whether two keys differ at most in their CAs.
+func (k *Key) SealsLike(other *Key) bool { return bytes.Equal(k.aes, other.aes) }
+
 // With returns the same key for a cluster whose CA has been replaced.
 func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
 

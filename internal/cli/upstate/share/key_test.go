@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package share
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+// withReplacedKey returns a session whose state and secrets file have different keys for one CA.
+func withReplacedKey(t *testing.T, ca statekey.CA) *Session {
+	t.Helper()
+
+	s := &Session{
+		State: &local.State{Dir: t.TempDir()}, Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}},
+		key: statekey.New(ca), Given: statekey.New(ca),
+	}
+	NewWithT(t).Expect(writeKey(s.State, s.key, s.Cluster)).To(Succeed())
+
+	return s
+}
+
+func TestComputerThatMissedANewKeyAndARotationReachesTheCluster(t *testing.T) {
+	g, s := NewWithT(t), withReplacedKey(t, nodeopstest.Must(statekey.NewCA(time.Now())))
+	rotated := nodeopstest.Must(secrets.NextKubernetesCA(s.Given.CA.Crt, s.Given.Secret("", "lab").Data[statekey.DataKey], time.Now()))
+
+	s.Connect = func(_ *clusterv1.Cluster, ca statekey.CA) (client.Client, error) {
+		if !bytes.Equal(ca.Key, rotated.KeyPEM) {
+			return nil, errors.New("unauthorized")
+		}
+
+		return fake.NewFakeClient(), nil
+	}
+
+	g.Expect(s.Find(t.Context())).To(Succeed())
+	g.Expect(s.found).NotTo(BeNil())
+}
+
+func TestOnlyASecretsFileWithTheNewCAReplacesTheKeyOnceARotationHasStarted(t *testing.T) {
+	g, stored := NewWithT(t), nodeopstest.NewBundleSecret()
+	stored.Name = secrets.BundleName("lab")
+	old, _ := nodeopstest.OpenBundle(stored)
+
+	for step := 1; stored.Annotations[secrets.KubernetesCA.Annotations().Answered] == ""; step++ {
+		stored = nodeopstest.Must(secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
+
+		s := withReplacedKey(t, *old.Certs.K8s)
+		before := s.key
+
+		g.Expect(s.chooseKey(t.Context(), fake.NewFakeClient(stored))).To(Succeed())
+		g.Expect(s.key.SealsLike(before)).To(BeTrue(), "step %d", step)
+		g.Expect(s.notes).To(ContainElement(HavePrefix("data.key of Secret lab-state-key in your secrets file is ignored")), "step %d", step)
+	}
+
+	rotated, _ := nodeopstest.OpenBundle(stored)
+	s := withReplacedKey(t, *rotated.Certs.K8s)
+
+	g.Expect(s.chooseKey(t.Context(), fake.NewFakeClient(stored))).To(Succeed())
+	g.Expect(s.key.SealsLike(s.Given)).To(BeTrue())
+	g.Expect(s.notes).To(BeEmpty())
+}
