@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,12 +29,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
+
+const rootCAConfigMap = "kube-root-ca.crt"
 
 // kubernetesRotation is a cluster whose Kubernetes CA is being rotated.
 type kubernetesRotation struct {
@@ -67,6 +72,18 @@ func TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages(t *testing.T)
 	}
 }
 
+// A move restarts the managers that all tests share, so this test is not parallel.
+func TestKubernetesCARotationSurvivesMovesAndTheRestoreOfAnOlderSnapshot(t *testing.T) {
+	r := &kubernetesRotation{cluster: newCluster(t, shape{workers: 1, talos: talos114})}
+
+	r.Step("request the rotation", r.request)
+	r.Step("move the Cluster in each phase", r.moveInEachPhase)
+	r.Step("only the new kubeconfig works", r.revoked)
+	r.Step("the system's pods are restarted once", r.podsHandled)
+	r.Step("restore a snapshot from before the rotation", r.restoreOldSnapshot)
+	r.Step("the old kubeconfig stays revoked", r.revoked)
+}
+
 func systemDaemonSet() *appsv1.DaemonSet {
 	return &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "agent"}}
 }
@@ -76,7 +93,7 @@ func (r *kubernetesRotation) request() {
 	r.secretsFile = statekey.New(statekey.CAOf(scenario.Get(r, scenario.Cluster+"-ca", &corev1.Secret{})))
 	r.Expect(r.Client.Create(r.Ctx, r.secretsFile.Secret(r.Namespace, scenario.Cluster))).To(Succeed())
 
-	rootCA := corev1.VolumeProjection{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: "kube-root-ca.crt"}}}
+	rootCA := corev1.VolumeProjection{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: rootCAConfigMap}}}
 	token := corev1.Volume{Name: "token", VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{rootCA}}}}
 
 	for name, volumes := range map[string][]corev1.Volume{"operator": {token}, "without-token": nil} {
@@ -135,10 +152,59 @@ func (r *kubernetesRotation) disturb(random *rand.Rand) {
 			r.eventually(r.managersHaveAccess)
 		}
 	}
+}
 
-	r.eventually(func(g Gomega) {
-		g.Expect(r.bundleSecret().Annotations).To(HaveKey(controlplanev1.RotatedKubernetesCAAnnotation))
-	})
+// moveInEachPhase moves the Cluster as soon as a node tries the phase.
+func (r *kubernetesRotation) moveInEachPhase() {
+	for i, phase := range []secrets.CAPhase{secrets.CAAccept, secrets.CAIssue, secrets.CADrop} {
+		r.eventually(func(g Gomega) {
+			r.kubeletsAreAccepted()
+			g.Expect(r.all()).To(ContainElement(WithTransform(r.phaseOf, Equal(i+1))))
+		})
+
+		r.moveObjects()
+		r.Expect(r.caPhase()).To(Equal(phase))
+		r.Machines(len(r.all()))
+		r.eventually(r.managersHaveAccess)
+	}
+}
+
+// restoreOldSnapshot writes the ConfigMap itself: first for the simulated etcd, which restores no keys, and then for the controller manager.
+func (r *kubernetesRotation) restoreOldSnapshot() {
+	old := string(r.secretsFile.CA.Crt)
+	file := etcdfile.Write(r.t, etcdfile.Change{Key: "/registry/configmaps/kube-system/" + rootCAConfigMap, Value: old})
+	published := &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: rootCAConfigMap},
+		Data:       map[string]string{corev1.ServiceAccountRootCAKey: old},
+	}
+	r.Expect(r.Workload().Create(r.Ctx, published)).To(Succeed())
+
+	// A restore discards etcd, and all control-plane nodes with it.
+	r.Watch.Pause(invariants.Bootstrap)
+	r.Watch.Pause(invariants.Quorum)
+	r.Watch.Pause(invariants.Disturbances)
+	r.Watch.Pause(invariants.Leaves)
+
+	question, confirmation, _ := strings.Cut(r.run("etcd", "restore", file), "--confirm=")
+	r.Expect(question).To(ContainSubstring("predates a rotation"))
+
+	kubeletRestarts := func() int { return r.Node("w1").CallCount("ServiceRestart") }
+	before, output := kubeletRestarts(), make(chan string, 1)
+
+	go func() { output <- r.run("etcd", "restore", file, "--confirm", strings.TrimSpace(confirmation)) }()
+
+	r.Eventually(r.ControlPlaneMachines).Should(ConsistOf(And(
+		HaveField("Name", Not(BeElementOf(r.controlPlanes))), HaveField("Status.NodeRef.Name", Not(BeEmpty())),
+	)))
+	r.Consistently(kubeletRestarts, time.Minute, time.Second).Should(Equal(before), "pods would start with the old CA")
+
+	published.Data[corev1.ServiceAccountRootCAKey] = string(r.WorkloadConfig().CAData)
+	r.Expect(r.Workload().Update(r.Ctx, published)).To(Succeed())
+	r.Eventually(output).Should(Receive(And(ContainSubstring("Restored etcd"), Not(ContainSubstring("Pods may start")))))
+	r.Expect(kubeletRestarts()).To(Equal(before + 1))
+
+	r.controlPlanes = []string{r.Settled(1)[0].Name}
+	r.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Annotations, clusterv1.MachineSkipRemediationAnnotation) })
 }
 
 // phaseOf returns the number of the phase that a node runs, from the position of the old CA among its accepted ones.
@@ -212,6 +278,9 @@ func (r *kubernetesRotation) managersHaveAccess(g Gomega) {
 }
 
 func (r *kubernetesRotation) revoked() {
+	r.eventually(func(g Gomega) {
+		g.Expect(r.bundleSecret().Annotations).To(HaveKey(controlplanev1.RotatedKubernetesCAAnnotation))
+	})
 	r.upToDate()
 	r.eventually(r.managersHaveAccess)
 

@@ -9,6 +9,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -92,34 +93,45 @@ func (l lifecycle) untouched() {
 	}
 }
 
-// move does to the objects what clusterctl move does, which cannot run in virtual time. They return to the same API server, so that the
+// moveObjects does to the objects what clusterctl move does, which cannot run in virtual time. They return to the same API server, so that the
 // invariants still see them, and the managers restart, so that they remember nothing. Source: Cluster API, objectMover.move.
-func (l lifecycle) move() {
-	object, before := l.object(), l.all()
-	l.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
-	l.Plans(controlplanev1.PlanPausedReason)
+func (c *cluster) moveObjects() {
+	object := c.object()
+	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
+	c.Plans(controlplanev1.PlanPausedReason)
 
 	core, sim, bootstrap := clusterv1.GroupVersion.WithKind, infrav1.GroupVersion.WithKind, bootstrapv1.GroupVersion.WithKind
-	objects := l.Export(
+	objects := c.Export(
 		core("Cluster"), sim("SimCluster"), sim("SimMachineTemplate"), bootstrap("TalosClusterConfig"), bootstrap("TalosConfigPatch"),
 		bootstrap("TalosConfigTemplate"), controlplanev1.GroupVersion.WithKind("TalosControlPlane"), core("MachineDeployment"), core("MachineSet"),
 		core("Machine"), bootstrap("TalosConfig"), sim("SimMachine"), corev1.SchemeGroupVersion.WithKind("Secret"),
+		corev1.SchemeGroupVersion.WithKind("ConfigMap"),
 	)
+
+	// Every namespace has its own.
+	objects = slices.DeleteFunc(objects, func(each unstructured.Unstructured) bool { return each.GetName() == rootCAConfigMap })
 
 	forMove := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"clusterctl.cluster.x-k8s.io/delete-for-move":""}}}`))
 	withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
 
 	for _, each := range slices.Backward(objects) {
-		l.Expect(l.Client.Patch(l.Ctx, each.DeepCopy(), forMove)).To(Succeed())
-		l.Expect(l.Client.Delete(l.Ctx, each.DeepCopy())).To(Succeed())
-		l.Expect(client.IgnoreNotFound(l.Client.Patch(l.Ctx, each.DeepCopy(), withoutFinalizers))).To(Succeed())
+		c.Expect(c.Client.Patch(c.Ctx, each.DeepCopy(), forMove)).To(Succeed())
+		c.Expect(c.Client.Delete(c.Ctx, each.DeepCopy())).To(Succeed())
+		c.Expect(client.IgnoreNotFound(c.Client.Patch(c.Ctx, each.DeepCopy(), withoutFinalizers))).To(Succeed())
 	}
 
-	for _, provider := range l.Providers() {
-		l.Restart(provider)
+	for _, provider := range c.Providers() {
+		c.Restart(provider)
 	}
 
-	l.Import(l.Stage, objects)
+	c.Import(c.Stage, objects)
+}
+
+// move checks that a move changes no Machine and no node.
+func (l lifecycle) move() {
+	before := l.all()
+
+	l.moveObjects()
 	l.scale(len(l.controlPlanes), len(l.workers))
 	l.Expect(l.all()).To(ConsistOf(before))
 	l.untouched()

@@ -18,6 +18,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 )
@@ -28,6 +29,9 @@ const (
 
 	// nodesTimeout limits the attempts to reach the Kubernetes API, to which this computer may have no route.
 	nodesTimeout = time.Minute
+
+	// publishTimeout lets a controller manager start, and wait for the lease in the snapshot to expire.
+	publishTimeout = 2 * time.Minute
 )
 
 // updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only reports what the
@@ -43,6 +47,10 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 		}
 
 		r.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
+	}
+
+	if err := r.awaitCurrentCA(ctx); err != nil {
+		r.report("Pods may start with a Kubernetes CA that has been replaced; restart those that use the Kubernetes API: %v", err)
 	}
 
 	if err := r.restartKubelets(ctx); err != nil {
@@ -126,6 +134,32 @@ func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 	}
 
 	return names, err
+}
+
+// awaitCurrentCA waits until the controller manager has replaced the CA of a snapshot from before a rotation. The rotation has restarted
+// kube-proxy, the CNI and CoreDNS, so the kubelets are about to start the snapshot's pods in their place, which read the CA only once.
+// Source: Kubernetes, pkg/controller/certificates/rootcacertpublisher.
+func (r *restoration) awaitCurrentCA(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
+	defer cancel()
+
+	_, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
+	if err != nil || len(rotation.FormerKubernetesCAs) == 0 {
+		return err
+	}
+
+	server, err := workload.NewAPIServer(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster), "")
+	if err != nil {
+		return err
+	}
+
+	r.report("Waiting for the controller manager to publish the current Kubernetes CA")
+
+	return r.poll(ctx, func(ctx context.Context) (bool, error) {
+		pods := server.SystemPods(ctx)
+
+		return pods.Unreadable == "" && !rotation.HasReplaced(pods.Published), nil
+	})
 }
 
 // restartKubelets makes the workers read the restored state. A running kubelet waits for revisions that are newer than its cache, and
