@@ -3,6 +3,7 @@
 package nodeops_test
 
 import (
+	"encoding/json"
 	"maps"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
@@ -43,4 +45,60 @@ func TestRunningOperationSuspendsRemediation(t *testing.T) {
 			t.Errorf("after the operation: got %v, want %v", machine.Annotations, own)
 		}
 	}
+}
+
+func TestRevertedFlagOfEarlierReleasesTurnsVerifyIntoRecover(t *testing.T) {
+	for stored, want := range map[string]nodeops.Step{
+		`{"step": "Verify", "reverted": true}`:  nodeops.StepRecover,
+		`{"step": "Restore", "reverted": true}`: nodeops.StepRestore,
+		`{"step": "Verify"}`:                    nodeops.StepVerify,
+	} {
+		var record nodeops.Record
+
+		check.NoError(t, json.Unmarshal([]byte(stored), &record))
+		check.EqualIn(t, stored, want, record.Step)
+	}
+}
+
+func TestOnlyAnOrdinaryRebootCordonsTheNode(t *testing.T) {
+	urgent := nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: nodeops.PurposeUrgentRevert}
+
+	for name, test := range map[string]struct {
+		record nodeops.Record
+		want   bool
+	}{
+		"a live change":             {nodeops.Record{}, false},
+		"an upgrade":                {nodeops.Record{Work: nodeopstest.Upgrade}, true},
+		"an urgent reboot":          {nodeops.Record{Work: urgent}, false},
+		"it has inherited a cordon": {nodeops.Record{Work: urgent, Cordoned: true}, true},
+	} {
+		check.EqualIn(t, name, test.want, test.record.Cordons())
+	}
+}
+
+func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
+	resolver, pull := health.Check{Name: health.ProbeResolver, Probe: true}, health.Check{Name: health.ProbeImagePull, Probe: true}
+	kubelet := health.Check{Name: health.CheckKubelet}
+
+	for name, test := range map[string]struct {
+		first, later health.Check
+		want         bool
+	}{
+		"another probe":          {resolver, pull, true},
+		"the same probe":         {resolver, resolver, false},
+		"a worse probe":          {resolver, health.Check{Name: health.ProbePressure, Probe: true, Severity: health.Crashing}, false},
+		"a service fails later":  {resolver, kubelet, false},
+		"a service failed first": {kubelet, pull, false},
+	} {
+		check.EqualIn(t, name, test.want, nodeops.HarmOf(test.first).Explains(test.later))
+	}
+}
+
+func TestEachHookHasItsOwnTemplate(t *testing.T) {
+	var hooks nodeops.HookRecord
+
+	hooks.BeforeDrain.Name, hooks.AfterReboot.Name = "before", "after"
+
+	check.Equal(t, "before", hooks.Template(nodeops.HookBeforeDrain).Name)
+	check.Equal(t, "after", hooks.Template(nodeops.HookAfterReboot).Name)
 }

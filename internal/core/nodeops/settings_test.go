@@ -3,6 +3,7 @@
 package nodeops_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -99,5 +100,43 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		got.Hold = nodeops.Blocker{}
 
 		check.Equal(t, test.want, got)
+	}
+}
+
+func TestLockDelaysConfigChangesAndReportingPreventsThem(t *testing.T) {
+	for name, test := range map[string]struct {
+		spec          controlplanev1.NodeOperationsSpec
+		labels        map[string]string
+		held, applies bool
+	}{
+		"defaults": {applies: true},
+		"locked":   {labels: map[string]string{controlplanev1.LockLabel: ""}, held: true, applies: true},
+		"PlanOnly": {spec: controlplanev1.NodeOperationsSpec{Mode: controlplanev1.PlanOnlyMode}, held: true},
+		"Report":   {spec: controlplanev1.NodeOperationsSpec{ConfigChanges: controlplanev1.ReportConfigChanges}},
+	} {
+		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
+		tcp.Spec.NodeOperations, machine.Labels = test.spec, test.labels
+		check.EqualIn(t, name+", not activated", false, nodeops.AppliesConfigs(tcp, machine))
+
+		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+		check.EqualIn(t, name, test.applies, nodeops.AppliesConfigs(tcp, machine))
+		check.EqualIn(t, name, test.held, nodeops.SettingsFor(tcp, machine).Hold.Blocks())
+	}
+}
+
+func TestCanaryHasDefaultsUnlessItIsDisabled(t *testing.T) {
+	spec := controlplanev1.CanaryPodSpec{Image: "own"}
+	check.Equal(t, nodeops.CanarySettings{Image: "own", Namespace: "kube-system", Timeout: time.Minute}, nodeops.CanarySettingsOf(spec))
+
+	spec.Mode = controlplanev1.CanaryPodDisabled
+	check.Equal(t, nodeops.CanarySettings{}, nodeops.CanarySettingsOf(spec))
+}
+
+func TestEitherHookCanBeSetAlone(t *testing.T) {
+	job := controlplanev1.CronJobReference{Namespace: "ops", Name: "job"}
+
+	for hooks, want := range map[controlplanev1.RebootHooks]bool{{}: false, {BeforeDrain: job}: true, {AfterReboot: job}: true} {
+		settings := nodeops.Settings{Hooks: hooks}
+		check.EqualIn(t, fmt.Sprint(hooks), want, settings.HasHooks())
 	}
 }

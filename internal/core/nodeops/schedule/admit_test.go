@@ -12,6 +12,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -232,4 +233,23 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 		next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting)
 		check.EqualIn(t, name, test.want, next+"/"+awaited)
 	}
+}
+
+// granted returns the names of the Machines whose operation may start, separated by spaces.
+func (f *fleet) granted() string { return strings.Join(grantedIn(schedule.Admit(f.Input)), " ") }
+
+// runs gives a Machine a lease entry and a running operation, and returns its record.
+func (f *fleet) runs(name string, work nodeops.Work) *nodeops.Record {
+	m := f.get(name)
+	m.Leased, m.State.Record = true, nodeops.Record{ID: "id", Work: work}
+
+	return &m.State.Record
+}
+
+// onlyConfig gives one Machine a config change, and the others no work. An urgent purpose comes with its orders.
+func (f *fleet) onlyConfig(name string, purpose nodeops.Purpose, impact nodeops.Impact) {
+	work := nodeops.Work{Kind: nodeops.KindConfig, Purpose: purpose, Impact: impact}
+
+	f.only(name, work)
+	f.Verdict.Orders = map[string]rolloutwatch.Orders{name: {Urgent: work.Urgent()}}
 }

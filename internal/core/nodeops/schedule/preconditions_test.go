@@ -114,3 +114,95 @@ func TestWorkersGetCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 		}
 	}
 }
+
+func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
+	closed := nodeops.Blocked("GateClosed", "Ceph is not healthy")
+
+	for name, test := range map[string]struct {
+		change func(*fleet)
+		want   string
+	}{
+		"all workers have them":       {func(*fleet) {}, "cp1"},
+		"a worker lacks them":         {func(f *fleet) { f.get("a1").Assessment.InSync = false }, ""},
+		"a worker is being checked":   {func(f *fleet) { f.get("a1").Leased = true }, ""},
+		"a deleted worker lacks them": {func(f *fleet) { f.get("a1").Assessment.InSync, f.get("a1").Deleting = false, true }, "cp1"},
+		"a gate holds the first node": {func(f *fleet) { f.Checks.Gates = closed }, ""},
+		"a gate holds no later node":  {func(f *fleet) { f.Checks.Gates, f.get("cp2").Assessment.InSync = closed, true }, "cp1"},
+	} {
+		f := newFleet()
+		f.onlyConfig("cp1", nodeops.PurposeRotateCA, nodeops.ImpactRestart)
+		f.each("", func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane })
+		test.change(f)
+
+		check.EqualIn(t, name, test.want, f.granted())
+	}
+}
+
+// The work of a1 was postponed. The other work, on b1, is postponed for another hour.
+func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
+	due, waiting := nodeops.Postponed{Until: now}, nodeops.Postponed{Until: now.Add(time.Minute)}
+
+	for name, test := range map[string]struct {
+		purpose   nodeops.Purpose
+		impact    nodeops.Impact
+		postponed nodeops.Postponed
+		other     nodeops.Work
+		want      string
+	}{
+		"before the retry":               {postponed: waiting},
+		"a live change ignores a reboot": {postponed: due, other: reboot, want: "a1"},
+		"a reboot waits for another":     {impact: nodeops.ImpactReboot, postponed: due, other: reboot},
+		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: restart, want: "a1"},
+		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: waiting, want: "a1"},
+		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: waiting.Until, Urgent: true}},
+	} {
+		f := newFleet()
+		f.onlyConfig("a1", test.purpose, test.impact)
+		f.needs("b1", test.other)
+		f.get("a1").State.History.Postponed = &test.postponed
+		f.get("b1").State.History.Postponed = &nodeops.Postponed{Until: now.Add(time.Hour)}
+
+		check.EqualIn(t, name, test.want, f.granted())
+	}
+}
+
+func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
+	f := newFleet()
+	old := nodeops.System{Version: "v1.13.0"}
+	f.get("cp2").Assessment = nodeops.Assessment{Current: old, Target: old}
+
+	check.Equal(t, "a1", f.granted())
+}
+
+func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*fleet)
+		want   string
+	}{
+		"neither has started":    {func(*fleet) {}, "cp2"},
+		"the change has started": {func(f *fleet) { f.runs("a1", restart) }, ""},
+		"the reboot has started": {func(f *fleet) { f.runs("cp2", reboot) }, ""},
+		"the reboot is stuck":    {func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, "a1"},
+		"the reboot is held":     {func(f *fleet) { f.get("cp2").Settings.Hold = nodeops.Queued("locked") }, "a1"},
+	} {
+		f := newFleet()
+		f.Machines = f.Machines[1:]
+		f.only("cp2", reboot)
+		f.needs("a1", restart)
+		test.change(f)
+
+		check.EqualIn(t, name, test.want, f.granted())
+	}
+}
+
+func TestGatesAreAwaitedFromAChangeUntilTheyAreOpen(t *testing.T) {
+	f := newFleet()
+	f.get("a1").State.History.Changed = now
+	check.EqualIn(t, "no gates", false, f.AwaitsOpenGates())
+
+	f.Spec.Gates = []controlplanev1.Gate{{Name: "ceph"}}
+	check.EqualIn(t, "after the change", true, f.AwaitsOpenGates())
+
+	f.GatesOpenAt = now.Add(time.Second)
+	check.EqualIn(t, "open since", false, f.AwaitsOpenGates())
+}

@@ -106,3 +106,19 @@ func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueFillsEachFreedSlotUntilItIsEmpty(t *testing.T) {
+	const waiting = 2 * schedule.MaxLightOperations
+
+	g := NewWithT(t)
+	_, queue := newQueue()
+
+	for i := range waiting {
+		g.Expect(queue.HasFreeSlot()).To(BeFalse())
+		g.Expect(queue.Update(&nodeops.Machine{Name: fmt.Sprintf("w%02d", i)})).To(BeTrue())
+
+		granted, valid := queue.Admit(now, nodeops.Blocker{})
+		g.Expect(grantedIn(granted)).To(ConsistOf(fmt.Sprintf("w%02d", i+schedule.MaxLightOperations)))
+		g.Expect(valid).To(Equal(i < waiting-1))
+	}
+}

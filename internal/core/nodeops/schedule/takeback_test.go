@@ -93,3 +93,60 @@ func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
 	f.Verdict.FailedRollouts = map[string]bool{"rollout": true}
 	check.Equal(t, true, schedule.Plan{}.WithHealth(&f.Input).TakingBack)
 }
+
+func TestFailedChangeStopsRevertsUnlessItHasCutItsNodeOff(t *testing.T) {
+	for name, test := range map[string]struct {
+		failed               nodeops.Kind
+		unreachable, reverts bool
+		want                 string
+	}{
+		"a change has failed":           {failed: nodeops.KindConfig},
+		"a change has cut its node off": {failed: nodeops.KindConfig, unreachable: true, want: "a1"},
+		"a revert has cut its node off": {failed: nodeops.KindConfig, unreachable: true, reverts: true},
+		"an upgrade has failed":         {failed: nodeops.KindUpgrade, want: "a1"},
+	} {
+		f := newFleet()
+		f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart)
+
+		other := f.get("b1")
+		other.State.Failure.Kind, other.State.History.Trial.Reverts = test.failed, test.reverts
+
+		if test.unreachable {
+			other.Assessment = nodeops.Assessment{}
+		}
+
+		check.EqualIn(t, name, test.want, f.granted())
+	}
+}
+
+func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
+	workerDown := func(f *fleet) { f.get("b1").Unavailable = true }
+	workerBusy := func(f *fleet) { f.runs("b1", reboot) }
+	workerStuck := func(f *fleet) { f.runs("b1", reboot).Stuck = true }
+	gateClosed := func(f *fleet) { f.Checks.Gates = nodeops.Blocked("GateClosed", "Ceph is not healthy") }
+	suspected := func(f *fleet) { f.Verdict.Suspect = "the endpoint fails" }
+
+	for name, test := range map[string]struct {
+		purpose  nodeops.Purpose
+		impact   nodeops.Impact
+		obstacle func(*fleet)
+		want     string
+	}{
+		"a take-back passes a lost worker":      {nodeops.PurposeTakeBack, nodeops.ImpactReboot, workerDown, "a1"},
+		"an urgent revert passes a lost worker": {nodeops.PurposeUrgentRevert, nodeops.ImpactReboot, workerDown, "a1"},
+		"a live revert passes a lost worker":    {nodeops.PurposeRevert, nodeops.ImpactRestart, workerDown, "a1"},
+		"a revert with a reboot waits for it":   {nodeops.PurposeRevert, nodeops.ImpactReboot, workerDown, ""},
+		"an urgent reboot waits for another":    {nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerBusy, ""},
+		"an urgent reboot passes a stuck one":   {nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerStuck, "a1"},
+		"urgent live work passes a reboot":      {nodeops.PurposeUrgentTakeBack, nodeops.ImpactRestart, workerBusy, "a1"},
+		"a live revert passes a gate":           {nodeops.PurposeRevert, nodeops.ImpactRestart, gateClosed, "a1"},
+		"a take-back passes a symptom":          {nodeops.PurposeTakeBack, nodeops.ImpactRestart, suspected, "a1"},
+		"the change waits during a symptom":     {nodeops.PurposeUpdate, nodeops.ImpactRestart, suspected, ""},
+	} {
+		f := newFleet()
+		f.onlyConfig("a1", test.purpose, test.impact)
+		test.obstacle(f)
+
+		check.EqualIn(t, name, test.want, f.granted())
+	}
+}

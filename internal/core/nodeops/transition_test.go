@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+func TestOnlyWorkOfTheTrialRestartsItsWatchPeriod(t *testing.T) {
+	state := nodeops.State{History: nodeops.History{Trial: nodeops.Trial{Goal: "goal"}}}
+
+	for name, test := range map[string]struct {
+		work nodeops.Work
+		want time.Time
+	}{
+		"a stage of the change": {nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}, now},
+		"another change":        {nodeops.Work{Kind: nodeops.KindConfig, Goal: "other"}, time.Time{}},
+		"an upgrade":            {nodeopstest.Upgrade, time.Time{}},
+	} {
+		check.EqualIn(t, name, test.want, state.WatchedFrom(now, test.work).History.Trial.Time)
+	}
+}
+
+func TestRetriesStartOverWithOtherWork(t *testing.T) {
+	a, b := nodeops.Work{Key: "a"}, nodeops.Work{Key: "b"}
+	state := nodeops.State{}.WithRetry(a).WithRetry(a)
+
+	check.Equal(t, nodeops.Retries{Key: "a", Count: 2}, state.History.Retries)
+	check.Equal(t, nodeops.Retries{Key: "b", Count: 1}, state.WithRetry(b).History.Retries)
+}
+
+func TestFirstFailureOfAGoalStays(t *testing.T) {
+	state := nodeops.State{Record: nodeops.Record{Work: nodeopstest.Upgrade}}.WithFailure("first")
+	check.Equal(t, "first", state.WithFailure("second").Failure.Message)
+
+	state.Record.Work.Goal = "other"
+	check.Equal(t, "second", state.WithFailure("second").Failure.Message)
+}
+
+func TestWarningsWithADetailAccumulate(t *testing.T) {
+	state := nodeops.State{}.WithWarning("canary", "forbidden").WithWarning("labels", "").WithWarning("workloads", "timeout")
+
+	check.Equal(t, "canary: forbidden; workloads: timeout", state.History.Warning)
+}
+
+func TestOutcomeOfAnUpgrade(t *testing.T) {
+	running := nodeops.State{Record: nodeops.Record{ID: "id", Work: nodeopstest.Upgrade}}
+	verified, postponed := running, running
+	verified.Record.Verified, postponed.History.Postponed = true, &nodeops.Postponed{}
+
+	for want, state := range map[string]nodeops.State{
+		"Succeeded": verified, "Postponed": postponed, "Failed": running.WithFailure("it broke"), "Abandoned": running,
+	} {
+		ended := state.End()
+
+		check.Equal(t, want, ended.Outcome(nodeopstest.Upgrade))
+		check.EqualIn(t, want, want == "Failed", ended.Failed())
+		check.EqualIn(t, want, want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
+	}
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+func TestOnlyAKnownOtherGoalSupersedesWork(t *testing.T) {
+	a := nodeops.Assessment{Goals: map[nodeops.Kind]string{nodeops.KindConfig: "new"}}
+
+	check.EqualIn(t, "another goal", true, a.Supersedes(nodeops.KindConfig, "old"))
+	check.EqualIn(t, "the same goal", false, a.Supersedes(nodeops.KindConfig, "new"))
+	check.EqualIn(t, "an unknown goal", false, a.Supersedes(nodeops.KindUpgrade, "old"))
+}
+
+func TestWhatWorkOnTheControlPlaneInvolves(t *testing.T) {
+	type involves struct{ Snapshot, Sync, KubernetesCA bool }
+
+	for name, test := range map[string]struct {
+		work nodeops.Work
+		want involves
+	}{
+		"a config change":      {nodeops.Work{Kind: nodeops.KindConfig}, involves{}},
+		"a Talos upgrade":      {nodeopstest.Upgrade, involves{Snapshot: true}},
+		"a Kubernetes upgrade": {nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"}, involves{Snapshot: true}},
+		"a manifest":           {nodeops.Work{Kind: nodeops.KindConfig, ExtraManifests: []string{"cni"}}, involves{Sync: true}},
+		"a new Kubernetes CA":  {nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, involves{KubernetesCA: true}},
+		"a new Talos CA":       {nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA, Impact: nodeops.ImpactLight}, involves{}},
+	} {
+		m := nodeops.Machine{ControlPlane: true, Assessment: nodeops.Assessment{Work: test.work}}
+
+		check.EqualIn(t, name, true, m.Work().Pending())
+		check.EqualIn(t, name, test.want, involves{m.NeedsSnapshot(), m.Work().SyncsManifests(), m.Work().RotatesKubernetesCA()})
+	}
+}
+
+func TestRecoveryTakesLongerIfAnythingRestarts(t *testing.T) {
+	timing := nodeops.Timing{TryTimeout: time.Minute, RestartTimeout: time.Hour}
+
+	for impact, want := range map[nodeops.Impact]time.Duration{
+		nodeops.ImpactLight: time.Minute, nodeops.ImpactNetwork: time.Minute, nodeops.ImpactRestart: time.Hour, nodeops.ImpactReboot: time.Hour,
+	} {
+		check.EqualIn(t, fmt.Sprint("impact ", impact), want, timing.RecoveryTime(nodeops.Work{Impact: impact}))
+	}
+}
