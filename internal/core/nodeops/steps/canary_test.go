@@ -338,3 +338,19 @@ func nameOf(action steps.Action) string { return reflect.TypeOf(action).Name() }
 func recordedFirst(action steps.Action) bool {
 	return slices.Contains([]string{"Install", "Reboot", "Try", "Rollback"}, nameOf(action))
 }
+
+func TestCanaryGetsThreeTimesAsLongForAnUpgrade(t *testing.T) {
+	enabled := func(o *steps.Operation) { o.Settings.Canary = defaultCanary }
+
+	NewWithT(t).Expect(changeAt(nodeops.StepCanaryAfter, enabled).CanaryTimeout()).To(Equal(time.Minute))
+	NewWithT(t).Expect(upgradeAt(nodeops.StepCanaryAfter, enabled).CanaryTimeout()).To(Equal(3 * time.Minute))
+}
+
+func TestCanaryWaitsAThirdOfItsTimeoutForItsPeer(t *testing.T) {
+	for elapsed, want := range map[time.Duration]steps.StartCanary{20 * time.Second: {}, 21 * time.Second: {WithoutPeer: true}} {
+		o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
+		o.Settings.Canary, o.Canary = defaultCanary, nodeops.Canary{Exists: true, Incomplete: true}
+
+		NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
+	}
+}

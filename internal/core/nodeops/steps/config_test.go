@@ -322,6 +322,9 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 		"a rejected reboot does not drain again":   {"Reboot", steps.Reboot{}, rejected, nil, "Restore failed"},
 		"a rejected legacy upgrade is retried":     {"Reboot", steps.Reboot{}, rejected, []event{legacy}, "Restore postponed"},
 		"an impossible legacy upgrade is not":      {"Reboot", steps.Reboot{}, steps.Result{Error: "no", Rejected: true, Permanent: true}, []event{legacy}, "Restore failed"},
+		"a rejected config stops the rollout":      {"Try", steps.Try{}, rejected, []event{impact(nodeops.ImpactRestart)}, "failed"},
+		"a canary that cannot start is skipped":    {"CanaryBefore", steps.StartCanary{}, timedOut, nil, "Prepare"},
+		"after the change, it is retried":          {"CanaryAfter", steps.StartCanary{}, timedOut, nil, "CanaryAfter"},
 		"a failed uncordon is retried":             {"Restore", steps.Restore{}, timedOut, nil, "Restore"},
 		"an uncordon that keeps failing is stuck":  {"Restore", steps.Restore{}, timedOut, []event{late}, "Restore stuck"},
 		"a manifest sync that keeps failing, too":  {"SyncManifests", steps.SyncManifests{}, timedOut, []event{late}, "SyncManifests stuck"},
@@ -330,11 +333,7 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		o := upgradeAt(test.step)
-		for _, happen := range test.events {
-			happen(o)
-		}
-
+		o := upgradeAt(test.step, test.events...)
 		after := steps.After(*o, steps.Decision{State: o.State, Action: test.action}, test.result)
 		got, _ := describe(steps.Decision{State: after})
 		check.EqualIn(t, name, test.want, got)

@@ -15,10 +15,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 type event func(*steps.Operation)
+
+func all(events ...event) event {
+	return func(o *steps.Operation) {
+		for _, happen := range events {
+			happen(o)
+		}
+	}
+}
+
+func after(delay time.Duration) event { return func(o *steps.Operation) { o.Now = o.Now.Add(delay) } }
 
 func late(o *steps.Operation) { o.Now = o.Now.Add(time.Hour) }
 func soon(o *steps.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
@@ -69,7 +80,7 @@ func etcdStorage(version string) event { return func(o *steps.Operation) { o.Etc
 func deletionWaits(o *steps.Operation) { o.DeletionWaits = true }
 func downtime(o *steps.Operation)      { o.Disruption.Request.AllowDowntime = true }
 
-func upgradeAt(step nodeops.Step) *steps.Operation {
+func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 	o := &steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
 		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first"},
@@ -82,6 +93,8 @@ func upgradeAt(step nodeops.Step) *steps.Operation {
 			ID: o.Granted, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true, EtcdStorage: "3.6.0"},
 		}
 	}
+
+	all(events...)(o)
 
 	return o
 }
@@ -103,12 +116,26 @@ func describe(d steps.Decision) (outcome, messages string) {
 	return strings.TrimSpace(outcome), messages
 }
 
+// transitions are named cases of one decision. want and message are compared with the results of describe.
+type transitions map[string]struct {
+	step          nodeops.Step
+	events        []event
+	want, message string
+}
+
+func (tests transitions) check(t *testing.T, operationAt func(nodeops.Step, ...event) *steps.Operation) {
+	t.Helper()
+
+	for name, test := range tests {
+		got, message := describe(steps.Next(*operationAt(test.step, test.events...)))
+		if got != test.want || !strings.Contains(message, test.message) {
+			t.Errorf("%s: got %q with message %q, want %q and %q", name, got, message, test.want, test.message)
+		}
+	}
+}
+
 func TestOperationAdvancesToItsNextStep(t *testing.T) {
-	tests := map[string]struct {
-		step          nodeops.Step
-		events        []event
-		want, message string
-	}{
+	transitions{
 		"granted":                {"", nil, "Pull", ""},
 		"granted for other work": {"", []event{retargeted}, "", ""},
 		"grant already used":     {"", []event{func(o *steps.Operation) { o.State.History.Last = o.Granted }}, "", ""},
@@ -132,6 +159,7 @@ func TestOperationAdvancesToItsNextStep(t *testing.T) {
 		"timeout is no permission":   {"StopStorage", []event{unreadable, late}, "Restore postponed", "drain was undone"},
 		"install may be in flight":   {"Install", nil, "Install", ""},
 		"installer still runs":       {"Install", []event{soon, func(o *steps.Operation) { o.Installing = true }}, "Install", ""},
+		"installer hangs":            {"Install", []event{late, func(o *steps.Operation) { o.Installing = true }}, "Install stuck", "has not ended after 20m"},
 		"stream lost":                {"Install", []event{soon}, "Recheck", ""},
 		"deleted":                    {"Install", []event{func(o *steps.Operation) { o.Deleting = true }}, "Restore", ""},
 		"uncordoned meanwhile":       {"Recheck", []event{func(o *steps.Operation) { o.Uncordoned = true }}, "Drain", ""},
@@ -170,18 +198,7 @@ func TestOperationAdvancesToItsNextStep(t *testing.T) {
 		"aborted before uncordoning": {"Restore", []event{func(o *steps.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Restore"},
 		"aborted":                    {"Reboot", []event{func(o *steps.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Reboot"},
 		"desired state unreadable":   {"Recheck", []event{func(o *steps.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }}, "Recheck", "forbidden"},
-	}
-
-	for name, test := range tests {
-		o := upgradeAt(test.step)
-		for _, happen := range test.events {
-			happen(o)
-		}
-
-		if got, message := describe(steps.Next(*o)); got != test.want || !strings.Contains(message, test.message) {
-			t.Errorf("%s: got %q with message %q, want %q and %q", name, got, message, test.want, test.message)
-		}
-	}
+	}.check(t, upgradeAt)
 }
 
 func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
@@ -206,5 +223,49 @@ func TestEarlierFailureIsKeptWhenTheSameOperationFailsAgain(t *testing.T) {
 		if got := steps.Next(*o).State.Failure; (got == earlier) != sameGoal {
 			t.Errorf("after %+v: got %+v", earlier, got)
 		}
+	}
+}
+
+func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
+	rejected := func(o *steps.Operation) { o.State.Record.Message = "PodDisruptionBudget web forbids it" }
+
+	transitions{
+		"in time": {"Drain", []event{undrained, rejected}, "Drain Drain()", "pod x"},
+		"overdue": {"Drain", []event{undrained, rejected, late}, "Restore postponed", "PodDisruptionBudget web"},
+	}.check(t, upgradeAt)
+}
+
+func TestStepsSkipTheReadsThatTheyDoNotNeed(t *testing.T) {
+	takenBack := func(o *steps.Operation) {
+		o.Orders.TakeBack, o.Verdict.FailedRollouts = true, map[string]bool{"rollout": true}
+	}
+	withCanary := func(o *steps.Operation) { o.State.Record.Canary.Started = now }
+
+	check.EqualIn(t, "about to be undone", 0, changeAt(nodeops.StepTry, takenBack).Reads())
+	check.EqualIn(t, "retest of a probe", false, changeAt(nodeops.StepRetest).Reads().Has(steps.ReadsCanary))
+	check.EqualIn(t, "retest of the canary", true, changeAt(nodeops.StepRetest, withCanary).Reads().Has(steps.ReadsCanary))
+}
+
+func TestPollSufficesOnlyForALightChangeOnAWorker(t *testing.T) {
+	check.EqualIn(t, "a sysctl", true, changeAt("").NeedsOnlyPoll(sysctlChange))
+	check.EqualIn(t, "a restart", false, changeAt("").NeedsOnlyPoll(kubeletChange))
+	check.EqualIn(t, "the control plane", false, changeAt("", onControlPlane).NeedsOnlyPoll(sysctlChange))
+}
+
+func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
+	sent := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
+	revert := purpose(nodeops.PurposeRevert)
+
+	for name, test := range map[string]struct {
+		events []event
+		want   time.Time
+	}{
+		"a change":               {[]event{sent}, now},
+		"it was never sent":      {},
+		"it has not ended":       {events: []event{sent, suffers(starting(web))}},
+		"a live revert":          {events: []event{sent, revert}},
+		"a revert with a reboot": {[]event{sent, revert, impact(nodeops.ImpactReboot)}, now},
+	} {
+		check.EqualIn(t, name, test.want, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
 	}
 }

@@ -146,3 +146,18 @@ func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 		g.Expect(n.jobs).To(BeEmpty())
 	}
 }
+
+func TestLostWorkloadStopsOnlyAChangeThatCanBeTakenBack(t *testing.T) {
+	lost, takeBack := all(persisted, suffers(stalled(cni))), purpose(nodeops.PurposeTakeBack)
+	unrelated := suffers(nodeops.Outage{Workload: web})
+
+	transitions{
+		"no workloads":                       {"Try", []event{persisted}, "", ""},
+		"an unrelated outage in a take-back": {"Try", []event{inTryMode, takeBack, unrelated, healthyAfter(0)}, "Try Confirm()", ""},
+		"it may return":                      {"AwaitWorkloads", []event{lost}, "AwaitWorkloads", "kube-system/cni"},
+		"a correction may repair it":         {"AwaitWorkloads", []event{lost, corrected}, "", ""},
+		"it does not return":                 {"AwaitWorkloads", []event{lost, late}, "failed", "kube-system/cni"},
+		"the user insists":                   {"AwaitWorkloads", []event{lost, late, insisted}, "", ""},
+		"a take-back":                        {"AwaitWorkloads", []event{lost, late, takeBack}, "", ""},
+	}.check(t, changeAt)
+}
