@@ -27,7 +27,7 @@ const (
 	planMembers = 7
 )
 
-// measurePlan times rollout.Plan for a control plane in which every Machine is outdated.
+// measurePlan times controlplane.Plan for a control plane in which every Machine is outdated.
 func measurePlan(_ context.Context, s sizes) ([]result, error) {
 	took, growth, err := timeDecision("plan", s, planSnapshot, func(snapshot controlplane.Snapshot) error {
 		if decision := controlplane.Plan(snapshot); decision.Reason != controlplanev1.PlanRollingOutReason {

@@ -108,7 +108,7 @@ func joining(since time.Duration) edit {
 	}
 }
 
-// decision holds the fields of a rollout.Decision that tests compare: its action and reason, but not its message.
+// decision holds the fields of a controlplane.Decision that tests compare: its action and reason, but not its message.
 type decision struct {
 	Action any
 	Reason string

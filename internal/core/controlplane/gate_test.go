@@ -37,7 +37,7 @@ var preconditionCases = map[string]gateCase{
 	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
 }
 
-// gateCases holds the cases that make each safety gate block, keyed by the gate's list in rollout.Gates and then by its description. A case
+// gateCases holds the cases that make each safety gate block, keyed by the gate's list in controlplane.Gates and then by its description. A case
 // whose key has a suffix after "|" must pass the gate instead.
 var gateCases = map[string]map[string]gateCase{
 	"first machine": preconditionCases,
@@ -125,7 +125,7 @@ func mergeCases(some, more map[string]gateCase) map[string]gateCase {
 	return out
 }
 
-// passingSnapshot returns a snapshot that passes every safety gate in the named list of rollout.Gates, and the Machine to evaluate the
+// passingSnapshot returns a snapshot that passes every safety gate in the named list of controlplane.Gates, and the Machine to evaluate the
 // gates for, if any.
 func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	s := settled(5)
@@ -145,7 +145,7 @@ func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	return s, "cp05"
 }
 
-// Each check of rollout.Gates blocks with its own reason when its precondition is broken, and passes otherwise.
+// Each check of controlplane.Gates blocks with its own reason when its precondition is broken, and passes otherwise.
 //
 // contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the topology has settled.
 func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {

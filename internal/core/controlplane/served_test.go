@@ -13,7 +13,7 @@ import (
 )
 
 // If the cluster's API server responds, or once did, before this management cluster has started anything, no first machine is created and
-// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that rollout.Begins therefore requests a probe
+// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that controlplane.Begins therefore requests a probe
 // of the API server.
 //
 // contract: etcd is never bootstrapped while another control plane of the cluster is running.

@@ -43,7 +43,7 @@ type RestoreOptions struct {
 
 // restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
 //
-//   - With rollout.RestoreHold(checksum), the controller takes no action, and the command deletes the Machines.
+//   - With controlplane.RestoreHold(checksum), the controller takes no action, and the command deletes the Machines.
 //   - With the checksum alone, the controller creates a Machine and runs all its checks for a bootstrap, but leaves the call to the command.
 //   - The command removes the annotation once an API server serves the data.
 type restoration struct {
