@@ -168,6 +168,10 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		f.show(f.watchEnds(s))
 	}
 
+	if s.plan.CARotation != "" {
+		f.print("CA", s.plan.CARotation)
+	}
+
 	if err := f.writeCredentials(reading); err != nil {
 		return false, err
 	}

@@ -108,7 +108,7 @@ func (m MachineDiff) ChangeLines() []string {
 	}
 
 	for _, change := range m.Changes {
-		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
+		lines = append(lines, fmt.Sprintf("%s %s (%s)", cmp.Or(change.Type, configchange.Modified), prose.InLine(change.Path), change.Effect))
 
 		if shownAsObjects := change.holdsManifests && len(m.Objects) > 0; !shownAsObjects {
 			lines = append(lines, indented(change.valueLines())...)

@@ -85,8 +85,8 @@ type Decision struct {
 	// Restart lists the workloads whose pods are to be replaced now.
 	Restart []nodeops.Workload
 
-	// Warning is for the plan.
-	Warning string
+	// Phase and Warning are for the plan. They are empty until the rotation runs.
+	Phase, Warning string
 
 	// Blocker reports the phase, and what it waits for.
 	nodeops.Blocker
@@ -108,6 +108,8 @@ func Describe(state secrets.CARotation) string {
 	const finished = "The rotation of the %s has finished. Download the %s, and back up the secrets bundle again"
 
 	switch {
+	case state.Rotates(secrets.KubernetesCA) && state.Phase == secrets.CAIssue && !state.AwaitsSwitch():
+		return describePhase(state.CA, state.Phase) + ", and restarts the pods in kube-system"
 	case state.Running():
 		return describePhase(state.CA, state.Phase)
 	case state.CA == secrets.KubernetesCA:
@@ -154,7 +156,7 @@ func Decide(c *schedule.Input, r *Rotation) Decision {
 	decision.Message = describePhase(r.CA, r.State.Phase) + ": " + decision.Message
 
 	if r.State.Running() {
-		decision.Warning = stalePodsWarning(r.State)
+		decision.Phase, decision.Warning = Describe(r.State), stalePodsWarning(r.State)
 	}
 
 	return decision
@@ -310,6 +312,8 @@ func (t Trust) lag(state secrets.CARotation) string {
 
 // AddToPlan adds the state of the CAs to the summary. A rotation leaves the reason to any operation or problem of a node.
 func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.Plan {
+	p.CARotation = decision.Phase
+
 	if decision.Warning != "" {
 		p.Warnings = append(p.Warnings, decision.Warning)
 	}

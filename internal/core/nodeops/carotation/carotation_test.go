@@ -66,6 +66,22 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	}
 }
 
+func TestPlanHasThePhaseWhileNodesAreChanged(t *testing.T) {
+	const issue = "The rotation of the Kubernetes CA is in phase 2 of 3 (issue from the new CA)"
+
+	for want, state := range map[string]secrets.CARotation{
+		"":    {},
+		issue: {CA: secrets.KubernetesCA, Phase: secrets.CAIssue},
+		issue + ", and restarts the pods in kube-system": {CA: secrets.KubernetesCA, Phase: secrets.CAIssue, Switched: now},
+	} {
+		f := newFleet()
+		rotation := &carotation.Rotation{State: state, CA: secrets.KubernetesCA, Request: "1", Pods: func() carotation.Pods { return carotation.Pods{} }}
+
+		plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decide(&f.Input, rotation))
+		check.Equal(t, want, plan.CARotation)
+	}
+}
+
 func TestCAMismatchIsReportedOnlyIfEveryControlPlaneNodeHasIt(t *testing.T) {
 	for prefix, want := range map[string]bool{"cp": true, "cp1": false, "a": false} {
 		f := newFleet()

@@ -46,6 +46,9 @@ type Summary struct {
 	// Aftermath is the part of the Message that reports how far a failed change is undone.
 	Aftermath string `json:"aftermath,omitempty"`
 
+	// CARotation describes the phase of a running CA rotation.
+	CARotation string `json:"caRotation,omitempty"`
+
 	// InsistID is the argument of the insist command, if a change is taken back.
 	InsistID string `json:"insistID,omitempty"`
 

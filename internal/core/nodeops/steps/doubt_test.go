@@ -32,8 +32,8 @@ type busyNode struct {
 func (n *busyNode) changed() bool { return string(n.Node.Active) == newConfig }
 
 // early reports whether the node has been trying the change for less than some seconds.
-func (n *busyNode) early(seconds time.Duration) bool {
-	return n.State.Record.Step == nodeops.StepTry && n.Now.Sub(n.State.Record.Since) < seconds*time.Second
+func (n *busyNode) early(seconds int) bool {
+	return n.State.Record.Step == nodeops.StepTry && n.Now.Sub(n.State.Record.Since) < time.Duration(seconds)*time.Second
 }
 
 func (n *busyNode) failIf(fails bool, outage nodeops.Outage) {
