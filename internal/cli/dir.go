@@ -20,7 +20,7 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 		return command
 	}
 
-	c := &up.Connection{Version: version, Command: command.Name(), NeedsManagers: command.Name() == "restore", Writes: command.Annotations[writesAnnotation] != ""}
+	c := &up.Connection{Version: version, Command: command.Name(), NeedsManagers: command.Name() == "restore"}
 	flags, run := command.Flags(), command.RunE
 
 	flags.StringVar(&c.Directory, "dir", "", "use the management cluster that up keeps for this folder")
@@ -37,6 +37,7 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 		}
 
 		c.Out, c.ErrOut, c.Cancels = command.OutOrStdout(), command.ErrOrStderr(), flags.Changed("cancel")
+		c.Writes = storesRequest(command)
 
 		return c.Run(command.Context(), func(kubeconfig string) error {
 			if err := flags.Set("kubeconfig", kubeconfig); err != nil {
@@ -48,4 +49,11 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 	}
 
 	return command
+}
+
+// storesRequest reports whether a command, with its parsed flags, changes an object.
+func storesRequest(command *cobra.Command) bool {
+	onlyLists, _ := command.Flags().GetBool("list-pods") // Most commands lack the flag.
+
+	return command.Annotations[writesAnnotation] != "" && !onlyLists
 }

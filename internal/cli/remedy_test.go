@@ -61,6 +61,17 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	}
 }
 
+func TestListingPodsStoresNoRequest(t *testing.T) {
+	g := NewWithT(t)
+
+	for flag, want := range map[string]bool{"--kubernetes": true, "--list-pods": false} {
+		command, _, err := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{}).Find([]string{"rotate-ca"})
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(command.ParseFlags([]string{flag})).To(Succeed())
+		g.Expect(storesRequest(command)).To(Equal(want), flag)
+	}
+}
+
 // The API server of a command that only reads has no webhooks, and would reject the request.
 func TestWriteCommandReportsWhichCommandHoldsTheStateLock(t *testing.T) {
 	const cluster = `apiVersion: cluster.x-k8s.io/v1beta2
