@@ -21,7 +21,7 @@ import (
 // planted is the value of the samples' secrets.
 const planted = "hunter2"
 
-// sample is one of the real-world patches in convert/testdata/patches; see its README.md.
+// sample is one of the real-world patches in internal/core/convert/testdata/patches; see its README.md.
 type sample struct {
 	file                  string
 	about                 string
@@ -83,7 +83,7 @@ func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 	t.Parallel()
 
 	for sort, verify := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
-		files, err := filepath.Glob(filepath.Join("convert", "testdata", "patches", sort, "*.yaml"))
+		files, err := filepath.Glob(filepath.Join("..", "core", "convert", "testdata", "patches", sort, "*.yaml"))
 		check.NoError(t, err)
 
 		if len(files) == 0 {

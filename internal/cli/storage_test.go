@@ -259,11 +259,11 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 
 func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
 	const (
-		bundle = "dump/testdata/support-bundle"
+		bundle = "load/dump/testdata/support-bundle"
 		nodes  = bundle + "/yamls/cluster/v1/nodes.yaml"
 	)
 
-	for _, files := range []string{"dump/testdata/appended-dump.yaml", bundle, bundle + "/yamls", nodes + " -f " + bundle + "/yamls/namespaced"} {
+	for _, files := range []string{"load/dump/testdata/appended-dump.yaml", bundle, bundle + "/yamls", nodes + " -f " + bundle + "/yamls/namespaced"} {
 		g := NewWithT(t)
 		stdout, stderr := exits(g, ExitFine, strings.Fields("storage check --node w1 --for reboot -f "+files)...)
 		g.Expect(stdout+stderr).To(MatchRegexp("^Node w1, reboot: ok\n  Warning: The dump has none of Longhorn's pods.*\n$"), files)
