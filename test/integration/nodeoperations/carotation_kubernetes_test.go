@@ -103,12 +103,7 @@ func (r *kubernetesRotation) request() {
 		})).To(Succeed())
 	}
 
-	// No controller runs the DaemonSet, so its status covers its restart in advance.
-	agent := systemDaemonSet()
-	r.Expect(r.kubernetes.Create(r.Ctx, agent)).To(Succeed())
-	agent.Status.ObservedGeneration = agent.Generation + 1
-	r.Expect(r.kubernetes.Status().Update(r.Ctx, agent)).To(Succeed())
-
+	r.Expect(r.kubernetes.Create(r.Ctx, systemDaemonSet())).To(Succeed())
 	r.Expect(r.run("rotate-ca", "--kubernetes", "--yes")).To(ContainSubstring("cuts all other pods off"))
 }
 
@@ -304,7 +299,7 @@ func (r *kubernetesRotation) podsHandled() {
 	agent := systemDaemonSet()
 	r.Expect(r.Workload().Get(r.Ctx, client.ObjectKeyFromObject(agent), agent)).To(Succeed())
 	r.Expect(agent.Spec.Template.Annotations).To(HaveKey("kubectl.kubernetes.io/restartedAt"))
-	r.Expect(agent.Generation).To(Equal(agent.Status.ObservedGeneration), "restarts")
+	r.Expect(agent.Generation).To(BeEquivalentTo(2), "it is restarted exactly once")
 
 	r.Expect(secrets.CARotationOf(r.bundleSecret())).To(HaveField("StalePods", "default/operator"))
 	r.Expect(r.run("rotate-ca", "--list-pods")).To(Equal("default/operator\n"))
