@@ -373,10 +373,13 @@ type NodeOperationsPool struct {
 
 	// maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
 	// pool (rounded down, at least 1). The cluster-wide limit always applies too.
+	// ---
+	// Kubernetes 1.33 ignores MaxLength when it estimates the cost of a rule on this type. In a list, == and matches exceed its budget.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
-	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 1 : self.matches('^([1-9]|[1-9][0-9]|100)%$')",message="maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"
+	// +kubebuilder:validation:Pattern=`^([1-9]|[1-9][0-9]|100)%$`
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] || self >= 1",message="maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"
 	MaxUnavailableWorkers *intstr.IntOrString `json:"maxUnavailableWorkers,omitempty"`
 
 	// windows overrides nodeOperations.windows.

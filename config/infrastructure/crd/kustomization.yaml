@@ -3,6 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - bases/infrastructure.ichor.maesh.dev_taloshostclusters.yaml
+- bases/infrastructure.ichor.maesh.dev_taloshostclustertemplates.yaml
 - bases/infrastructure.ichor.maesh.dev_taloshostmachines.yaml
 - bases/infrastructure.ichor.maesh.dev_taloshostmachinetemplates.yaml
 - bases/infrastructure.ichor.maesh.dev_taloshosts.yaml

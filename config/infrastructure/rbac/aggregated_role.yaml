@@ -11,6 +11,7 @@ rules:
   - infrastructure.ichor.maesh.dev
   resources:
   - taloshostclusters
+  - taloshostclustertemplates
   - taloshostmachines
   - taloshostmachinetemplates
   verbs:

@@ -914,11 +914,12 @@ spec:
                             maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
                             pool (rounded down, at least 1). The cluster-wide limit always applies too.
                           maxLength: 4
+                          pattern: ^([1-9]|[1-9][0-9]|100)%$
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: maxUnavailableWorkers must be at least 1, or
                               a percentage from 1% to 100%
-                            rule: 'type(self) == int ? self >= 1 : self.matches(''^([1-9]|[1-9][0-9]|100)%$'')'
+                            rule: type(self) in [string] || self >= 1
                         mode:
                           description: mode of the pool. Automatic does not override
                             a nodeOperations.mode of PlanOnly.

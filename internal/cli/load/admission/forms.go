@@ -21,6 +21,7 @@ var forms = map[string]string{
 	`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`:                                  "an object name: lowercase letters, digits, and . - between them, such as my-secret",
 	`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`:                                   "lower case letters, digits, and - between them",
 	`^[a-z][a-z0-9]*$`:                                                  "lower case letters and digits, beginning with a letter",
+	`^([1-9]|[1-9][0-9]|100)%$`:                                         "a number without quotes, or a percentage from 1% to 100%",
 	`^[a-z0-9-]+$`:                                                      "lower case letters, digits and -",
 	`^(0|[1-9][0-9]{0,19})$`:                                            "a whole number from 0",
 	`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$`:                  `a number; a fraction in quotes, such as "0.5"`,
