@@ -71,8 +71,8 @@ func waitForCRD(ctx context.Context, mapper meta.RESTMapper, scheme *runtime.Sch
 		return false, nil
 	})
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("wait for CRDs: %s of %s is not served; install Cluster API and this provider with all their CRDs: %w",
-			kind.Kind, kind.GroupVersion(), err)
+		return fmt.Errorf("wait for CRDs: %s of %s is not served; install Cluster API %s or later and this provider with all their CRDs: %w",
+			kind.Kind, kind.GroupVersion(), OldestClusterAPI, err)
 	}
 
 	return err

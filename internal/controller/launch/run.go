@@ -91,6 +91,7 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 	}
 
 	restConfig.UserAgent = fmt.Sprintf("%s/%s", p.Name, version)
+	logUnsupportedVersions(ctx, restConfig, klog.Background().WithName("setup"))
 
 	mgr, err := p.NewManager(ctx, restConfig)
 	if err != nil {
