@@ -201,3 +201,23 @@ spec:
       # Talos' cloud controller manager gives the Node this provider ID.
       metadataSettings:
         providerIDInjection: true
+---
+# Replaces a failed VM. More than two failures at once suggest a common cause, which new VMs would not fix.
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineHealthCheck
+metadata:
+  name: ${CLUSTER_NAME}
+  namespace: ${NAMESPACE}
+spec:
+  clusterName: ${CLUSTER_NAME}
+  selector:
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: "${CLUSTER_NAME}"
+  checks:
+    nodeStartupTimeoutSeconds: 1800
+    unhealthyNodeConditions:
+    - {type: Ready, status: Unknown, timeoutSeconds: 600}
+    - {type: Ready, status: "False", timeoutSeconds: 600}
+  remediation:
+    triggerIf:
+      unhealthyLessThanOrEqualTo: 2

@@ -214,9 +214,9 @@ func (c *cluster) initializeNodes(ctx context.Context, api client.Client, key cl
 	return nil
 }
 
-func (c *cluster) generate(flavor string) []*unstructured.Unstructured {
+func (c *cluster) generate(file string) []*unstructured.Unstructured {
 	command, err := tools.ClusterctlCommand(c.Ctx, c.t.TempDir(), "generate", "cluster", scenario.Cluster,
-		"--from", templates+"cluster-template-"+flavor+".yaml", "--target-namespace", c.Namespace,
+		"--from", templates+file, "--target-namespace", c.Namespace,
 		"--kubernetes-version", c.kubernetes, "--control-plane-machine-count", "3", "--worker-machine-count", "2")
 	c.Expect(err).NotTo(HaveOccurred())
 

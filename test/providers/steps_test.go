@@ -13,6 +13,7 @@ import (
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -44,7 +45,7 @@ func TestTemplate(t *testing.T) {
 	}
 
 	c := newCluster(t)
-	c.run(c.generate(*providerName), names...)
+	c.run(c.generate("cluster-template-"+*providerName+".yaml"), names...)
 }
 
 // request sets the number of workers and the Kubernetes version, and waits for them.
@@ -154,6 +155,8 @@ func (c *cluster) evacuate() {
 func (c *cluster) remediate() {
 	victim := c.hardware.VIPHolder()
 
+	// A template's own check waits ten minutes, and two checks would disagree.
+	c.Expect(c.Client.DeleteAllOf(c.Ctx, &clusterv1.MachineHealthCheck{}, client.InNamespace(c.Namespace))).To(Succeed())
 	c.Create(builder.HealthCheck(scenario.Cluster, "control-plane"))
 	victim.PowerOff()
 	c.Gone(&clusterv1.Machine{}, victim.Name())

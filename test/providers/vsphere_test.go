@@ -205,7 +205,7 @@ func TestClusterClass(t *testing.T) {
 	}
 
 	c, byKind := newCluster(t), map[string]*unstructured.Unstructured{}
-	for _, object := range c.generate("vsphere") {
+	for _, object := range c.generate("cluster-template-vsphere.yaml") {
 		byKind[object.GetKind()] = object
 	}
 
@@ -225,7 +225,7 @@ func TestClusterClass(t *testing.T) {
 	}
 
 	// This also drops the variable talosVersion, which sets the image of simulated machines.
-	topology, patch := c.generate("topology")[0], byKind["TalosConfigPatch"]
+	topology, patch := c.generate("sim/cluster-template-topology.yaml")[0], byKind["TalosConfigPatch"]
 	variable := map[string]any{"name": "controlPlanePatches", "value": []any{map[string]any{"name": patch.GetName()}}}
 	c.Expect(unstructured.SetNestedSlice(topology.Object, []any{variable}, "spec", "topology", "variables")).To(Succeed())
 

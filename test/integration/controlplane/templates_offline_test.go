@@ -51,7 +51,7 @@ func TestEveryTemplateRendersAndExplainsStraightFromClusterctl(t *testing.T) {
 				"--target-namespace", "fleet", "--kubernetes-version", ladder[2], "--control-plane-machine-count", "3", "--worker-machine-count", "2")
 			check.NoError(t, err)
 
-			for variable, value := range templateVariables[name] {
+			for variable, value := range templateVariables[strings.Replace(name, "-topology", "", 1)] {
 				command.Env = append(command.Env, variable+"="+value)
 			}
 

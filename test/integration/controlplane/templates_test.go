@@ -79,10 +79,8 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	onSim, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "sim", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	// Skip two templates: the e2e suite covers the one for CAPD, which runs no Talos, and the hosts suite the one for TalosHosts.
-	files = slices.DeleteFunc(append(files, onSim...), func(file string) bool {
-		return strings.HasSuffix(file, "-capd.yaml") || strings.HasSuffix(file, "-hosts.yaml")
-	})
+	// The e2e suite covers the templates for CAPD and for the released classes, and the hosts suite the one for TalosHosts.
+	files = slices.DeleteFunc(append(files, onSim...), regexp.MustCompile(`-(capd|hosts|hosts-topology|proxmox-topology)\.yaml$`).MatchString)
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))
 
 	for _, file := range files {

@@ -1,0 +1,255 @@
+# A ClusterClass for Proxmox VE (provider v0.9.0). Use Talos' nocloud image, and run clusterctl init with --ipam in-cluster.
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: ClusterClass
+metadata:
+  name: ichor-proxmox
+spec:
+  infrastructure:
+    templateRef:
+      apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+      kind: ProxmoxClusterTemplate
+      name: ichor-proxmox
+  controlPlane:
+    templateRef:
+      apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+      kind: TalosControlPlaneTemplate
+      name: ichor-proxmox
+    machineInfrastructure:
+      templateRef:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+        kind: ProxmoxMachineTemplate
+        name: ichor-proxmox
+    healthCheck:
+      checks:
+        nodeStartupTimeoutSeconds: 1800
+        unhealthyNodeConditions:
+        - {type: Ready, status: Unknown, timeoutSeconds: 600}
+        - {type: Ready, status: "False", timeoutSeconds: 600}
+      remediation:
+        triggerIf:
+          unhealthyLessThanOrEqualTo: 1
+  workers:
+    machineDeployments:
+    - class: worker
+      bootstrap:
+        templateRef:
+          apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+          kind: TalosConfigTemplate
+          name: ichor-proxmox
+      infrastructure:
+        templateRef:
+          apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+          kind: ProxmoxMachineTemplate
+          name: ichor-proxmox
+      healthCheck:
+        checks:
+          nodeStartupTimeoutSeconds: 1800
+          unhealthyNodeConditions:
+          - {type: Ready, status: Unknown, timeoutSeconds: 600}
+          - {type: Ready, status: "False", timeoutSeconds: 600}
+        remediation:
+          triggerIf:
+            unhealthyLessThanOrEqualTo: 1
+  variables:
+  - name: endpointHost
+    required: true
+    schema:
+      openAPIV3Schema:
+        description: The virtual IP of the Kubernetes API, outside ipv4Config.addresses.
+        type: string
+  - name: ipv4Config
+    required: true
+    schema:
+      openAPIV3Schema:
+        description: The addresses of the VMs.
+        type: object
+        required: [addresses, prefix, gateway]
+        properties:
+          addresses: {type: array, items: {type: string}}
+          prefix: {type: integer}
+          gateway: {type: string}
+  - name: dnsServers
+    required: true
+    schema:
+      openAPIV3Schema:
+        description: The DNS servers of the VMs.
+        type: array
+        items: {type: string}
+  - name: allowedNodes
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: The Proxmox nodes over which the VMs are spread.
+        type: array
+        items: {type: string}
+  - name: clone
+    required: true
+    schema:
+      openAPIV3Schema:
+        description: The VM template, its boot disk and the network bridge. Changing it replaces the VMs.
+        type: object
+        required: [sourceNode, templateID, disk, bridge]
+        properties:
+          sourceNode: {type: string}
+          templateID: {type: integer}
+          disk: {type: string}
+          bridge: {type: string}
+  - name: size
+    required: true
+    schema:
+      openAPIV3Schema:
+        description: The size of each VM. Changing it replaces the VMs.
+        type: object
+        required: [sockets, cores, memoryMiB, diskGB]
+        properties:
+          sockets: {type: integer}
+          cores: {type: integer}
+          memoryMiB: {type: integer}
+          diskGB: {type: integer}
+  patches:
+  - name: network
+    definitions:
+    - selector:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+        kind: ProxmoxClusterTemplate
+        matchResources:
+          infrastructureCluster: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/controlPlaneEndpoint/host
+        valueFrom: {variable: endpointHost}
+      - op: add
+        path: /spec/template/spec/ipv4Config
+        valueFrom: {variable: ipv4Config}
+      - op: add
+        path: /spec/template/spec/dnsServers
+        valueFrom: {variable: dnsServers}
+  - name: allowedNodes
+    enabledIf: '{{ if .allowedNodes }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+        kind: ProxmoxClusterTemplate
+        matchResources:
+          infrastructureCluster: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/allowedNodes
+        valueFrom: {variable: allowedNodes}
+  - name: machines
+    definitions:
+    - selector:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+        kind: ProxmoxMachineTemplate
+        matchResources:
+          controlPlane: true
+          machineDeploymentClass: {names: [worker]}
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/sourceNode
+        valueFrom: {variable: clone.sourceNode}
+      - op: add
+        path: /spec/template/spec/templateID
+        valueFrom: {variable: clone.templateID}
+      - op: add
+        path: /spec/template/spec/disks/bootVolume/disk
+        valueFrom: {variable: clone.disk}
+      - op: add
+        path: /spec/template/spec/network/networkDevices/0/bridge
+        valueFrom: {variable: clone.bridge}
+      - op: add
+        path: /spec/template/spec/numSockets
+        valueFrom: {variable: size.sockets}
+      - op: add
+        path: /spec/template/spec/numCores
+        valueFrom: {variable: size.cores}
+      - op: add
+        path: /spec/template/spec/memoryMiB
+        valueFrom: {variable: size.memoryMiB}
+      - op: add
+        path: /spec/template/spec/disks/bootVolume/sizeGb
+        valueFrom: {variable: size.diskGB}
+  - name: controlPlanePatch
+    description: Machines wait for the TalosConfigPatch CLUSTER-control-plane, which has the virtual IP.
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/talosConfigSpec/patchRefs
+        valueFrom: {template: '[{name: "{{ .builtin.cluster.name }}-control-plane"}]'}
+---
+# The provider requires addresses in a template. The variables replace these.
+apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+kind: ProxmoxClusterTemplate
+metadata:
+  name: ichor-proxmox
+spec:
+  template:
+    spec:
+      controlPlaneEndpoint: {host: 203.0.113.2, port: 6443}
+      ipv4Config: {addresses: [203.0.113.10-203.0.113.20], prefix: 24, gateway: 203.0.113.1}
+      dnsServers: [203.0.113.1]
+---
+apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+kind: TalosControlPlaneTemplate
+metadata:
+  name: ichor-proxmox
+spec:
+  template:
+    spec:
+      # Wait instead of erasing a local volume or endangering Ceph.
+      nodeOperations:
+        storageChecks:
+          localVolumes: Enforce
+          ceph: Enforce
+      talosConfigSpec:
+        hostname:
+          source: MachineName
+      rollout:
+        strategy:
+          type: RollingUpdate
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigTemplate
+metadata:
+  name: ichor-proxmox
+spec:
+  template:
+    spec:
+      hostname:
+        source: MachineName
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2
+kind: ProxmoxMachineTemplate
+metadata:
+  name: ichor-proxmox
+spec:
+  template:
+    spec:
+      sourceNode: pve
+      templateID: 9000
+      full: true
+      numSockets: 1
+      numCores: 4
+      memoryMiB: 8192
+      disks:
+        bootVolume:
+          disk: scsi0
+          sizeGb: 50
+      network:
+        networkDevices:
+        - name: net0
+          bridge: vmbr0
+          model: virtio
+          defaultIPv4: true
+      # Talos has no cloud-init, and the agent only as an extension.
+      checks:
+        skipCloudInitStatus: true
+        skipQemuGuestAgent: true
+      # Talos' cloud controller manager gives the Node this provider ID.
+      metadataSettings:
+        providerIDInjection: true
