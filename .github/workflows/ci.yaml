@@ -1,8 +1,10 @@
-# Runs the checks of a pull request or a release, and the long targets once a week.
+# Runs the checks of a pull request, of main or of a release, and the long targets once a week.
 name: ci
 
 on:
   pull_request:
+  push:
+    branches: [main]
   workflow_call:
   schedule:
     - cron: "17 2 * * 6"
@@ -34,6 +36,27 @@ jobs:
       - uses: ./.github/actions/test-inputs
       - run: make test-race
 
+  vulnerabilities:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: golang/govulncheck-action@v1
+        with:
+          go-version-input: "1.26"
+          check-latest: true
+
+  e2e:
+    if: github.event_name == 'schedule' || github.ref_type == 'tag'
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier revisions
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - uses: ./.github/actions/test-inputs
+      - run: make test-e2e
+
   ceph:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
@@ -60,7 +83,6 @@ jobs:
       matrix:
         target:
           - test-long
-          - test-e2e
           - test-sequences
           - test-virtual
           - test-race-operations

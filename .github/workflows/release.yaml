@@ -25,30 +25,65 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # its latest patch release, as for govulncheck
+          check-latest: true
           cache: false
       - run: make cli-archives VERSION="$VERSION" CLI_PLATFORMS="$PLATFORM" RELEASE_DIR=dist
         env:
           PLATFORM: ${{ matrix.platform }}
+      - uses: anchore/sbom-action@v0
+        with:
+          path: bin/archives
+          output-file: dist/clusterctl-ichor_${{ env.VERSION }}_${{ matrix.platform }}.spdx.json
+          upload-artifact: false
+          upload-release-assets: false
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.platform }}
-          path: dist/*.tar.gz
+          path: |
+            dist/*.tar.gz
+            dist/*.spdx.json
+          if-no-files-found: error
+
+  # The builds are reproducible, so the scanner need not run in the job that can publish.
+  managers-sbom:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: make images VERSION="$VERSION" REGISTRY="ghcr.io/${GITHUB_REPOSITORY,,}"
+      - uses: anchore/sbom-action@v0
+        with:
+          path: bin/images
+          output-file: ichor-managers_${{ env.VERSION }}.spdx.json
+          upload-artifact: false
+          upload-release-assets: false
+      - uses: actions/upload-artifact@v4
+        with:
+          name: managers-sbom
+          path: "*.spdx.json"
           if-no-files-found: error
 
   publish:
-    needs: [checks, archives]
+    needs: [checks, archives, managers-sbom]
     runs-on: ubuntu-latest
     permissions:
       contents: write
       packages: write
+      id-token: write
+      attestations: write
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # its latest patch release, as for govulncheck
+          check-latest: true
           cache: false
       - uses: actions/download-artifact@v5
         with:
@@ -58,8 +93,22 @@ jobs:
         run: |
           echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           make images release-manifests PUSH=true VERSION="$VERSION" REGISTRY="ghcr.io/${GITHUB_REPOSITORY,,}" RELEASE_DIR=dist
-      - name: Create the release
+      - name: List the digests of the files and the images
         working-directory: dist
         run: |
           sha256sum -- *.tar.gz >clusterctl-ichor_SHA256SUMS
-          gh release create "$VERSION" --verify-tag --generate-notes -- *
+          sha256sum -- * >"$RUNNER_TEMP/subjects"
+          for manager in bootstrap controlplane infrastructure; do
+            image=ghcr.io/${GITHUB_REPOSITORY,,}/ichor-$manager-manager
+            manifest=$(docker buildx imagetools inspect "$image:$VERSION" --format '{{json .Manifest}}')
+            digest=$(jq -er .digest <<<"$manifest")
+            echo "${digest#sha256:}  $image" >>"$RUNNER_TEMP/subjects"
+          done
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: ${{ runner.temp }}/subjects
+      - name: Create the release
+        working-directory: dist
+        run: gh release create "$VERSION" --verify-tag --generate-notes --prerelease="$PRERELEASE" -- *
+        env:
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}

@@ -15,6 +15,14 @@ runs:
         sudo apt-get install -y -qq --no-install-recommends age prometheus
         go install github.com/rclone/rclone@v1.73.3
         go install github.com/getsops/sops/v3/cmd/sops@v3.10.2
+        go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+
+    - name: Download the oldest supported Kubernetes
+      shell: bash
+      run: |
+        curl -fsSL --retry 3 --create-dirs -o "$RUNNER_TEMP/oldest/#1" 'https://dl.k8s.io/release/v1.33.4/bin/linux/amd64/{kube-apiserver,kube-controller-manager}'
+        chmod +x "$RUNNER_TEMP"/oldest/*
+        echo "ICHOR_OLDEST_KUBERNETES=$RUNNER_TEMP/oldest" >>"$GITHUB_ENV"
 
     - name: Download the CRDs of Longhorn, and of each provider at its version in the quick start
       shell: bash

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -23,10 +24,14 @@ const (
 	// MetadataFile maps each release series to its contract for clusterctl.
 	MetadataFile = "metadata.yaml"
 
-	// ConfigFile is the clusterctl configuration that WriteRepository writes.
+	// ConfigFile is the clusterctl configuration of a release or a repository.
 	ConfigFile = "clusterctl.yaml"
 
 	checksumsFile = "SHA256SUMS"
+	extensionFile = "extensionconfig.yaml"
+
+	// homeRepository is where Ichor is published on GitHub.
+	homeRepository = "maesh-dev/ichor"
 )
 
 // Options configures a release.
@@ -40,6 +45,9 @@ type Options struct {
 	// Registry is the image name prefix without a trailing slash, such as registry.example.com/ichor.
 	Registry string
 
+	// GitHubRepository is the OWNER/NAME that publishes the release. It defaults to Ichor's own.
+	GitHubRepository string
+
 	// Output is the output directory. It is created if needed.
 	Output string
 }
@@ -48,6 +56,14 @@ type Options struct {
 func Write(ctx context.Context, o Options) error {
 	files, err := o.files(ctx, func(p Provider) bool { return !p.RepositoryOnly })
 	if err != nil {
+		return err
+	}
+
+	if files[extensionFile], err = os.ReadFile(filepath.Join(o.Root, "config", "extension", extensionFile)); err != nil {
+		return err
+	}
+
+	if files[ConfigFile], err = encodeConfig(o.published()); err != nil {
 		return err
 	}
 
@@ -60,6 +76,20 @@ func Write(ctx context.Context, o Options) error {
 	files[checksumsFile] = []byte(sums.String())
 
 	return writeAll(o.Output, files)
+}
+
+// published returns where clusterctl finds the providers of this release. It still offers later releases as upgrades.
+func (o Options) published() []Entry {
+	var entries []Entry
+
+	for _, provider := range providers {
+		if !provider.RepositoryOnly {
+			url := "https://" + path.Join("github.com", cmp.Or(o.GitHubRepository, homeRepository), "releases", o.Version, provider.ComponentsFile)
+			entries = append(entries, Entry{Name: provider.Name, Type: provider.Type, URL: url})
+		}
+	}
+
+	return entries
 }
 
 // WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that points
@@ -106,12 +136,16 @@ type Entry struct {
 
 // WriteConfig writes a clusterctl configuration that adds the entries to the built-in providers.
 func WriteConfig(name string, entries []Entry) error {
-	content, err := yaml.Marshal(map[string]any{"providers": entries})
+	content, err := encodeConfig(entries)
 	if err != nil {
 		return err
 	}
 
 	return writeAll(filepath.Dir(name), map[string][]byte{filepath.Base(name): content})
+}
+
+func encodeConfig(entries []Entry) ([]byte, error) {
+	return yaml.Marshal(map[string]any{"providers": entries})
 }
 
 // ReadConfig returns the providers of a configuration that WriteConfig has written.

@@ -80,6 +80,8 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 
 	onHosts := read(t, root, "templates", "cluster-template-hosts.yaml")
 	check.Equal(t, onHosts, read(t, options.Output, "cluster-template.yaml"))
+	check.Contains(t, read(t, options.Output, ConfigFile), "url: https://github.com/maesh-dev/ichor/releases/v0.1.0/control-plane-components.yaml\n")
+	check.Equal(t, "https://github.com/a/fork/releases/v0.1.1/bootstrap-components.yaml", Options{GitHubRepository: "a/fork", Version: "v0.1.1"}.published()[0].URL)
 	checkSums(t, options.Output)
 
 	files, err := os.ReadDir(options.Output)

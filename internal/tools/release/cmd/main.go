@@ -27,6 +27,7 @@ func main() {
 	options := release.Options{Root: "."}
 	flag.StringVar(&options.Version, "version", "", "release version, such as v0.1.0")
 	flag.StringVar(&options.Registry, "registry", "", "image name prefix, such as registry.example.com/ichor")
+	flag.StringVar(&options.GitHubRepository, "github-repository", os.Getenv("GITHUB_REPOSITORY"), "OWNER/NAME of a fork that publishes the release")
 	flag.StringVar(&options.Output, "output", "", "output directory")
 	flag.Parse()
 
