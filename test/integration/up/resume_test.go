@@ -21,7 +21,7 @@ import (
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 
-	for _, revision := range []string{"8af1c494", "fbea7bf1"} {
+	for _, revision := range []string{"8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e"} {
 		t.Run(revision, func(t *testing.T) { resumesTheStateOf(t, revision) })
 	}
 }
@@ -44,11 +44,18 @@ func resumesTheStateOf(t *testing.T, revision string) {
 
 	before := l.changes()
 	l.Eventually(func() error { return l.workload().List(t.Context(), &corev1.NodeList{}) }).Should(Succeed())
-	l.Expect(l.up(2)).To(And(MatchRegexp("Reboots .*lab-worker-1"), ContainSubstring(l.state("secrets.yaml")+" is the secrets file")))
+
+	output := l.up(2)
+	l.Expect(output).To(MatchRegexp("Reboots .*lab-worker-1"))
 	l.Expect(l.changes()).To(Equal(before))
 
-	// The state has been carried over, so another computer can finish with the secrets file that the run has written.
-	l.Expect(os.Rename(l.state("secrets.yaml"), filepath.Join(l.Home, secretsFile))).To(Succeed())
+	// If the earlier init wrote no secrets file, this run has written one.
+	if _, err := os.Stat(filepath.Join(l.Home, secretsFile)); os.IsNotExist(err) {
+		l.Expect(output).To(ContainSubstring(l.state("secrets.yaml") + " is the secrets file"))
+		l.Expect(os.Rename(l.state("secrets.yaml"), filepath.Join(l.Home, secretsFile))).To(Succeed())
+	}
+
+	// The state has been carried over, so another computer can finish with the secrets file.
 	l.Expect(os.RemoveAll(l.state())).To(Succeed())
 	l.Expect(l.up(0, "--yes")).To(ContainSubstring("Continuing from the state"))
 
