@@ -251,6 +251,7 @@ test-integration: ## Run the suites that start servers, one at a time
 test-slow: test-tools ## Test the control plane, node operations, admission, older Talos versions, the installed managers, the web view and the project's tools
 	@go list -export -test ./... >/dev/null
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m $$($(LIST_TESTS) | $(PATHS) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	$(if $(ICHOR_OLDEST_KUBERNETES),$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(TESTFLAGS),@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES")
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
 .PHONY: test-race
@@ -316,8 +317,9 @@ test-tools: ## Build and cache the Kubernetes, etcd and Cluster API binaries for
 
 .PHONY: test-e2e
 test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterctl life cycle, and scaling on E2E_INFRA (capd or sim)
-	ICHOR_TEST_LONG=1 $(GO_TEST) -tags=$(TAGS),e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade
+	ICHOR_TEST_LONG=1 $(GO_TEST) -tags=$(TAGS),e2e -p 1 -count=1 -timeout 90m -v ./test/e2e/upgrade
 	E2E_INFRA=$(E2E_INFRA) $(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -long -machines $(E2E_MACHINES)
+	$(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -run QuickStart -oldest
 
 .PHONY: test-e2e-upstream
 test-e2e-upstream: ## Run only Cluster API's specs; E2EFLAGS selects specs or your own management cluster

@@ -3,21 +3,21 @@
 package e2e
 
 import (
+	"context"
+
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
 // capdCluster returns a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data, without reading it.
-// No control-plane provider for them works with Ichor, so the control-plane Machine is created directly.
+// No Talos node runs, so that the cluster can be large, and the control-plane Machine is created directly.
 func capdCluster(w *world) []builder.Builder {
-	// Create RSA CAs for Ichor to import into the secrets bundle, because CAPD signs certificates with the cluster's CA keys and supports
-	// only RSA.
-	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-ca"))).To(Succeed())
-	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-etcd"))).To(Succeed())
+	createRSAAuthorities(w.t.Context(), w, w.Client(), w.key("c"))
 
 	return []builder.Builder{
 		builder.Cluster("c").On(builder.CAPD{}),
@@ -26,16 +26,16 @@ func capdCluster(w *world) []builder.Builder {
 	}
 }
 
-// authority returns a Secret with a new RSA CA.
-func authority(w *world, name string) *corev1.Secret {
-	w.t.Helper()
-
-	certificate, encoded, err := builder.RSAAuthority(name)
-	w.Expect(err).NotTo(HaveOccurred())
-
-	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
-		Type:       clusterv1.ClusterSecretType,
-		Data:       map[string][]byte{corev1.TLSCertKey: certificate, corev1.TLSPrivateKeyKey: encoded},
+// createRSAAuthorities creates CAs for Ichor to import into the secrets bundle, because CAPD signs certificates with the cluster's CA keys
+// and supports only RSA.
+func createRSAAuthorities(ctx context.Context, g Gomega, api client.Client, cluster client.ObjectKey) {
+	for _, name := range []string{cluster.Name + "-ca", cluster.Name + "-etcd"} {
+		certificate, key, err := builder.RSAAuthority(name)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(api.Create(ctx, &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: cluster.Namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster.Name}},
+			Type:       clusterv1.ClusterSecretType,
+			Data:       map[string][]byte{corev1.TLSCertKey: certificate, corev1.TLSPrivateKeyKey: key},
+		})).To(Succeed())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,7 +26,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // subject is one of Ichor's providers that clusterctl installs.
@@ -94,6 +98,11 @@ func TestProvidersWorkFromTheirInstallationToTheirDeletion(t *testing.T) {
 	forEachProvider("generate provider", generates)
 	g.Expect(w.Init(t.Context(), clusterctl.EarlierVersion, slices.Sorted(maps.Keys(infrastructureManagers()))...)).To(Succeed())
 	forEachProvider("init", installs)
+
+	if infra.options.Oldest {
+		run("the versions are the oldest supported", func(t *testing.T) { isOldest(t, w) })
+	}
+
 	forEachProvider("webhooks respond", answers)
 	forEachProvider("a process that ends is started again", restarts)
 	run("generate cluster", func(t *testing.T) { generatesClusters(t, w) })
@@ -149,6 +158,18 @@ func installs(t *testing.T, w *clusterctl.World, s *subject) {
 	pod := s.awaitPod(t.Context(), g, w)
 	g.Expect(pod.Status.ContainerStatuses[0]).To(HaveField("RestartCount", BeZero()), "the manager waits for its definitions")
 	s.isVersion(t, g, w, clusterctl.EarlierVersion)
+}
+
+func isOldest(t *testing.T, w *clusterctl.World) {
+	g := NewWithT(t)
+	g.Expect(w.Run(t.Context(), "upgrade", "plan")).To(MatchRegexp(`CoreProvider +v%s\.`, launch.OldestClusterAPI))
+
+	if os.Getenv(harness.OldestKubernetesEnv) == "" {
+		tier.Missing(t, "set "+harness.OldestKubernetesEnv+" to a directory with the servers of Kubernetes "+launch.OldestKubernetes)
+	}
+
+	g.Expect(discovery.NewDiscoveryClientForConfigOrDie(w.ManagementCluster.Config()).ServerVersion()).
+		To(HaveField("GitVersion", HavePrefix("v"+launch.OldestKubernetes+".")))
 }
 
 // answers checks that the API server reaches the installed webhooks through their Service, trusting the CA that cert-manager injected, and
@@ -240,6 +261,12 @@ func (s *subject) isVersion(t *testing.T, g Gomega, w *clusterctl.World, version
 	log, err := w.PodLog(client.ObjectKeyFromObject(s.awaitPod(t.Context(), g, w)))
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(log).To(MatchRegexp(`"Starting manager".* version="` + regexp.QuoteMeta(version) + `"`))
+	g.Expect(log).NotTo(MatchRegexp("Unsupported .* version"))
+
+	// During the first installation, the schemas may not be published yet.
+	if version == clusterctl.Version {
+		g.Expect(log).NotTo(ContainSubstring("Failed to check the versions"))
+	}
 }
 
 func deletes(t *testing.T, w *clusterctl.World, s *subject) {

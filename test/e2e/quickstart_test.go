@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/pods"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
+	"github.com/maesh-dev/ichor/test/tools"
 )
 
 func TestQuickStart(t *testing.T) {
@@ -32,26 +33,87 @@ func TestQuickStart(t *testing.T) {
 
 func quickStart(heading string) []string { return codeBlocks("docs/quick-start.md", heading, "sh") }
 
-// The commands come from the page. Only its example addresses are replaced.
+var oldest = flag.Bool("oldest", false, "run the quick start on the oldest supported Kubernetes and Cluster API")
+
+// reader is a user who follows the manual.
+type reader struct {
+	shell
+
+	home *clusterctl.World
+
+	// versions is the block that exports the versions and sizes.
+	versions string
+
+	// addresses are pairs of an example address and a simulated one.
+	addresses []string
+}
+
+// follow runs blocks of the manual. Only their example addresses are replaced.
+func (r *reader) follow(blocks ...string) string {
+	GinkgoHelper()
+
+	return r.run(r.versions, strings.NewReplacer(r.addresses...).Replace(strings.Join(blocks, "\n")))
+}
+
+func (r *reader) bootImage() string {
+	return "ghcr.io/siderolabs/installer:" + r.follow("printf $TALOS_VERSION")
+}
+
+// newNetwork returns a network that has only the endpoint of the quick start.
+func (r *reader) newNetwork(options talossim.Options) *talossim.World {
+	network := talossim.ForTest(GinkgoTB(), options)
+	endpoint, _ := must(network.NewEndpoint("6443")).Address()
+	r.addresses = []string{"192.0.2.10", endpoint}
+
+	return network
+}
+
+// bootHosts starts the machines of the quick start.
+func (r *reader) bootHosts(options talossim.Options) *talossim.World {
+	network := r.newNetwork(options)
+
+	for i, example := range []string{"192.0.2.11", "192.0.2.21", "192.0.2.22"} {
+		node := must(network.Start(context.Background(), talossim.NodeOptions{
+			Name: fmt.Sprint("host-", i+1), Blank: true, Metal: true, Disks: []talossim.Disk{{Name: "sda", Size: 100 << 30, Transport: "sata"}},
+			Image: r.bootImage(),
+		}, nil))
+		r.addresses = append(r.addresses, example, node.Address())
+	}
+
+	return network
+}
+
+// shortenPeriods gives the managers the timing for simulated machines.
+func (r *reader) shortenPeriods() {
+	for provider, flags := range map[string][]string{
+		"infrastructure": {"poll-interval=1s"},
+		"controlplane": {
+			"poll-interval=1s", "health-interval=2s", "operation-settle-period=500ms", "operation-stability-period=1500ms",
+			"operation-failure-period=2s", "operation-watch-period=6s",
+		},
+	} {
+		var additions []string
+		for _, each := range flags {
+			additions = append(additions, `{op: add, path: /spec/template/spec/containers/0/args/-, value: "--`+each+`"}`)
+		}
+
+		deployment := fmt.Sprintf("-n ichor-%s-system deployment/ichor-%[1]s-controller-manager", provider)
+		r.run("kubectl patch "+deployment+" --type json --patch '["+strings.Join(additions, ",")+"]'", "kubectl rollout status --timeout=2m "+deployment)
+		r.eventually("kubectl get pods -n ichor-" + provider + "-system -o jsonpath={..phase}").Should(Equal("Running"))
+	}
+}
+
 var _ = Describe("The quick start", Ordered, func() {
 	var (
-		home       *clusterctl.World
-		user       shell
-		versions   string
-		addresses  []string
+		user       reader
 		unconfined error
 	)
 
-	follow := func(heading string) string {
-		return user.run(versions, strings.NewReplacer(addresses...).Replace(strings.Join(quickStart(heading), "")))
-	}
-	eventually := func(command string) AsyncAssertion {
-		return Eventually(func() string { return user.run(command) }, 2*time.Minute, time.Second)
-	}
+	follow := func(heading string) string { return user.follow(quickStart(heading)...) }
 	isAllGreen := func() {
 		const green, redOrYellow = `\x1b\[32m`, `\x1b\[3[13]m`
 
-		eventually("clusterctl describe cluster my-cluster --color --echo --grouping=false").Should(And(
+		user.eventually("clusterctl describe cluster my-cluster --color --echo --grouping=false").Should(And(
 			MatchRegexp(`Cluster.*`+green+`True.*Available`), MatchRegexp(`TalosHostCluster.*`+green+`True`), Not(MatchRegexp(redOrYellow))))
 	}
 
@@ -59,32 +121,27 @@ var _ = Describe("The quick start", Ordered, func() {
 		ctx := context.Background()
 
 		unconfined = pods.CanConfine(ctx)
-		home = must(clusterctl.Start(ctx, clusterctl.Options{FastRetry: !tier.Long(), Confined: unconfined == nil}))
+		home := must(clusterctl.Start(ctx, clusterctl.Options{CAPD: true, Oldest: *oldest, FastRetry: !tier.Long(), Confined: unconfined == nil}))
 		DeferCleanup(home.Stop)
 
-		user, versions = newShell(ctx, home), quickStart("Choose versions and sizes")[0]
-
-		network := talossim.ForTest(GinkgoTB(), talossim.Options{Full: true})
-		endpoint, _ := must(network.NewEndpoint("6443")).Address()
-		addresses = []string{"192.0.2.10", endpoint}
-
-		for i, example := range []string{"192.0.2.11", "192.0.2.21", "192.0.2.22"} {
-			node := must(network.Start(ctx, talossim.NodeOptions{
-				Name: fmt.Sprint("host-", i+1), Blank: true, Metal: true, Disks: []talossim.Disk{{Name: "sda", Size: 100 << 30, Transport: "sata"}},
-				Image: "ghcr.io/siderolabs/installer:" + user.run(versions, "printf $TALOS_VERSION"),
-			}, nil))
-			addresses = append(addresses, example, node.Address())
-		}
+		user = reader{shell: newShell(ctx, home), home: home, versions: quickStart("Choose versions and sizes")[0]}
+		user.bootHosts(talossim.Options{Full: true})
 	})
 
 	JustAfterEach(func() {
-		if CurrentSpecReport().Failed() && home != nil {
-			Expect(home.ShowLogs(GinkgoWriter)).To(Succeed())
+		if CurrentSpecReport().Failed() && user.home != nil {
+			Expect(user.home.ShowLogs(GinkgoWriter)).To(Succeed())
+			GinkgoWriter.Println(user.try("clusterctl describe cluster my-cluster --echo", "clusterctl ichor plan"))
 		}
 	})
 
 	It("installs the providers and the runtime extension", func() {
-		follow("Install the providers")
+		commands := quickStart("Install the providers")[0]
+		if *oldest {
+			commands = strings.Replace(commands, must(tools.Version(tools.CAPICore)), must(tools.Version(tools.OldestCAPICore)), 1)
+		}
+
+		user.follow(commands)
 		user.run("kubectl wait extensionconfig ichor --for=condition=Discovered --timeout=5m")
 	})
 
@@ -106,10 +163,22 @@ var _ = Describe("The quick start", Ordered, func() {
 		isAllGreen()
 	})
 
-	It("accepts the README's patch", func() {
-		patch := codeBlocks("README.md", "With clusterctl", "yaml")[0]
-		Expect(user.run("cat >patch.yaml <<'END'", patch, "END", "clusterctl ichor validate --strict -f my-cluster.yaml -f patch.yaml",
-			"kubectl apply --dry-run=server -f patch.yaml")).To(ContainSubstring("created"))
+	DescribeTable("accepts the example of", func(page, heading string) {
+		Expect(user.run("cat >example.yaml <<'END'", strings.Join(codeBlocks(page, heading, "yaml"), "---\n"), "END",
+			"kubectl apply --dry-run=server -f example.yaml")).To(MatchRegexp("created|configured"))
+	},
+		Entry("layers", "README.md", "Layers"),
+		Entry("a mirror", "docs/how-to/registries.md", "Use a mirror"),
+		Entry("a health check", "docs/how-to/remediation.md", "Add a health check"),
+	)
+
+	It("renders the README's layers", func() {
+		// The example's TalosClusterConfig replaces the template's.
+		Expect(user.run("mkdir layers", "csplit --quiet --prefix layers/ --suffix-format %d.yaml my-cluster.yaml /^---/ '{*}'",
+			"rm $(grep -l '^kind: TalosClusterConfig' layers/*)", "cat >layers/readme.yaml <<'END'", codeBlocks("README.md", "Layers", "yaml")[0], "END",
+			"kubectl create secret generic mirror --from-literal=password=example --dry-run=client -o yaml >layers/secret.yaml",
+			"clusterctl ichor validate --strict -f layers", "clusterctl ichor render -f layers --machine my-cluster-workers",
+		)).To(And(ContainSubstring("RegistryAuthConfig"), ContainSubstring("UserVolumeConfig"), ContainSubstring("vm.max_map_count")))
 	})
 
 	It("needs only the manager's image for a time zone and a snapshot", func() {
@@ -125,22 +194,34 @@ var _ = Describe("The quick start", Ordered, func() {
 			  windows: [{name: saturday, cron: "0 4 * * 6", durationMinutes: 240, timeZone: Europe/Berlin}],
 			  etcdSnapshot: {mode: Scheduled, schedule: "0 0 1 1 *",
 			    s3: {endpoint: "`+bucket.URL+`", region: here, bucket: backups, credentialsSecretRef: {name: s3}}}}}'`)
-		eventually("kubectl get taloscontrolplane my-cluster-control-plane -o jsonpath={.status.etcdSnapshot}").Should(ContainSubstring("lastSuccessTime"))
+		user.eventually("kubectl get taloscontrolplane my-cluster-control-plane -o jsonpath={.status.etcdSnapshot}").Should(ContainSubstring("lastSuccessTime"))
 	})
 
 	It("deletes the cluster and frees its hosts", func() {
 		follow("Delete the cluster")
 		Expect(user.run("kubectl get machines,taloshostclusters,taloshostmachines -o name")).To(BeEmpty())
-		eventually("kubectl get taloshosts -o jsonpath={..phase}").Should(Equal("Available Available Available"))
+		user.eventually("kubectl get taloshosts -o jsonpath={..phase}").Should(Equal("Available Available Available"))
 	})
 
 	for _, provider := range []string{"Proxmox", "vSphere", "Metal3", "Hetzner Cloud", "KubeVirt", "OpenStack", "AWS", "Tinkerbell"} {
-		It("generates a valid cluster for "+provider, func() { generatesFor(user, versions, quickStart(provider)) })
+		It("generates a valid cluster for "+provider, func() {
+			physical := provider == "Metal3" || provider == "Tinkerbell"
+			manifests := generatesFor(user.shell, user.versions, quickStart(provider))
+			Expect(strings.Contains(manifests, "kind: MachineHealthCheck")).To(Equal(!physical), "only virtual machines get a health check")
+		})
 	}
+
+	Context("with shorter periods", func() {
+		BeforeAll(user.shortenPeriods)
+		It("gets the Proxmox template's objects from its ClusterClass", user.expandsTheProxmoxClass)
+		It("creates, scales and deletes a cluster on CAPD", user.usesCAPD)
+		It("creates a cluster from the ClusterClass for hosts, and upgrades it in place", user.usesTheHostsClass)
+	})
 })
 
-// generatesFor runs the block of a provider that generates its cluster. The other blocks and `clusterctl init` need the internet.
-func generatesFor(user shell, versions string, blocks []string) {
+// generatesFor runs the block of a provider that generates its cluster, and returns the manifests. The other blocks and
+// `clusterctl init` need the internet.
+func generatesFor(user shell, versions string, blocks []string) string {
 	user.run("bash -n <<'END'", strings.Join(blocks, ""), "END") // checks the syntax
 
 	block := blocks[slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "clusterctl generate") })]
@@ -171,6 +252,8 @@ func generatesFor(user shell, versions string, blocks []string) {
 		Expect(err).To(HaveOccurred())
 		Expect(output).To(ContainSubstring(endpoint + "-is-not-set"))
 	}
+
+	return manifests
 }
 
 // acceptUploads is an S3 service that discards what it gets.

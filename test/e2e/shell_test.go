@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/tools/release"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -49,24 +51,36 @@ func codeBlocks(page, heading, language string) []string {
 	return blocks
 }
 
-// shell is the terminal of a user who has built Ichor, and whose kubectl context is a test's cluster.
+// shell is the terminal of a user whose folder holds only a release's files, and whose kubectl context is a test's cluster.
 type shell struct {
 	dir string
 	env []string
 }
 
 func newShell(ctx context.Context, w *clusterctl.World) shell {
-	dir, root := GinkgoT().TempDir(), must(tools.RepositoryRoot())
+	dir, home := GinkgoT().TempDir(), GinkgoT().TempDir()
 
 	for name, target := range map[string]string{
-		"bin/clusterctl": must(tools.Path(ctx, tools.Clusterctl)), "bin/kubectl": must(tools.Path(ctx, tools.Kubectl)), "bin/" + plugin: must(os.Executable()),
-		"config": filepath.Join(root, "config"), "templates": filepath.Join(root, "templates"), "_artifacts/repository/clusterctl.yaml": w.Config,
+		"clusterctl": must(tools.Path(ctx, tools.Clusterctl)), "kubectl": must(tools.Path(ctx, tools.Kubectl)), plugin: must(os.Executable()),
 	} {
-		Expect(os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700)).To(Succeed())
-		Expect(os.Symlink(target, filepath.Join(dir, name))).To(Succeed())
+		Expect(os.Symlink(target, filepath.Join(home, name))).To(Succeed())
 	}
 
-	return shell{dir, append(must(tools.ClusterctlCommand(ctx, dir)).Env, "PATH="+dir+"/bin:"+os.Getenv("PATH"), "KUBECONFIG="+w.KubeconfigPath())}
+	Expect(release.Write(ctx, release.Options{Root: must(tools.RepositoryRoot()), Version: clusterctl.Version, Registry: clusterctl.Registry, Output: dir})).To(Succeed())
+
+	// clusterctl would download Cluster API's own providers.
+	config := filepath.Join(dir, release.ConfigFile)
+	others := slices.DeleteFunc(must(release.ReadConfig(w.Config)), func(entry release.Entry) bool { return entry.Name == "ichor" })
+	Expect(release.WriteConfig(config, append(must(release.ReadConfig(config)), others...))).To(Succeed())
+
+	s := shell{dir, append(must(tools.ClusterctlCommand(ctx, home)).Env, "PATH="+home+":"+os.Getenv("PATH"), "KUBECONFIG="+w.KubeconfigPath())}
+	s.run("VERSION="+clusterctl.Version, codeBlocks("docs/how-to/install.md", "Without access to GitHub", "sh")[0])
+
+	return s
+}
+
+func (s shell) eventually(command string) AsyncAssertion {
+	return Eventually(func() (string, error) { return s.try(command) }, waitTimeout, time.Second)
 }
 
 // try runs commands until one fails, and returns their output.

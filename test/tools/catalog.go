@@ -26,6 +26,10 @@ const (
 	// same module as CAPICore.
 	CAPICoreComponents = "core-components.yaml"
 
+	// OldestCAPICore and OldestCAPICoreComponents are those of the oldest supported Cluster API.
+	OldestCAPICore           = "oldest-capi-core-manager"
+	OldestCAPICoreComponents = "oldest-core-components.yaml"
+
 	// CAPD is the manager of Cluster API's infrastructure provider for tests. Its in-memory backend creates Nodes without machines.
 	CAPD = "capd-manager"
 
@@ -107,6 +111,17 @@ var catalog = []tool{
 		name: CAPICoreComponents, module: "capi",
 		versionOf: "sigs.k8s.io/cluster-api",
 		make:      kustomizeModule("sigs.k8s.io/cluster-api", "core/config/default"),
+	},
+	{
+		name: OldestCAPICore, module: "capi-oldest",
+		versionOf:       "sigs.k8s.io/cluster-api",
+		mainPackage:     "sigs.k8s.io/cluster-api",
+		versionPackages: []string{"sigs.k8s.io/cluster-api/version"},
+	},
+	{
+		name: OldestCAPICoreComponents, module: "capi-oldest",
+		versionOf: "sigs.k8s.io/cluster-api",
+		make:      kustomizeModule("sigs.k8s.io/cluster-api", "config/default"),
 	},
 	machineryValidate(MachineryValidate112, "talos-1.12.mod"),
 	machineryValidate(MachineryValidate113, "go.mod"),

@@ -40,6 +40,10 @@ func upstream(options Options) []provider {
 		providers[0].tool = tools.CAPICoreFastRetry
 	}
 
+	if options.Oldest {
+		providers[0].components, providers[0].tool = tools.OldestCAPICoreComponents, tools.OldestCAPICore
+	}
+
 	if options.CAPD {
 		providers = append(providers, provider{
 			label: "infrastructure-docker", name: "docker", kind: "InfrastructureProvider",

@@ -45,6 +45,9 @@ type Options struct {
 	// FastRetry runs a build of Cluster API's core manager that retries connecting to a workload cluster every second instead of every 30.
 	FastRetry bool
 
+	// Oldest selects the oldest supported Cluster API, without FastRetry, and harness.Options.Oldest.
+	Oldest bool
+
 	// Confined runs Ichor's managers without the host's files; see pods.Image.
 	Confined bool
 }
@@ -100,7 +103,7 @@ func (w *World) start(ctx context.Context, options Options) error {
 		return err
 	}
 
-	w.ManagementCluster, err = harness.StartManagementCluster(ctx, harness.Options{Images: images})
+	w.ManagementCluster, err = harness.StartManagementCluster(ctx, harness.Options{Images: images, Oldest: options.Oldest})
 
 	return err
 }

@@ -65,7 +65,13 @@ type Options struct {
 
 	// Audit enables audit logging, for Requests. It adds time and disk space to every request.
 	Audit bool
+
+	// Oldest runs the Kubernetes in OldestKubernetesEnv instead of the pinned one, if that variable is set.
+	Oldest bool
 }
+
+// OldestKubernetesEnv names a directory with the kube-apiserver and kube-controller-manager of the oldest supported Kubernetes.
+const OldestKubernetesEnv = "ICHOR_OLDEST_KUBERNETES"
 
 // startTimeout bounds the whole startup, excluding tool builds. It is generous, because several test packages may share two cores.
 const startTimeout = 3 * time.Minute
@@ -133,6 +139,11 @@ func toolPaths(ctx context.Context, options Options) (map[string]string, error) 
 		}
 
 		paths[name] = path
+	}
+	if dir := os.Getenv(OldestKubernetesEnv); options.Oldest && dir != "" {
+		for _, name := range []string{tools.KubeAPIServer, tools.KubeControllerManager} {
+			paths[name] = filepath.Join(dir, name)
+		}
 	}
 	return paths, nil
 }

@@ -5,8 +5,10 @@ package admission_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -52,6 +54,8 @@ var (
 	logs      = gbytes.NewBuffer()
 )
 
+var oldest = flag.Bool("oldest", false, "run on the Kubernetes in $"+harness.OldestKubernetesEnv)
+
 // forEach runs a test for each provider.
 func forEach(t *testing.T, test func(*testing.T, *provider)) {
 	for _, each := range providers {
@@ -63,6 +67,8 @@ func TestMain(m *testing.M) { harness.Exit(run(m)) }
 
 // run installs the components that work without pods, and starts the managers in-process with their installed RBAC permissions.
 func run(m *testing.M) (code int, err error) {
+	flag.Parse()
+
 	ctx := context.Background()
 
 	logger := harness.NewLogger(logs)
@@ -88,7 +94,7 @@ func run(m *testing.M) (code int, err error) {
 		crds = append(crds, installed[i].CRDs...)
 	}
 
-	if cluster, err = harness.StartManagementCluster(ctx, harness.Options{CRDs: crds}); err != nil {
+	if cluster, err = harness.StartManagementCluster(ctx, harness.Options{CRDs: crds, Oldest: *oldest}); err != nil {
 		return 1, err
 	}
 
@@ -185,5 +191,11 @@ func expectVerdict(g *WithT, err error, want string) {
 		return
 	}
 
-	g.Expect(err).To(And(MatchError(ContainSubstring(want)), MatchError(apierrors.IsInvalid, "is invalid")))
+	pattern := regexp.QuoteMeta(want)
+	if *oldest {
+		// For a CEL rule, that version prints the type of the value.
+		pattern = regexp.MustCompile(`Invalid value: (\S+: )?`).ReplaceAllString(pattern, `Invalid value: (${1}|"\w+": )`)
+	}
+
+	g.Expect(err).To(And(MatchError(MatchRegexp(pattern)), MatchError(apierrors.IsInvalid, "is invalid")))
 }
