@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -178,6 +179,10 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 		OperationTiming: options.OperationTiming,
 		RunsOutside:     options.RunsOutside,
+	}
+
+	if namespace := cmp.Or(options.LeaseNamespace, options.Pod.Namespace); options.LeaderElect && namespace != "" {
+		reconciler.LeaderLease = namespace + "/" + launch.LeaseName(managerName)
 	}
 
 	return reconciler.SetupWithManager(mgr, options.Concurrency)

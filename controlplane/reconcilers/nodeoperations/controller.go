@@ -70,6 +70,9 @@ type Reconciler struct {
 	// Pod is the manager's own Pod, by which it recognizes a self-hosted cluster. It may be empty.
 	Pod corev1.ObjectReference
 
+	// LeaderLease is NAMESPACE/NAME of the manager's Lease, by which readers of a plan can tell that it still runs. It may be empty.
+	LeaderLease string
+
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
 	SnapshotRoot string
 

@@ -42,7 +42,8 @@ type operation struct {
 	drain   *workload.Drain
 	pending workload.Pending
 
-	canaryRun workload.CanaryRun
+	canaryRun  workload.CanaryRun
+	withdrawal nodeops.Withdrawal
 }
 
 // operate reconciles one Machine.

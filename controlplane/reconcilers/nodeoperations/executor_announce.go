@@ -4,6 +4,7 @@ package nodeoperations
 
 import (
 	"context"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -63,7 +64,7 @@ func (o *operation) announceWarnings(next nodeops.State) {
 		o.event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
 	}
 
-	if warning := next.History.Warning; warning != "" && warning != o.State.History.Warning {
+	if warning := next.History.Warnings(); !strings.Contains(o.State.History.Warnings(), warning) {
 		o.event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
 	}
 }

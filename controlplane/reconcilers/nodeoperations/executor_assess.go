@@ -117,7 +117,7 @@ func (o *operation) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Booted, o.State.Interrupted(), o.Node.Facts(), o.TakesBack(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config)))
+		o.State.History.Booted, o.State.Interrupted(), o.Node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config)))
 
 	o.result = o.shared.result(o.machine.Name)
 	if o.result.key == key {
@@ -155,6 +155,15 @@ func (o *operation) assess(ctx context.Context) error {
 	o.result.fingerprint = subject.Fingerprint
 
 	return keptErr
+}
+
+// takeBackTarget returns the hash of the config that the node is to go back to, or "".
+func (o *operation) takeBackTarget() string {
+	if !o.TakesBack() {
+		return ""
+	}
+
+	return o.State.History.Trial.Previous
 }
 
 // assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.

@@ -96,7 +96,7 @@ func (o *operation) act(ctx context.Context, decision steps.Decision) error {
 		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
 	}
 
-	o.Now = o.Clock.Now()
+	o.Now, result.Withdrawal = o.Clock.Now(), o.withdrawal
 
 	if saveErr := o.save(ctx, steps.After(o.Operation, decision, result)); saveErr != nil {
 		return saveErr

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
@@ -125,10 +124,7 @@ func (o *operation) observeManifests(ctx context.Context) {
 		return
 	}
 
-	o.Manifests = nodeops.ManifestState{Downloads: content.downloads}
-	if o.prunes() || record.Work.TakesBack() || record.Step == nodeops.StepTry {
-		o.Manifests.Objects = workload.ObjectRefs(content.objects)
-	}
+	o.Manifests = nodeops.ManifestState{Downloads: content.downloads, Objects: workload.ObjectRefs(content.objects)}
 }
 
 // manifestClient falls back to the node's own API server, because a manifest may be what provides the control-plane endpoint.
@@ -145,7 +141,7 @@ func (o *operation) manifestClient(ctx context.Context) (client.Client, error) {
 	return workload.ConnectToNode(ctx, o.Client, o.key, apiAddress(node))
 }
 
-// syncManifests first deletes what an undone change has created, which may reject other writes. It prunes last, so that a replacement
+// syncManifests first withdraws the objects of an undone change, which may reject other writes. It prunes last, so that a replacement
 // exists before what it replaces is deleted.
 func (o *operation) syncManifests(ctx context.Context, sync *nodeops.ManifestSync) error {
 	if o.Disruption.Unused {
@@ -208,6 +204,10 @@ func (o *operation) applyExtraManifests(ctx context.Context, live client.Client,
 		earlier = append(earlier, ref)
 	}
 
+	if err := o.keepOverwritten(ctx, live, changed, sync.Before.Objects); err != nil {
+		return err
+	}
+
 	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
 	if err = cmp.Or(err, extra.incomplete(due)); err != nil {
 		return err
@@ -219,17 +219,20 @@ func (o *operation) applyExtraManifests(ctx context.Context, live client.Client,
 	return nil
 }
 
-// clockSkew is how far an API server's clock may be behind the manager's.
-const clockSkew = time.Minute
-
-// withdrawObjects deletes what an undone change has created. Earlier releases did not record when a change began.
-func (o *operation) withdrawObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) error {
-	if sync.Introduced.IsZero() {
+// withdrawObjects does nothing for the changes of earlier releases, which did not record when they began.
+func (o *operation) withdrawObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
+	if sync.Introduced.IsZero() || len(sync.Withdrawn) == 0 {
 		return nil
 	}
 
-	deleted, err := workload.PruneManifests(ctx, live, sync.Withdrawn, current, sync.Introduced.Add(-clockSkew))
-	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was undone", deleted)
+	change := workload.UndoneChange{Objects: sync.Withdrawn, Current: current, Began: sync.Introduced}
+	if _, change.Overwritten, err = o.readOverwritten(ctx); err != nil {
+		return err
+	}
+
+	o.withdrawal, err = workload.Withdraw(ctx, live, change)
+	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was undone", xslices.Map(o.withdrawal.Removed, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was undone", xslices.Map(o.withdrawal.Left, nodeops.ObjectRef.String))
 
 	return err
 }
@@ -245,7 +248,7 @@ func (o *operation) pruneObjects(ctx context.Context, live client.Client, sync *
 		return err
 	}
 
-	deleted, err := workload.PruneManifests(ctx, live, sync.Before.Objects, current, time.Time{})
+	deleted, err := workload.PruneManifests(ctx, live, sync.Before.Objects, current)
 	o.reportObjects(eventObjectsPruned, "Deleted, because they have left their manifest", deleted)
 
 	return err

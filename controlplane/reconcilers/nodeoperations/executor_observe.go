@@ -49,6 +49,7 @@ func (o *operation) observe(ctx context.Context) error {
 
 	if !o.State.Running() {
 		o.observeStart(ctx)
+		o.observeOutages(ctx, o.AwaitedWorkloads())
 
 		return nil
 	}

@@ -3,9 +3,12 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -21,7 +24,7 @@ const workloadsTimeout = 30 * time.Second
 func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
 	var err error
 
-	switch recorded := o.State.Record.Workloads; {
+	switch {
 	case o.Deleting || !o.machine.Status.NodeRef.IsDefined():
 	case o.State.Record.Work.RotatesKubernetesCA(): // pods are expected to fail, and only finishing the phase repairs them
 	case reads.Has(steps.ReadsWorkloads):
@@ -30,12 +33,19 @@ func (o *operation) observeWorkloads(ctx context.Context, reads steps.Reads) {
 
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's workloads; the operation will not check them")
 		}
-	case reads.Has(steps.ReadsOutages) && len(recorded) > 0:
-		if o.Outages, err = o.outages(ctx); err != nil {
-			for _, w := range recorded {
-				o.Outages = append(o.Outages, nodeops.UnreadOutage(w))
-			}
-		}
+	case reads.Has(steps.ReadsOutages):
+		o.observeOutages(ctx, o.State.Record.Workloads)
+	}
+}
+
+func (o *operation) observeOutages(ctx context.Context, workloads []nodeops.Workload) {
+	if len(workloads) == 0 {
+		return
+	}
+
+	var err error
+	if o.Outages, err = o.outages(ctx, workloads); err != nil {
+		o.Outages = xslices.Map(workloads, nodeops.UnreadOutage)
 	}
 }
 
@@ -69,13 +79,17 @@ func (o *operation) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, 
 		return nil, err
 	}
 
-	return availability.InManifests(ctx, append(objects, extra.objects...))
+	// Talos' own manifests are applied with every Kubernetes upgrade, so none of their workloads is new.
+	ofTalos, ownErr := availability.InManifests(ctx, objects, o.Now)
+	ofUser, extraErr := availability.InManifests(ctx, extra.objects, o.State.History.Trial.Manifests.Since)
+
+	return append(slices.DeleteFunc(ofTalos, func(w nodeops.Workload) bool { return w.New }), ofUser...), cmp.Or(ownErr, extraErr)
 }
 
 // outages does not let an unreachable endpoint delay an undo.
-func (o *operation) outages(ctx context.Context) (nodeops.Outages, error) {
+func (o *operation) outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	timeout := workloadsTimeout
-	if o.State.Record.Step == nodeops.StepTry {
+	if o.State.Record.Step == nodeops.StepTry || !o.State.Running() {
 		timeout = kubernetesTimeout
 	}
 
@@ -87,5 +101,5 @@ func (o *operation) outages(ctx context.Context) (nodeops.Outages, error) {
 		return nil, err
 	}
 
-	return availability.Outages(ctx, o.State.Record.Workloads)
+	return availability.Outages(ctx, workloads)
 }

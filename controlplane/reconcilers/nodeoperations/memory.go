@@ -59,7 +59,8 @@ type clusterMemory struct {
 	pass                *keptPass
 	published, nextPass time.Time
 	lastNoResponse      time.Time
-	managerNode         string
+	managerNode         *string
+	restartsFailing     map[nodeops.Workload]time.Time
 	vitals              timedVitals
 	storageWarnings     storageWarnings
 }
@@ -151,7 +152,7 @@ func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
 	if m.clusters[cluster] == nil {
 		m.clusters[cluster] = &clusterMemory{
 			results: map[string]result{}, unjoined: map[string]unjoinedNode{}, states: map[string]decodedState{}, baselines: map[string]*probeBaseline{},
-			changes: changes{machines: sets.New[string]()},
+			changes: changes{machines: sets.New[string]()}, restartsFailing: map[nodeops.Workload]time.Time{},
 		}
 	}
 

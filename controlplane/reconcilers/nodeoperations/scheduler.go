@@ -141,6 +141,7 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 	v.Checks.Schematics = schedule.CheckSchematics(config)
 
 	v.GatesOpenAt = s.gatesOpenAt()
+	s.markManager(ctx, v)
 
 	admissions := v.admit()
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
@@ -167,8 +168,6 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 			return nil, err
 		}
 
-		s.shared.managerNode = read.managerNode
-		v.markManager(read.managerNode)
 	}
 
 	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {

@@ -68,6 +68,7 @@ func (s *scope) rotateCA(ctx context.Context, v *clusterView) (carotation.Decisi
 		return decision, err
 	}
 
+	clear(s.shared.restartsFailing)
 	ctrl.LoggerFrom(ctx).Info("Advanced the CA rotation", "ca", stored.CA.String(), "phase", stored.Phase, "finished", !stored.Running())
 
 	if stored.CA == secrets.KubernetesCA {
@@ -131,7 +132,10 @@ func (s *scope) observeKubernetesRotation(ctx context.Context, v *clusterView, r
 		// Nothing watches the workloads.
 		s.scheduler.add(s.key, restartPollInterval)
 
-		return server.SystemPods(ctx)
+		pods := server.SystemPods(ctx)
+		pods.FailingSince = s.shared.restartsFailing
+
+		return pods
 	}
 
 	rotation.KubeconfigDue, err = s.Secrets.KubeconfigIsDue(ctx, s.cluster, s.caRotation)
@@ -139,22 +143,11 @@ func (s *scope) observeKubernetesRotation(ctx context.Context, v *clusterView, r
 		return err
 	}
 
-	selfHosted, unknown := s.selfHosted(ctx)
-	rotation.SelfHosted, v.Disconnected = selfHosted, v.Disconnected || unknown != nil
+	managerNode, unknown := s.readManagerNode(ctx)
+	rotation.SelfHosted, v.Disconnected = managerNode != "", v.Disconnected || unknown != nil
 	rotation.BundleObstacle, err = s.Secrets.KubeconfigObstacle(ctx, s.cluster)
 
 	return err
-}
-
-func (s *scope) selfHosted(ctx context.Context) (bool, error) {
-	live, err := s.ClusterCache.GetUncachedClient(ctx, s.key)
-	if err != nil {
-		return false, err
-	}
-
-	pod, err := workload.FindPod(ctx, live, s.Pod)
-
-	return pod != nil, err
 }
 
 // nextCAStep reads what the bundle Secret needs for its next step.
@@ -190,7 +183,11 @@ func (s *scope) restartWorkloads(ctx context.Context, workloads []nodeops.Worklo
 
 	for _, w := range workloads {
 		ctrl.LoggerFrom(ctx).Info("Restarting a workload for the new Kubernetes CA", "workload", w.String())
-		err = cmp.Or(err, server.Restart(ctx, w, now))
+
+		if failure := server.Restart(ctx, w, now); failure != nil {
+			err = cmp.Or(err, failure)
+			s.shared.restartsFailing[w] = cmp.Or(s.shared.restartsFailing[w], now)
+		}
 	}
 
 	return err

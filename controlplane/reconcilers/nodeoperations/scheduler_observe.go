@@ -13,6 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
@@ -142,7 +143,6 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 		v.Machines = append(v.Machines, m)
 	}
 
-	v.markManager(s.shared.managerNode)
 }
 
 func (s *scope) nodesByName(ctx context.Context) (map[string]*corev1.Node, error) {
@@ -173,10 +173,38 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.
 	}
 }
 
-func (v *clusterView) markManager(node string) {
+// markManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
+func (s *scope) markManager(ctx context.Context, v *clusterView) {
+	if s.shared.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
+		if node, err := s.readManagerNode(ctx); err == nil {
+			s.shared.managerNode = &node
+		} else {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether the manager runs in the cluster; retrying")
+		}
+	}
+
+	node := ptr.Deref(s.shared.managerNode, "")
 	for i := range v.Machines {
 		v.Machines[i].RunsManager = node != "" && v.Machines[i].NodeName == node
 	}
+}
+
+// readManagerNode returns "" if the manager runs elsewhere.
+func (s *scope) readManagerNode(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
+	defer cancel()
+
+	live, err := s.ClusterCache.GetUncachedClient(ctx, s.key)
+	if err != nil {
+		return "", err
+	}
+
+	pod, err := workload.FindPod(ctx, live, s.Pod)
+	if pod == nil {
+		return "", err
+	}
+
+	return pod.Spec.NodeName, nil
 }
 
 func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result) nodeops.Machine {

@@ -81,6 +81,8 @@ func (s *scope) untilPublishing(rows int) time.Duration {
 }
 
 func (s *scope) publish(ctx context.Context, plan schedule.Plan) error {
+	plan.Leader = s.LeaderLease
+
 	summary, err := disruption.ReadSummary(ctx, s.Client, s.cluster)
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ const (
 	summaryKey  = "summary.json"
 	nodesKey    = "nodes.json.gz"
 	settingsKey = "settings"
+	leaderKey   = "leader"
 )
 
 // PlanName returns the name of the ConfigMap in which the scheduler publishes a Cluster's plan. It is a report: the scheduler
@@ -48,7 +49,7 @@ func ReadSummary(ctx context.Context, reader client.Reader, cluster *clusterv1.C
 }
 
 func summaryOf(object *corev1.ConfigMap) schedule.Summary {
-	summary := schedule.Summary{Settings: object.Data[settingsKey]}
+	summary := schedule.Summary{Settings: object.Data[settingsKey], Leader: object.Data[leaderKey]}
 	if json.Unmarshal([]byte(object.Data[summaryKey]), &summary) != nil {
 		return schedule.Summary{}
 	}
@@ -95,7 +96,7 @@ func WritePlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster,
 		return fmt.Errorf("encode the plan: %w", err)
 	}
 
-	object.Data = map[string]string{summaryKey: string(summary), settingsKey: plan.Settings}
+	object.Data = map[string]string{summaryKey: string(summary), settingsKey: plan.Settings, leaderKey: plan.Leader}
 	object.BinaryData = map[string][]byte{nodesKey: rows.Bytes()}
 
 	return Save(ctx, c, object)

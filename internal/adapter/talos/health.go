@@ -110,6 +110,8 @@ func (n Node) podCheck(component string) health.Check {
 	switch pod, running := n.StaticPod(component); {
 	case !running:
 		check.Problem = component + " is not running"
+	case pod.Ended:
+		check.Problem, check.Severity = component+" has failed: "+pod.Problem, health.Crashing
 	case pod.lastError != "":
 		check.Problem = component + " keeps exiting: " + pod.lastError
 		check.Severity = health.Restarting

@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // StaticPod is a pod that the kubelet runs from the node's own configuration. Talos refreshes its status every 15 seconds.
@@ -37,6 +38,9 @@ type StaticPod struct {
 
 	// Crashing is true if the pod has exited more often than a normal start explains, and ImageMissing if it has no image to run.
 	Crashing, ImageMissing bool
+
+	// Ended is true if the kubelet has rejected or evicted the pod, and so does not start it again.
+	Ended bool
 
 	// exited is the ID of the last container that exited, and lastError its error, if that could be read.
 	exited, lastError string
@@ -94,6 +98,13 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 	var reported corev1.PodStatus
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(found.TypedSpec().PodStatus, &reported); err != nil {
 		return pod, fmt.Errorf("the status of static pod %s cannot be read", name)
+	}
+
+	// A pod that the kubelet only replaces can fail too, but has no reason.
+	if reported.Phase == corev1.PodFailed && reported.Reason != "" {
+		pod.Ended, pod.Problem = true, prose.WithCause("its kubelet has ended it ("+reported.Reason+")", prose.Shorten(reported.Message))
+
+		return pod, nil
 	}
 
 	pod.Ready = slices.ContainsFunc(reported.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })

@@ -9,8 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -177,14 +177,9 @@ func hasManager(object *unstructured.Unstructured, matches func(metav1.ManagedFi
 
 // ObjectRefs identifies the objects of manifests.
 func ObjectRefs(objects []map[string]any) []nodeops.ObjectRef {
-	refs := make([]nodeops.ObjectRef, len(objects))
-
-	for i, fields := range objects {
-		object := unstructured.Unstructured{Object: fields}
-		refs[i] = nodeops.ObjectRef{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName()}
-	}
-
-	return refs
+	return xslices.Map(objects, func(fields map[string]any) nodeops.ObjectRef {
+		return refOf(&unstructured.Unstructured{Object: fields})
+	})
 }
 
 // SameObject reports whether two references from manifests name one object, by any version of its API.
@@ -195,52 +190,83 @@ func SameObject(a, b nodeops.ObjectRef) bool {
 }
 
 // PruneManifests deletes the former objects of manifests that are not among the current ones, and names them. It deletes only what Talos'
-// field manager has written, and no other tool has taken over. createdSince may be zero.
-func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef, createdSince time.Time) (deleted []string, _ error) {
+// field manager has written, and no other tool has taken over.
+func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
 	for _, ref := range slices.Backward(former) {
-		gone, err := prune(ctx, c, ref, current, createdSince)
-		if client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
-			return deleted, fmt.Errorf("failed to delete %s %s, which has left its manifest: %w", ref.Kind, ref.Name, withoutContent(err))
+		object, err := readFormer(ctx, c, ref, current)
+		if err != nil {
+			return deleted, err
 		}
 
-		if gone {
-			deleted = append(deleted, ref.Kind+" "+ref.Name)
+		if object == nil || slices.Contains(keptKinds, ref.Kind) {
+			continue
 		}
+
+		if err := deleteFormer(ctx, c, object); err != nil {
+			return deleted, err
+		}
+
+		deleted = append(deleted, ref.Kind+" "+ref.Name)
 	}
 
 	return deleted, nil
 }
 
-func prune(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current []nodeops.ObjectRef, createdSince time.Time) (bool, error) {
-	object := objectOf(ref)
-	if err := settleNamespace(c, object); err != nil || slices.Contains(keptKinds, ref.Kind) {
-		return false, err
+// readFormer returns nil unless the object exists, belongs to Talos, and is in no current manifest.
+func readFormer(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
+	existing, err := readOutside(ctx, c, ref, current)
+	if existing == nil || !writtenByTalos(existing) || takenOverBy(existing, objectOf(ref)) != "" {
+		return nil, err
 	}
 
+	return existing, nil
+}
+
+// readOutside returns nil if the object is among some others, or does not exist.
+func readOutside(ctx context.Context, c client.Client, ref nodeops.ObjectRef, others []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
+	object := objectOf(ref)
+	err := settleNamespace(c, object)
+
 	// A manifest may name the same object by another API version, or with a namespace that does not count.
-	remains := slices.ContainsFunc(current, func(other nodeops.ObjectRef) bool {
+	listed := slices.ContainsFunc(others, func(other nodeops.ObjectRef) bool {
 		if object.GetNamespace() == "" {
 			other.Namespace = ref.Namespace
 		}
 
 		return SameObject(ref, other)
 	})
-	if remains {
-		return false, nil
+	if meta.IsNoMatchError(err) || err == nil && listed {
+		return nil, nil
 	}
 
-	existing, err := readExisting(ctx, c, object)
-	writtenByTalos := hasManager(existing, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == talosManager })
-	older := existing.GetCreationTimestamp().Time.Before(createdSince)
-
-	if err != nil || !writtenByTalos || older || takenOverBy(existing, object) != "" {
-		return false, err
+	existing, readErr := readExisting(ctx, c, object)
+	if err := cmp.Or(err, readErr); err != nil {
+		return nil, fmt.Errorf("failed to read %s of a manifest: %w", ref, withoutContent(err))
 	}
 
-	unchanged := client.Preconditions{ResourceVersion: new(existing.GetResourceVersion())}
-	err = c.Delete(ctx, existing, unchanged, client.PropagationPolicy(metav1.DeletePropagationBackground))
+	if existing.GetResourceVersion() == "" {
+		return nil, nil
+	}
 
-	return err == nil, err
+	return existing, nil
+}
+
+func writtenByTalos(object *unstructured.Unstructured) bool {
+	return hasManager(object, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == talosManager })
+}
+
+func deleteFormer(ctx context.Context, c client.Client, object *unstructured.Unstructured) error {
+	unchanged := client.Preconditions{ResourceVersion: new(object.GetResourceVersion())}
+
+	if err := c.Delete(ctx, object.DeepCopy(), unchanged, client.PropagationPolicy(metav1.DeletePropagationBackground)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("failed to delete %s, which has left its manifest: %w", refOf(object), withoutContent(err))
+	}
+
+	return nil
+}
+
+func refOf(object *unstructured.Unstructured) nodeops.ObjectRef {
+	return nodeops.ObjectRef{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName()}
 }
 
 func objectOf(ref nodeops.ObjectRef) *unstructured.Unstructured {

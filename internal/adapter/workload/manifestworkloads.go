@@ -5,6 +5,8 @@ package workload
 import (
 	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	appsv1 "k8s.io/api/apps/v1"
@@ -17,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// InManifests returns the workloads among some objects that have an available pod.
-func (a Availability) InManifests(ctx context.Context, objects []map[string]any) ([]nodeops.Workload, error) {
+// InManifests returns the workloads among some objects. began is when the change began, since Talos creates missing objects before Ichor applies them.
+func (a Availability) InManifests(ctx context.Context, objects []map[string]any, began time.Time) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 
 	for _, fields := range objects {
@@ -30,8 +32,12 @@ func (a Availability) InManifests(ctx context.Context, objects []map[string]any)
 			return nil, err
 		}
 
-		if found.available > 0 {
+		switch {
+		case found.available > 0 && found.object.GetCreationTimestamp().Time.Before(began.Truncate(time.Second)):
 			w.Available, w.Unavailable, w.Generation = found.available, found.lacking(), found.generation
+			workloads = append(workloads, w)
+		case slices.Contains([]string{nodeops.KindDeployment, nodeops.KindDaemonSet, nodeops.KindStatefulSet}, w.Kind):
+			w.New, w.Seen = true, a.Now.Unix()
 			workloads = append(workloads, w)
 		}
 	}
@@ -60,7 +66,7 @@ const provenPods = 4
 
 // updateOutage evaluates a workload whose pods the manifests may have replaced. It may lack as many pods as it did before.
 func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
-	if found.generation == w.Generation {
+	if found.generation == w.Generation && !w.New {
 		return nodeops.Outage{}, nil
 	}
 

@@ -30,7 +30,8 @@ func mayRunOn(pod *corev1.PodSpec, node *corev1.Node) bool {
 	return matches && !untolerated
 }
 
-// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints. own is the change of this
+// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints, and the storage
+// drivers that lose this Node, for which no other can stand in. own is the change of this
 // Node. all returns those of the cluster by Node, and is called only if a workload has to leave this one.
 func (a Availability) Stranded(
 	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),
@@ -54,7 +55,9 @@ func (a Availability) Stranded(
 	var stranded []string
 
 	for w, pod := range displaced {
-		if !slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return mayRunOn(pod, pending[node.Name].Apply(&node)) }) {
+		if w.Kind == nodeops.KindDaemonSet && providesVolumes(pod) {
+			stranded = append(stranded, w.String()+" (for the volumes of Node "+a.Node+")")
+		} else if !slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return mayRunOn(pod, pending[node.Name].Apply(&node)) }) {
 			stranded = append(stranded, w.String())
 		}
 	}

@@ -122,3 +122,10 @@ func describePod(pod *corev1.Pod) string {
 
 	return "Pod " + pod.Name + " " + podProblem(pod)
 }
+
+// providesVolumes reports whether a pod registers a plugin with the kubelet, as the node part of a CSI driver does.
+func providesVolumes(pod *corev1.PodSpec) bool {
+	return slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
+		return v.HostPath != nil && strings.Contains(v.HostPath.Path, "/plugins_registry")
+	})
+}

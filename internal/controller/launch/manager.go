@@ -120,7 +120,7 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 			CacheSyncTimeout: cacheSyncTimeout,
 		},
 		LeaderElection:             o.LeaderElect,
-		LeaderElectionID:           m.Name + "-leader-election",
+		LeaderElectionID:           LeaseName(m.Name),
 		LeaderElectionNamespace:    o.LeaseNamespace,
 		LeaderElectionResourceLock: resourcelock.LeasesResourceLock,
 		// The next leader need not wait for the lease to run out. That is safe because workers end first, and a process whose

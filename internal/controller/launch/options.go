@@ -173,3 +173,6 @@ func AtLeast[T int | time.Duration](flag string, value, minimum T) error {
 
 	return nil
 }
+
+// LeaseName returns the name of the Lease with which a manager elects its leader.
+func LeaseName(manager string) string { return manager + "-leader-election" }

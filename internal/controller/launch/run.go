@@ -63,6 +63,10 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 
 	set.SetOutput(out)
 
+	// The up command uses this before it stores anything.
+	onlyCheck := set.Bool("check-flags", false, "Only check the other flags.")
+	set.Lookup("check-flags").Hidden = true
+
 	if err := set.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
 			return nil
@@ -75,7 +79,7 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 		return fmt.Errorf("unexpected argument %q: every setting is a flag", set.Arg(0))
 	}
 
-	if err := p.Validate(); err != nil {
+	if err := p.Validate(); err != nil || *onlyCheck {
 		return err
 	}
 

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // ManifestState describes some inline and extra manifests of a node, without their content.
 type ManifestState struct {
-	// Objects are listed only if they may be deleted.
 	Objects []ObjectRef `json:"objects,omitempty"`
 
 	// Downloads holds a digest of what Talos has downloaded for each manifest that has a URL, by name.
@@ -39,7 +40,7 @@ type ManifestSync struct {
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// Withdrawn are the objects of an undone change that began at Introduced. Those that it has created are deleted.
+	// Withdrawn are the objects of an undone change that began at Introduced. See Withdrawal for what happens to them.
 	Withdrawn  []ObjectRef `json:"withdrawn,omitempty"`
 	Introduced time.Time   `json:"introduced,omitzero"`
 
@@ -82,10 +83,11 @@ func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	return downloads
 }
 
-func union[T comparable](first, second []T) []T {
-	added := slices.DeleteFunc(slices.Clone(second), func(each T) bool { return slices.Contains(first, each) })
+func union[T comparable](first, second []T) []T { return slices.Concat(first, Without(second, first)) }
 
-	return slices.Concat(first, added)
+// Without returns the items that are not among others.
+func Without[T comparable](items, others []T) []T {
+	return xslices.Filter(items, func(each T) bool { return !slices.Contains(others, each) })
 }
 
 // ManifestProgress is what a running operation remembers about its work's manifests.
@@ -103,6 +105,11 @@ type ManifestTrial struct {
 
 	// Unhealthy names the Machines that had a symptom before.
 	Unhealthy []string `json:"unhealthy,omitempty"`
+
+	// Spared are the objects that the change has added, and that stay in the cluster while it is undone to test a doubt.
+	Spared []ObjectRef `json:"spared,omitempty"`
+
+	Withdrawal Withdrawal `json:"withdrawal,omitzero"`
 }
 
 // Explains reports whether the manifests may be why a Machine has a symptom.

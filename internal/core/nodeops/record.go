@@ -236,8 +236,12 @@ type History struct {
 	// Changed is when the last operation ended that may have closed a gate by changing the config.
 	Changed time.Time `json:"changed,omitzero"`
 
-	// Warning is what the last operation could not verify.
-	Warning string `json:"warning,omitempty"`
+	// Warning is what the last operation could not verify, and Warned when that operation ended.
+	Warning string    `json:"warning,omitempty"`
+	Warned  time.Time `json:"warned,omitzero"`
+
+	// Awaited are the workloads that operations have left unavailable. Each leaves the list once it is available or gone.
+	Awaited []Awaited `json:"awaited,omitempty"`
 }
 
 // Retries is the number of consecutive attempts at the work with a key.
@@ -279,6 +283,9 @@ type Failure struct {
 
 	// Rollout is set if a config change did harm. That rollout is taken back on all nodes.
 	Rollout string `json:"rollout,omitempty"`
+
+	// Earlier is a rollout that is taken back too, because it was still watched and may be the cause.
+	Earlier string `json:"earlier,omitempty"`
 
 	// Check names what found the harm of a config change. Workload is set if that is the check of the workloads.
 	Check    string   `json:"check,omitempty"`

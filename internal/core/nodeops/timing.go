@@ -63,3 +63,20 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 
 	return t.Watch
 }
+
+// WatchEnds returns until when a trial or one of its earlier ones is watched, or the zero time.
+func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
+	if !trial.Reversible() {
+		return ends
+	}
+
+	if period := t.WatchPeriod(trial); period > 0 {
+		return trial.Time.Add(period)
+	}
+
+	if len(trial.Earlier) > 0 {
+		return t.WatchEnds(&trial.Earlier[len(trial.Earlier)-1])
+	}
+
+	return ends
+}

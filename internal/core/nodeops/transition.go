@@ -40,7 +40,7 @@ func (s State) At(step Step, now time.Time) State {
 
 // WatchedFrom restarts the watch period if the work belongs to the node's trial.
 func (s State) WatchedFrom(now time.Time, work Work) State {
-	if work.Kind == KindConfig && work.Goal == s.History.Trial.Goal {
+	if s.History.Trial.Includes(&work) {
 		s.History.Trial.Time = Stamp(now)
 	}
 

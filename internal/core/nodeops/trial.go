@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
@@ -59,10 +60,32 @@ type Trial struct {
 	Interruptible bool `json:"interruptible,omitempty"`
 
 	Doubt Doubt `json:"doubt,omitzero"`
+
+	// Carried is true if Goal is that of a later edit, which the node has yet to get.
+	Carried bool `json:"carried,omitempty"`
+
+	// Earlier are the node's trials that were still watched when this one began, oldest first. They have no Earlier of their own.
+	Earlier []Trial `json:"earlier,omitempty"`
 }
 
 // Reversible reports whether the node has a change that can be taken back.
 func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
+
+// Includes reports whether some work applies the change, or takes it back.
+func (t Trial) Includes(work *Work) bool {
+	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.Carried || work.TakesBack())
+}
+
+// LastManifests returns the last change of manifests in the trial or its earlier ones, or the zero value.
+func (t Trial) LastManifests() ManifestTrial {
+	for _, earlier := range slices.Backward(t.Earlier) {
+		if t.Manifests.Since.IsZero() {
+			t.Manifests = earlier.Manifests
+		}
+	}
+
+	return t.Manifests
+}
 
 // MayBeReclaimed reports whether a failure of the node is no evidence against the change: the node is interruptible, and has not failed
 // with the change before.

@@ -46,6 +46,9 @@ type Workload struct {
 	// InManifests is true if the operation updates the workload from Talos' manifests, and so replaces its pods on all nodes.
 	InManifests bool `json:"inManifests,omitempty"`
 
+	// New is true if such a workload had no available pod before the change, so that the operation can do it no harm.
+	New bool `json:"new,omitempty"`
+
 	// Unavailable counts the replicas that such a workload lacked before its update.
 	Unavailable int32 `json:"unavailable,omitempty"`
 }

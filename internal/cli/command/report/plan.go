@@ -73,6 +73,14 @@ func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace strin
 		return nil, err
 	}
 
+	if plan.Stale, err = analysis.Staleness(ctx, c, plan.Leader, time.Now()); err != nil {
+		plan.Warnings = append(plan.Warnings, "Failed to check whether a manager runs: "+err.Error())
+	}
+
+	if plan.Watch(time.Now()) == "" {
+		plan.WatchedUntil = time.Time{}
+	}
+
 	if time.Since(o.checked) >= extensionInterval {
 		o.checked, o.warning = time.Now(), analysis.ExtensionWarning(ctx, c, cluster, tcp)
 	}

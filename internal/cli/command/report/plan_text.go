@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mitchellh/go-wordwrap"
 	"github.com/siderolabs/gen/xslices"
@@ -19,7 +20,16 @@ import (
 
 // planText states each message once, and fits the text into a number of columns.
 func planText(p *analysis.ClusterPlan, width int) string {
-	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total), p.Headline()}
+	verb := "are"
+	if p.Stale != "" {
+		verb = "were"
+	}
+
+	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes %s up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total, verb), p.Headline()}
+
+	if watch := p.Watch(time.Now()); watch != "" {
+		lines = append(lines, watch)
+	}
 
 	if remark := p.Remark(); remark != "" {
 		lines = append(lines, remark)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -50,6 +51,9 @@ type clusterSummary struct {
 
 	// Headline is what happens or blocks, and Remark what else holds up the cluster.
 	Headline, Remark string
+
+	// Watch describes a running watch.
+	Watch string
 
 	// Moving are the nodes with an operation, and Next is the first that waits for one.
 	Moving []nodeRow
@@ -145,6 +149,13 @@ func summarize(r *request, cluster *clusterv1.Cluster) clusterSummary {
 		summary.Notices = []fleet.Notice{{Kind: fleet.Unavailable, Message: "Failed to read the plan: " + err.Error()}}
 	}
 
+	ctx, cancel := r.wait(100 * time.Millisecond)
+	defer cancel()
+
+	stale := r.Staleness(ctx, plan.Leader)
+	plan.Stale, summary.Notices = stale.Value, append(summary.Notices, stale.Notices...)
+	summary.Watch = plan.Watch(time.Now())
+
 	summary.Plan, summary.Status, summary.Headline, summary.Remark = plan.Plan, clusterStatus(cluster, plan), plan.Headline(), plan.Remark()
 	summary.Talos = talosChange(r, cluster, plan.Plan)
 
@@ -165,7 +176,9 @@ func summarize(r *request, cluster *clusterv1.Cluster) clusterSummary {
 		summary.Headline = "The Cluster has no TalosControlPlane, which node operations need"
 	}
 
-	summary.Moving, summary.Next = movingAndNext(cluster, plan.Nodes)
+	if plan.Stale == "" {
+		summary.Moving, summary.Next = movingAndNext(cluster, plan.Nodes)
+	}
 
 	return summary
 }
@@ -185,6 +198,8 @@ func movingAndNext(cluster *clusterv1.Cluster, rows []schedule.Row) (moving []no
 
 func clusterStatus(cluster *clusterv1.Cluster, plan *analysis.ClusterPlan) status {
 	switch {
+	case plan.Stale != "":
+		return status{toneBad, "No manager"}
 	case !cluster.DeletionTimestamp.IsZero():
 		return status{toneBusy, "Deleting"}
 	case plan.Paused:

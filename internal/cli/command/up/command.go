@@ -48,6 +48,10 @@ func (o *CommandOptions) Run(ctx context.Context, directory string) error {
 		return err
 	}
 
+	if err := o.checkFlags(ctx); err != nil {
+		return err
+	}
+
 	return o.start(ctx)
 }
 

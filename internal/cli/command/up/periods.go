@@ -48,9 +48,8 @@ func (o Options) watchEnds(s snapshot) time.Time {
 
 	for i := range s.machines {
 		state, _ := nodeops.StateOf(&s.machines[i]) // The plan reports an unreadable state.
-		trial := &state.History.Trial
 
-		if ends := trial.Time.Add(timing.WatchPeriod(trial)); trial.Reversible() && ends.After(last) {
+		if ends := timing.WatchEnds(&state.History.Trial); ends.After(last) {
 			last = ends
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
@@ -50,6 +51,8 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 		return "for the changes in the folder", nil
 	case observeErr != nil || now.cluster == nil || !now.atRest(time.Now()):
 		return "for pending work", nil
+	case slices.ContainsFunc(now.machines, hasWarningToCheck):
+		return "to check the cause of a warning", nil
 	case r.credentialsDue(ctx, now.cluster):
 		return "to renew credentials", nil
 	case !r.nodesAgree(ctx, now, cluster):
@@ -85,6 +88,13 @@ func (s snapshot) atRest(now time.Time) bool {
 	snapshotDue := schedule.SnapshotRecordOf(&s.controlPlane).Due(s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule, now)
 
 	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue && !s.rolloutDue(now)
+}
+
+// hasWarningToCheck reports whether a manager may end a warning about the Machine.
+func hasWarningToCheck(m clusterv1.Machine) bool {
+	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
+
+	return len(state.History.Awaited) > 0 || state.History.WarningExpired(time.Now())
 }
 
 // rolloutDue reports whether the time in a pool's spec.rollout.after has come for one of its Machines.

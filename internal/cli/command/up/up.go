@@ -333,12 +333,7 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 	// The preview has rendered every config, and following needs little.
 	debug.FreeOSMemory()
 
-	flags := r.Flags
-	if r.WatchAll {
-		flags.ControlPlane = append([]string{"--operation-watch-period=" + r.WatchPeriod.String()}, flags.ControlPlane...)
-	}
-
-	if err := r.server.StartManagers(ctx, flags); err != nil {
+	if err := r.server.StartManagers(ctx, r.managerFlags()); err != nil {
 		return err
 	}
 

@@ -5,7 +5,11 @@ package analysis
 import (
 	"cmp"
 	"context"
+	"strings"
+	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +25,9 @@ type ClusterPlan struct {
 	Cluster   string `json:"cluster"`
 	Namespace string `json:"namespace"`
 	Paused    bool   `json:"paused"`
+
+	// Stale is why the plan may be out of date. See Staleness.
+	Stale string `json:"stale,omitempty"`
 
 	schedule.Plan
 
@@ -40,6 +47,10 @@ func ReadPlan(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, 
 
 // Headline returns what happens next or what blocks it.
 func (p *ClusterPlan) Headline() string {
+	if p.Stale != "" {
+		return p.Stale + ". The last plan was: " + p.Message
+	}
+
 	return cmp.Or(p.Message, "The nodes have not been assessed yet")
 }
 
@@ -55,4 +66,43 @@ func (p *ClusterPlan) Remark() string {
 	default:
 		return ""
 	}
+}
+
+// Watch describes a running watch, or returns "".
+func (p *ClusterPlan) Watch(now time.Time) string {
+	if !now.Before(p.WatchedUntil) || p.Stale != "" || p.Paused {
+		return ""
+	}
+
+	return "Watching the last config change until " + p.WatchedUntil.UTC().Format(time.TimeOnly) + " UTC, to take it back if the cluster suffers"
+}
+
+// leaseMargin allows for this computer's clock, and for the restart of an API server.
+const leaseMargin = 45 * time.Second
+
+// Staleness reports that the manager that published a plan no longer runs, or returns "". A manager at rest writes only its Lease.
+func Staleness(ctx context.Context, c client.Reader, leader string, now time.Time) (string, error) {
+	namespace, name, elected := strings.Cut(leader, "/")
+	if !elected {
+		return "", nil
+	}
+
+	lease := &coordinationv1.Lease{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, lease); client.IgnoreNotFound(err) != nil {
+		return "", err
+	}
+
+	when := "lately"
+
+	if renewed := lease.Spec.RenewTime; renewed != nil {
+		duration := time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0)) * time.Second
+		if held := ptr.Deref(lease.Spec.HolderIdentity, "") != ""; held && now.Sub(renewed.Time) < duration+leaseMargin {
+			return "", nil
+		}
+
+		when = "since " + renewed.UTC().Format(time.RFC3339)
+	}
+
+	return "No manager has looked at this cluster " + when + ", so nothing is applied or taken back. Check the Pods in namespace " + namespace +
+		"; docs/how-to/self-managed.md repairs a node without them", nil
 }

@@ -28,7 +28,8 @@ const (
 	Reboots  Kind = "Reboots"
 	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
 	Revokes  Kind = "Rotates the Kubernetes CA, which restarts the kubelets, the API servers and the pods in kube-system, " +
-		"cuts all other pods off the Kubernetes API until YOU restart them, and invalidates all kubeconfigs of Cluster"
+		"cuts all other pods off the Kubernetes API until YOU restart them, makes holders of leases such as kube-vip or Patroni " +
+		"give up their address or role meanwhile, and invalidates all kubeconfigs of Cluster"
 	Shrinks Kind = "Asks again with the names of the Machines that it deletes from"
 	Unclear Kind = "Has an effect that cannot be predicted on"
 	Undoes  Kind = "May undo an edit from another computer, unless the folder includes it, of"

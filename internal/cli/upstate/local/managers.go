@@ -3,10 +3,13 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -23,6 +26,27 @@ const SnapshotDirectory = "snapshots"
 
 // ManagerFlags are further flags for Ichor's managers.
 type ManagerFlags struct{ ControlPlane, Infrastructure []string }
+
+// CheckFlags has the managers check their further flags, without starting them.
+func (c Components) CheckFlags(ctx context.Context, flags ManagerFlags) error {
+	for p, args := range map[provider][]string{controlPlane: flags.ControlPlane, infrastructure: flags.Infrastructure} {
+		if len(args) == 0 {
+			continue
+		}
+
+		binary, err := c.manager(p)
+		if err != nil {
+			return err
+		}
+
+		command := exec.CommandContext(ctx, binary.Path, slices.Concat(binary.Subcommand, []string{"--check-flags"}, args)...) //nolint:gosec // It is this program.
+		if output, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s rejects its flags: %s", p.manager, cmp.Or(strings.TrimPrefix(strings.TrimSpace(string(output)), "error: "), err.Error()))
+		}
+	}
+
+	return nil
+}
 
 // StartWebhooks starts the managers for namespaces without Clusters. They admit objects, and reconcile none.
 func (s *Server) StartWebhooks(ctx context.Context) error {

@@ -3,7 +3,7 @@
 package carotation
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -15,7 +15,7 @@ import (
 // A pod reads the Kubernetes CA from the ConfigMap kube-root-ca.crt when it starts. Talos gives the controller manager only the issuing
 // CA to publish there, so no pod ever trusts both. Source: Talos, controllers/k8s/render_secrets_static_pod.go.
 
-// restartTimeout is how long a restarted workload holds the rotation. One that is broken for its own reasons must not keep a leaked
+// restartTimeout is how long a workload that restarts, or rejects that, holds the rotation. One that is broken for its own reasons must not keep a leaked
 // kubeconfig valid, and dropping the old CA takes nothing more from a pod.
 const restartTimeout = 5 * time.Minute
 
@@ -28,6 +28,9 @@ type Pods struct {
 	Published []string
 
 	System []SystemWorkload
+
+	// FailingSince is when the first request to restart a workload failed.
+	FailingSince map[nodeops.Workload]time.Time
 }
 
 // SystemWorkload is a DaemonSet or a Deployment in kube-system that replaces its pods when its template changes.
@@ -52,30 +55,34 @@ func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 		return advancing("all API servers have the new CA")
 	}
 
-	// kube-proxy and the CNI go first, because other pods need them to start and to be reached.
-	for _, hostNetwork := range []bool{true, false} {
-		stage := slices.DeleteFunc(slices.Clone(p.System), func(w SystemWorkload) bool { return w.HostNetwork != hostNetwork })
-
-		if decision := restart(stage, state.Switched, now); decision.Blocks() {
-			return decision
-		}
-	}
-
-	return Decision{}
+	return p.restart(state.Switched, now)
 }
 
-func restart(stage []SystemWorkload, switched, now time.Time) Decision {
+func (p Pods) restart(switched, now time.Time) Decision {
 	var (
 		due   []nodeops.Workload
 		names []string
 	)
 
-	for _, w := range stage {
-		switch {
-		case w.Restarted.Before(switched):
-			due, names = append(due, w.Workload), append(names, w.String())
-		case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
-			names = append(names, w.String())
+	holdsOthers := false
+
+	// kube-proxy and the CNI go first, because other pods need them to start and to be reached.
+	for _, hostNetwork := range []bool{true, false} {
+		for _, w := range p.System {
+			rejected := now.Sub(cmp.Or(p.FailingSince[w.Workload], now)) >= restartTimeout
+
+			switch {
+			case w.HostNetwork != hostNetwork, rejected:
+			case w.Restarted.Before(switched):
+				due, names = append(due, w.Workload), append(names, w.String())
+				holdsOthers = holdsOthers || now.Sub(switched) < restartTimeout
+			case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
+				names, holdsOthers = append(names, w.String()), true
+			}
+		}
+
+		if holdsOthers {
+			break
 		}
 	}
 

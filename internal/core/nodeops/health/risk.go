@@ -45,10 +45,13 @@ var risks = []struct {
 	at   []string
 }{
 	{Risk{Contained: true, Placement: true}, []string{
-		"/machine/nodeLabels", "/machine/nodeAnnotations", "/machine/nodeTaints", "KubeNodeConfig/labels", "KubeNodeConfig/annotations",
-		"KubeNodeConfig/taints", "/cluster/allowSchedulingOnControlPlanes", "/cluster/allowSchedulingOnMasters",
+		"/machine/nodeLabels", "/machine/nodeAnnotations", "KubeNodeConfig/labels", "KubeNodeConfig/annotations",
+		"/cluster/allowSchedulingOnControlPlanes", "/cluster/allowSchedulingOnMasters",
 	}},
 	{Risk{Contained: true}, []string{"/machine/logging", "KmsgLogConfig", "EventSinkConfig", "/cluster/adminKubeconfig"}},
+
+	// A taint can evict pods.
+	{Risk{Placement: true}, []string{"/machine/nodeTaints", "KubeNodeConfig/taints"}},
 
 	// The network.
 	{Risk{Probes: []string{ProbeEtcdPorts, ProbeTrustdPort, ProbeAPIPort, ProbeKubeletPort, ProbeFlannelPort, ProbePodTraffic}}, []string{
@@ -67,6 +70,7 @@ var risks = []struct {
 	{Risk{Probes: []string{ProbePodTraffic, ProbeSysctls}}, []string{"/machine/sysctls", "SysctlConfig"}},
 	{Risk{Probes: []string{ProbeImagePull}}, []string{
 		"/machine/registries", "RegistryMirrorConfig", "RegistryAuthConfig", "RegistryTLSConfig", "ImageVerificationConfig", "TrustedRootsConfig",
+		"/machine/env", "EnvironmentConfig",
 	}},
 	{Risk{Probes: []string{ProbePressure, ProbeKubeletSpec}}, []string{"/machine/kubelet", "KubeletConfig"}},
 	{Risk{Probes: []string{ProbePressure, ProbeKubeletSpec}, Placement: true}, []string{"KubeNodeConfig"}},
@@ -87,7 +91,7 @@ var risks = []struct {
 		"FilesystemTrimConfig", "FilesystemScrubConfig", "ZswapConfig",
 		// The kernel and services.
 		"/debug", "/machine/kernel", "KernelModuleConfig", "/machine/sysfs", "SysfsConfig", "/machine/udev", "UdevRulesConfig", "OOMConfig",
-		"WatchdogTimerConfig", "/machine/env", "EnvironmentConfig", "/machine/files", "EtcFileConfig", "ExtensionServiceConfig", "ContainerConfig",
+		"WatchdogTimerConfig", "/machine/files", "EtcFileConfig", "ExtensionServiceConfig", "ContainerConfig",
 		"/machine/certSANs", "/cluster/etcd",
 		// Pods and manifests.
 		"/machine/seccompProfiles", "/machine/baseRuntimeSpecOverrides", "CRIBaseRuntimeSpecConfig", "/machine/pods", "KubeStaticPodConfig",

@@ -53,7 +53,7 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	// A manifest can harm other nodes, but seldom takes their Talos API down. A new node may only be slow to start.
 	otherExcused := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
 		reclaimed := other.Interruptible && !reachable(&other)
-		added := other.Created.After(m.State.History.Trial.Manifests.Since)
+		added := other.Created.After(m.State.History.Trial.LastManifests().Since)
 
 		return other.Name == key.Machine && (reclaimed || added)
 	})
@@ -61,7 +61,7 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	switch {
 	case otherExcused:
 	case !mayBeReclaimed, w.mostWorkersFail(members):
-		w.failRollout(m, problem)
+		w.failWithEarlier(m, problem)
 	case reachable(m):
 		w.doubts[m.Name] = problem
 		w.Suspect = cmp.Or(w.Suspect, problem)

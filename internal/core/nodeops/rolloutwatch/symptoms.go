@@ -27,7 +27,8 @@ const nodeTolerances = 3
 func NeedsControlPlane(c *nodeops.Cluster) bool {
 	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
 		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
-		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.WatchPeriod(&m.State.History.Trial)
+		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.WatchPeriod(&m.State.History.Trial) ||
+			c.Now.Before(c.Timing.WatchEnds(&m.State.History.Trial))
 		changing := m.Leased || due || watched
 		mayGoBack := due && m.Work().GoesBack()
 
@@ -45,7 +46,7 @@ func (k SymptomKey) concernsCluster(m *nodeops.Machine) bool {
 
 // relatesTo reports whether a Machine's last change can have caused the symptom. Only through manifests can it harm another node.
 func (k SymptomKey) relatesTo(m *nodeops.Machine) bool {
-	return k.Machine == m.Name || k.concernsCluster(m) || m.State.History.Trial.Manifests.Explains(k.Machine)
+	return k.Machine == m.Name || k.concernsCluster(m) || m.State.History.Trial.LastManifests().Explains(k.Machine)
 }
 
 func etcdSymptom(machine string) SymptomKey { return SymptomKey{Name: "etcd member of " + machine} }

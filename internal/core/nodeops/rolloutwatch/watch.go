@@ -30,6 +30,9 @@ type Verdict struct {
 	Watching bool
 	Suspect  string
 
+	// WatchEnds is when the watch of the desired changes ends, or has ended.
+	WatchEnds time.Time
+
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
@@ -49,6 +52,9 @@ type Verdict struct {
 
 	// rollouts holds the rollouts that can continue, by both parts of their Change.
 	rollouts map[string]string
+
+	// recent holds the rollouts within their watch period.
+	recent map[string]bool
 }
 
 // RolloutOf returns the running rollout that a change belongs to, or the empty string.
@@ -97,11 +103,15 @@ type watcher struct {
 // period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, doubts: map[string]string{}}
-	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}}
+	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
 	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
 	w.Offline = cluster.Vitals.NoResponse && cluster.SoleControlPlane() == nil
 	w.Insisted = cluster.Insist != "" && cluster.Insist == cluster.Revision
+
+	for i := range w.Machines {
+		w.indexRecent(&w.Machines[i].State.History.Trial)
+	}
 
 	for i := range w.Machines {
 		if m := &w.Machines[i]; !m.Deleting {
@@ -134,11 +144,7 @@ func onTrial(m *nodeops.Machine) bool {
 }
 
 // changing reports whether an operation is working on the Machine's trial.
-func changing(m *nodeops.Machine) bool {
-	record := &m.State.Record
-
-	return record.Work.Kind == nodeops.KindConfig && record.Work.Goal == m.State.History.Trial.Goal
-}
+func changing(m *nodeops.Machine) bool { return m.State.History.Trial.Includes(&m.State.Record.Work) }
 
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
@@ -154,18 +160,23 @@ func (w *watcher) index(m *nodeops.Machine) {
 	// An unreachable node cannot tell whether its change is still desired.
 	confirmed := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
 
-	if confirmed && trial.Reversible() {
+	if confirmed && trial.Reversible() && !trial.Carried {
 		w.rollouts[trial.Change.Revision] = trial.Rollout
 		w.rollouts[trial.Change.Paths] = trial.Rollout
 	}
 
 	w.Repairing = w.Repairing || trial.Repaired && confirmed
 
+	w.indexWatch(m, age)
+}
+
+func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
+	trial := &m.State.History.Trial
 	inProgress := changing(m) && !m.State.Record.Stuck
 	period := w.Timing.WatchPeriod(trial)
 	watchEnded := period == 0 || age >= period && !inProgress
 
-	if watchEnded || trial.Final {
+	if watchEnded && w.watchedEarlier(trial) == nil || trial.Final {
 		return
 	}
 
@@ -185,6 +196,10 @@ func (w *watcher) indexFailure(m *nodeops.Machine) {
 	}
 
 	w.FailedRollouts[failure.Rollout] = true
+
+	if failure.Earlier != "" {
+		w.FailedRollouts[failure.Earlier] = true
+	}
 
 	if trial.Reverts && len(trial.Failing) == 0 {
 		w.revertFailed = trial.Time
@@ -239,7 +254,11 @@ func (w *watcher) evaluate() {
 			w.failRollout(m, "the node did not return from its reboot")
 		}
 
-		if w.watched[trial.Rollout] && w.Timing.WatchPeriod(trial) > 0 {
+		if ends := w.Timing.WatchEnds(trial); ends.After(w.WatchEnds) {
+			w.WatchEnds = ends
+		}
+
+		if w.watches(trial) {
 			members = append(members, m)
 		}
 	}
@@ -260,6 +279,13 @@ func (w *watcher) evaluate() {
 			w.Suspect = symptom.Problem
 		}
 	}
+}
+
+// watches reports whether a symptom counts against a trial, or against one of its earlier ones.
+func (w *watcher) watches(trial *nodeops.Trial) bool {
+	inPeriod := w.watched[trial.Rollout] || w.recent[trial.Rollout]
+
+	return inPeriod && w.Timing.WatchPeriod(trial) > 0 || w.watchedEarlier(trial) != nil
 }
 
 func lostInReboot(m *nodeops.Machine) bool {
@@ -302,9 +328,10 @@ func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
 func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	trial := &m.State.History.Trial
 	_, failing := w.Symptoms[SymptomKey{symptomNode, m.Name}]
+	_, earlierFailed := w.FailedEarlier(trial)
 
 	return Orders{
-		TakeBack: onTrial(m) && w.TakesBack(trial),
+		TakeBack: onTrial(m) && (w.TakesBack(trial) || earlierFailed),
 		Doubt:    w.doubts[m.Name],
 		Urgent:   m.Assessment.Work.GoesBack() && w.urgent(m) || w.repairs(m),
 		Failing:  failing,

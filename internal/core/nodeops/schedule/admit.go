@@ -163,6 +163,9 @@ type scheduler struct {
 	// canaryMachines names the Machine whose canary pod is to give a proof.
 	canaryMachines map[nodeops.Proof]string
 
+	// ahead names, for each config change and pool, a Machine that runs the change or is about to retry it.
+	ahead map[nodeops.Proof]string
+
 	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
 	slowest *nodeops.Machine
 
@@ -194,7 +197,7 @@ func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
 		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
-		light: map[string]bool{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
+		ahead: map[nodeops.Proof]string{}, light: map[string]bool{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
 	}
 
 	s.sole = s.SoleControlPlane()
@@ -258,8 +261,8 @@ func inOrder(a, b queued) int {
 		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
 		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
 		cmp.Compare(a.Assessment.Component, b.Assessment.Component), trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
-		a.postponedUntil.Compare(b.postponedUntil), trueFirst(b.HoldsVIP, a.HoldsVIP),
-		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
+		trueFirst(b.RunsManager, a.RunsManager), a.postponedUntil.Compare(b.postponedUntil),
+		trueFirst(b.HoldsVIP, a.HoldsVIP), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
 	)
 }
 
@@ -314,7 +317,7 @@ func (s *scheduler) hold(m queued) {
 	}
 
 	if work.Kind == nodeops.KindConfig && !m.Deleting && !m.State.Record.Stuck {
-		s.configHolder = m.Name
+		s.configHolder, s.ahead[m.Proof(work.Signature)] = m.Name, m.Name
 	}
 
 	if s.runsCanary(m) {
@@ -367,6 +370,10 @@ func (s *scheduler) indexOrder(m queued) {
 	active := work.Pending() && !m.Settings.Hold.Blocks()
 	if active {
 		enter(class{work.Kind, work.Reboots()})
+	}
+
+	if proof := m.Proof(work.Signature); active && work.Kind == nodeops.KindConfig && s.Now.Before(m.postponedUntil) && !s.proofs[proof] {
+		s.ahead[proof] = m.Name
 	}
 
 	// Workers never run a newer Talos than the control plane is able to get, even if that is locked.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -50,6 +51,9 @@ type Summary struct {
 	// CARotation describes the phase of a running CA rotation.
 	CARotation string `json:"caRotation,omitempty"`
 
+	// WatchedUntil is until when a failure takes the last config change back. It stays once that time has passed.
+	WatchedUntil time.Time `json:"watchedUntil,omitzero"`
+
 	// InsistID is the argument of the insist command, if a change is taken back.
 	InsistID string `json:"insistID,omitempty"`
 
@@ -61,6 +65,9 @@ type Summary struct {
 
 	// Settings is the revision of the namespace's settings that the nodes were assessed against. It is not part of the output.
 	Settings string `json:"-"`
+
+	// Leader is NAMESPACE/NAME of the Lease that the manager renews while it runs, or empty. It is not part of the output either.
+	Leader string `json:"-"`
 }
 
 // Row reports one node.
@@ -139,8 +146,8 @@ func warningsOf(admissions []Admission) []string {
 	machines := map[string][]string{}
 
 	for _, admission := range admissions {
-		if m := admission.Machine; m.State.History.Warning != "" && !m.Deleting {
-			machines[m.State.History.Warning] = append(machines[m.State.History.Warning], m.Name)
+		if m := admission.Machine; m.State.History.Warnings() != "" && !m.Deleting {
+			machines[m.State.History.Warnings()] = append(machines[m.State.History.Warnings()], m.Name)
 		}
 
 		if m, armed := admission.Machine, admission.Machine.State.History.Armed; armed != nil && armed.Failed {
@@ -301,6 +308,9 @@ func (p Plan) WithHealth(c *Input) Plan {
 	p.TakingBack = len(c.Verdict.FailedRollouts) > 0 &&
 		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 
+	p.WatchedUntil = c.Verdict.WatchEnds
+	p.Warnings = append(p.Warnings, withdrawal(c).Sentences()...)
+
 	var aftermath []string
 
 	if result := undoResult(c); result != "" && !p.TakingBack {
@@ -334,6 +344,18 @@ func (p Plan) WithHealth(c *Input) Plan {
 	}
 
 	return p
+}
+
+// withdrawal returns what has happened to the objects of an undone change, until the user edits or retries that.
+func withdrawal(c *Input) (all nodeops.Withdrawal) {
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		if trial := &m.State.History.Trial; m.ControlPlane && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
+			all = all.Including(trial.Manifests.Withdrawal)
+		}
+	}
+
+	return all
 }
 
 // undoResult reports what is verified about a failed change that no node has any more.

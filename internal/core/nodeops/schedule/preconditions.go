@@ -42,6 +42,7 @@ var preconditions = []precondition{
 	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
+	{"The manager's node gets a config change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
 	{"The control plane gets new Kubernetes CAs only once every worker has them.", (*scheduler).kubeletsUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
@@ -238,6 +239,15 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	default:
 		return nodeops.Blocker{}
 	}
+}
+
+// managerLast leaves the rest to the order of the queue. A Machine that is blocked for another reason may need this one's repair.
+func (s *scheduler) managerLast(m queued) nodeops.Blocker {
+	if ahead := s.ahead[m.Proof(m.Work().Signature)]; m.RunsManager && ahead != "" && !m.Unavailable && !m.Work().TakesBack() {
+		return nodeops.Queued("it runs Ichor's manager, so Machine %s goes first", ahead)
+	}
+
+	return nodeops.Blocker{}
 }
 
 func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {

@@ -14,12 +14,17 @@ type Result struct {
 
 	// Permanent is true if the node would reject the call again.
 	Permanent bool
+
+	// Withdrawal is what SyncManifests has done about an undone change, even if it failed afterwards.
+	Withdrawal nodeops.Withdrawal
 }
 
 // After returns the state that follows a decision's action. The Operation has the current time and the stored state, which is the
 // decision's if the action was recorded.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
+	manifests := &d.State.History.Trial.Manifests
+	manifests.Withdrawal = manifests.Withdrawal.Including(result.Withdrawal)
 
 	if result.Error == "" {
 		return o.ended(&previous, o.succeeded(d))

@@ -5,10 +5,12 @@ package steps
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -50,6 +52,17 @@ func (o *Operation) unserved(cause string) nodeops.State {
 	return o.failInService(s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
+// needsCanary leaves out a revert that is probably a repair, because the first run would only wait for its timeout on the broken node.
+func (o *Operation) needsCanary(work *nodeops.Work) bool {
+	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
+	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
+
+	// Only the last control-plane node is certain to find leaders that have the change.
+	untested := !o.ProvenInPool || len(work.Elected) > 0
+
+	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
+}
+
 func (o *Operation) canaryBefore() Decision {
 	switch {
 	case o.Settings.Canary.Image == "":
@@ -71,7 +84,7 @@ func (o *Operation) skipCanary(why string) nodeops.State {
 
 // recordCanary keeps what worked before the change. Nothing else counts after it.
 func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
-	var worked, problems []string
+	var worked []string
 
 	for _, check := range result {
 		switch {
@@ -83,8 +96,6 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 			return s.At(o.afterCanary(s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
 			return o.skipCanary(check.Problem)
-		default:
-			problems = append(problems, check.Problem)
 		}
 	}
 
@@ -93,7 +104,7 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 		s.Record.Canary.StorageClass = o.Canary.StorageClass
 	}
 
-	return s.WithWarning("the canary pod ignores what failed before the change", strings.Join(problems, "; ")).At(o.afterCanary(s.Record.Work), o.Now)
+	return s.At(o.afterCanary(s.Record.Work), o.Now)
 }
 
 func (o *Operation) canaryAfter() Decision {
@@ -144,6 +155,8 @@ func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck
 		return check.Problem != "" && slices.Contains(canary.Worked, check.Name)
 	})
 	if lost < 0 {
+		problems := xslices.Map(result, func(check nodeops.CanaryCheck) string { return check.Problem })
+		s = s.WithWarning("the canary pod ignores what failed before the change", prose.JoinNonEmpty("; ", problems...))
 		s.History.Canary = s.Record.Work.Signature
 
 		return o.awaitWorkloads(s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it: the symptom ends
@@ -115,11 +114,15 @@ func (o *Operation) compared(string) nodeops.State {
 	doubt.Unexplained = o.Outages.Known().Names()
 	doubt.Suspects = slices.DeleteFunc(slices.Clone(doubt.Suspects), func(w nodeops.Workload) bool { return slices.Contains(doubt.Unexplained, w.String()) })
 
+	if len(doubt.Unexplained) > 0 {
+		s = blameSpared(s, doubt.Problem)
+	}
+
 	if o.Assessment.TakenBack {
 		s = o.takenBack(s)
 	}
 
-	return s.End()
+	return s.Awaiting(o.Outages).End()
 }
 
 // withSuspects adds the suspects to the workloads of a second attempt. Their recent failure may have kept them out.
@@ -131,7 +134,7 @@ func (o *Operation) withSuspects(s nodeops.State) nodeops.State {
 	doubt := &s.Record.Trial.Doubt
 	s.Record.Workloads = append(slices.DeleteFunc(slices.Clone(s.Record.Workloads), doubt.IsSuspect), doubt.Suspects...)
 
-	return s.WithWarning("workloads failed, and did not recover while the change was undone", prose.Names(doubt.Unexplained))
+	return s
 }
 
 // withCurrentDoubt raises the doubt that the rollout watch has ordered for an idle Machine. It stops the rollout if a change in doubt could

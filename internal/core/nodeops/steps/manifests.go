@@ -3,8 +3,11 @@
 package steps
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -27,7 +30,7 @@ func (o *Operation) withPendingSync() nodeops.State {
 	case o.applied(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
-			sync.Withdrawn, sync.Before.Objects = sync.Before.Objects, nil
+			sync.Withdrawn, sync.Before.Objects = o.withdraw(&s, sync.Before.Objects), nil
 		}
 
 		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
@@ -36,8 +39,36 @@ func (o *Operation) withPendingSync() nodeops.State {
 	case o.runsWork() && len(o.Manifests.Objects) > 0:
 		record.Manifests.Tried = o.Manifests.Objects
 	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
-		sync.Withdrawn, record.Manifests.Tried = record.Manifests.Tried, nil
+		tried := nodeops.Without(record.Manifests.Tried, record.Before.Manifests.Objects)
+		sync.Withdrawn, record.Manifests.Tried = o.withdraw(&s, tried), nil
+	}
+
+	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] {
+		sync.Withdrawn, trial.Manifests.Spared = slices.Concat(sync.Withdrawn, trial.Manifests.Spared), nil
+	}
+
+	if len(sync.Withdrawn) > 0 {
 		s.History.Sync = sync.Including(s.History.Sync)
+	}
+
+	return s
+}
+
+// withdraw returns the objects to withdraw now. While a doubt is tested, the trial only remembers them.
+func (o *Operation) withdraw(s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
+	if trial := &s.History.Trial; trial.Doubt.Untested() {
+		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
+
+		return nil
+	}
+
+	return objects
+}
+
+// blameSpared has the rollout taken back for a problem that outlasts the test of a doubt, if the change's new objects may be its cause.
+func blameSpared(s nodeops.State, problem string) nodeops.State {
+	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
+		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
 	}
 
 	return s
@@ -109,7 +140,7 @@ func (o *Operation) synced(s nodeops.State) nodeops.State {
 func (o *Operation) syncFailed(attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
 	s.Record.Workloads, s.Record.Manifests = attempted.Record.Workloads, attempted.Record.Manifests
-	s.History.Sync = attempted.History.Sync
+	s.History.Sync, s.History.Trial, s.History.Awaited = attempted.History.Sync, attempted.History.Trial, attempted.History.Awaited
 
 	if s.Record.Step != nodeops.StepSync {
 		s.History.Sync.Problem = prose.Shorten(problem)
@@ -139,9 +170,15 @@ func (o *Operation) unchangedDownloads() []string {
 }
 
 // withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
+// Those that have no available pod hold up nothing, and the first node checks them later.
 func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
+	added := xslices.Filter(o.Workloads, func(w nodeops.Workload) bool { return w.New })
+	if !o.Proven {
+		s = s.Awaiting(xslices.Map(added, func(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }))
+	}
+
 	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
-		s.Record.Workloads = slices.Concat(s.Record.Workloads, o.Workloads)
+		s.Record.Workloads = slices.Concat(s.Record.Workloads, nodeops.Without(o.Workloads, added))
 	}
 
 	return s
@@ -150,6 +187,8 @@ func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
 // manifestTrial adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
 // node that it has not reached.
 func (o *Operation) manifestTrial(work nodeops.Work, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
+	earlier.Spared, earlier.Withdrawal = nil, nodeops.Withdrawal{}
+
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
 	if !earlier.Since.IsZero() || !work.SyncsManifests() || onlyUpgrades {
 		return earlier

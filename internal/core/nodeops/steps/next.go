@@ -177,6 +177,10 @@ func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.Sta
 	work := previous.Work
 	s = s.WatchedFrom(o.Now, work)
 
+	if s.History.Warning != "" {
+		s.History.Warned = nodeops.Stamp(o.Now)
+	}
+
 	// A live revert passes the gates anyway, and must not open them for a later stage with a reboot.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
@@ -291,7 +295,7 @@ func (o *Operation) current() nodeops.State {
 		s.History.Armed = nil
 	}
 
-	s = o.withCurrentDoubt(s)
+	s = o.withCurrentWarnings(o.withCurrentDoubt(o.withCarriedTrial(s)))
 
 	if o.Assessment.TakenBack {
 		s = o.takenBack(s)
@@ -302,6 +306,13 @@ func (o *Operation) current() nodeops.State {
 
 // idle starts or declines a granted operation.
 func (o *Operation) idle() Decision {
+	// The assessment is for the later trial, so nothing else is decided from it.
+	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
+		o.State.History.Trial = trial
+
+		return store(o.State)
+	}
+
 	s := o.current()
 	work := o.Assessment.Work
 
@@ -368,11 +379,9 @@ func (o *Operation) start(s nodeops.State, work nodeops.Work) nodeops.State {
 		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
-	s.History.Warning = ""
+	s.History.Warning, s.History.Warned = "", time.Time{}
 
-	// Only the last control-plane node is certain to find leaders that have the change.
-	needsCanary := !o.ProvenInPool || len(work.Elected) > 0
-	if needsCanary && o.Verdict.RunsCanary(o.Settings.Canary, &work) {
+	if o.needsCanary(&work) {
 		s.Record.Canary.Started = nodeops.Stamp(o.Now)
 	}
 

@@ -101,50 +101,6 @@ func (o *Operation) repaired(s nodeops.State) nodeops.State {
 	return s
 }
 
-// trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
-func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
-	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
-		return nil
-	}
-
-	trial := nodeops.Trial{
-		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
-		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
-		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible,
-	}
-
-	last := o.State.History.Trial
-	laterStage := last.Goal == work.Goal && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
-
-	// After a final stage, the config before it is the harmful one, and no later stage may go back to it.
-	if laterStage && (!last.Final || trial.Final) {
-		trial.Rollout = last.Rollout
-		trial.Previous = last.Previous
-		trial.Inputs = last.Inputs
-		trial.Repaired = last.Repaired
-		trial.Manifests = last.Manifests
-		trial.Contained = trial.Contained && last.Contained
-	}
-
-	if continuesDoubt(&last, &work, laterStage) {
-		trial.Doubt = last.Doubt
-		trial.Doubt.Phase = nodeops.DoubtRepeated
-	}
-
-	trial.Manifests = o.manifestTrial(work, trial.Manifests)
-
-	return &trial
-}
-
-// continuesDoubt reports whether work is the first or a later stage of the second attempt at a trial.
-func continuesDoubt(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
-	if last.Doubt.Phase == nodeops.DoubtUndone {
-		return last.Goal == work.Goal
-	}
-
-	return last.Doubt.Phase == nodeops.DoubtRepeated && laterStage
-}
-
 // TakesBack reports whether the node's change is to be taken back. The orders can be older than the state.
 func (o *Operation) TakesBack() bool {
 	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
@@ -193,7 +149,7 @@ func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.Stat
 func (o *Operation) takenBack(s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible
-	s.History.Canary = ""
+	s.History.Canary, s.History.Warning = "", ""
 	s.History.Verified = maps.Clone(s.History.Verified)
 	delete(s.History.Verified, nodeops.KindConfig)
 

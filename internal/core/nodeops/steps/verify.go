@@ -165,6 +165,10 @@ func (o *Operation) notUpgraded() nodeops.State {
 
 func (o *Operation) recover() Decision {
 	if problem := o.problem().Problem; problem != "" {
+		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) {
+			o.State = blameSpared(o.State, problem)
+		}
+
 		return store(o.unhealthy("waiting for the node to recover: %s", problem))
 	}
 

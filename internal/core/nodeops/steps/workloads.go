@@ -140,5 +140,5 @@ func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
 		s.Record.Verified = false
 	}
 
-	return s.WithWarning("workloads did not become available again", namesOf(o.Outages)).End()
+	return s.Awaiting(o.Outages).End()
 }

@@ -53,6 +53,7 @@ type Live struct {
 	running    *polls[analysis.MachineDiff]
 	storage    *polls[Storage]
 	checks     *polls[[]Checks]
+	leaders    *polls[string]
 
 	mu      sync.Mutex
 	objects *Objects
@@ -67,7 +68,7 @@ func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 		client: c, mirrors: map[string]*mirror{}, longhorn: longhornapi.NewCache(idleTimeout), nodes: talos.NewPool(talos.Options{}),
 		secrets: newPolls[*corev1.Secret](ctx, inputInterval), configMaps: newPolls[*corev1.ConfigMap](ctx, inputInterval),
 		etcd: newPolls[Etcd](ctx, etcdInterval), running: newPolls[analysis.MachineDiff](ctx, runningInterval),
-		storage: newPolls[Storage](ctx, storageInterval), checks: newPolls[[]Checks](ctx, checksInterval),
+		storage: newPolls[Storage](ctx, storageInterval), checks: newPolls[[]Checks](ctx, checksInterval), leaders: newPolls[string](ctx, inputInterval),
 	}
 
 	for _, m := range newMirrors() {
@@ -111,7 +112,7 @@ func concernsFleet(object client.Object) bool {
 
 // Snapshot returns the current objects. It waits for the first lists until ctx is done.
 func (l *Live) Snapshot(ctx context.Context) Snapshot {
-	snapshot, version := Snapshot{notices: map[string][]Notice{}}, 0
+	snapshot, version := Snapshot{notices: map[string][]Notice{}, live: l}, 0
 
 	for kind, m := range l.mirrors {
 		select {

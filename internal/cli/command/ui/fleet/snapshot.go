@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -74,6 +75,20 @@ type Snapshot struct {
 
 	// notices are by kind. Those under "" concern all kinds.
 	notices map[string][]Notice
+
+	// live is nil for files.
+	live *Live
+}
+
+// Staleness returns analysis.Staleness for the manager that holds a Lease.
+func (s Snapshot) Staleness(ctx context.Context, leader string) Reading[string] {
+	if s.live == nil || leader == "" {
+		return Reading[string]{}
+	}
+
+	return s.live.leaders.of("the manager's Lease "+leader).get(ctx, func(ctx context.Context) (string, error) {
+		return analysis.Staleness(ctx, s.live.client, leader, time.Now())
+	})
 }
 
 // Notices returns why objects of the kinds are missing or stale.

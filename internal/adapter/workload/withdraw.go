@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// A take-back removes only these kinds. They can harm a cluster by existing, they hold no data, and their manifest brings them back whole.
+var (
+	removablePolicies = []string{
+		"ValidatingWebhookConfiguration.admissionregistration.k8s.io", "MutatingWebhookConfiguration.admissionregistration.k8s.io",
+		"ValidatingAdmissionPolicyBinding.admissionregistration.k8s.io", "MutatingAdmissionPolicyBinding.admissionregistration.k8s.io",
+		"NetworkPolicy.networking.k8s.io", "CiliumNetworkPolicy.cilium.io", "CiliumClusterwideNetworkPolicy.cilium.io",
+		"APIService.apiregistration.k8s.io", "ResourceQuota", "LimitRange",
+	}
+	removableWorkloads = []string{"DaemonSet.apps", "Deployment.apps"}
+)
+
+// UndoneChange is a change of manifests that the node's config no longer has.
+type UndoneChange struct {
+	// Objects were in its manifests, and Current are in the node's manifests now.
+	Objects, Current []nodeops.ObjectRef
+
+	Began       time.Time
+	Overwritten []Overwritten
+}
+
+// withdrawal is one attempt at Withdraw.
+type withdrawal struct {
+	nodeops.Withdrawal
+
+	client client.Client
+
+	// created are the objects that the change has created.
+	created []*unstructured.Unstructured
+}
+
+// Withdraw restores the objects that a change has overwritten, and removes those that it has created if nothing can be lost with them.
+// It continues after an error, because any object may be the harmful one. The result is valid then too.
+func Withdraw(ctx context.Context, c client.Client, change UndoneChange) (_ nodeops.Withdrawal, err error) {
+	w := &withdrawal{client: c}
+
+	var overwritten []Overwritten
+
+	for _, ref := range change.Objects {
+		object, readErr := readFormer(ctx, c, ref, change.Current)
+		if err = cmp.Or(err, readErr); object == nil {
+			continue
+		}
+
+		switch i := slices.IndexFunc(change.Overwritten, func(o Overwritten) bool { return o.UID == object.GetUID() }); {
+		case i < 0 && createdByTalos(object, change.Began):
+			w.created = append(w.created, object)
+		case i >= 0 && !change.Overwritten[i].Time.Before(change.Began):
+			overwritten = append(overwritten, change.Overwritten[i])
+		}
+	}
+
+	// Policies go first, because they may reject the other writes.
+	err = cmp.Or(err, w.remove(ctx, removablePolicies, w.policyNeeded), w.restore(ctx, overwritten), w.remove(ctx, removableWorkloads, w.workloadNeeded))
+
+	for _, object := range w.created {
+		if ref := refOf(object); err == nil && !slices.Contains(w.Removed, ref) {
+			w.Left = append(w.Left, ref)
+		}
+	}
+
+	return w.Withdrawal, err
+}
+
+func (w *withdrawal) restore(ctx context.Context, overwritten []Overwritten) (first error) {
+	for _, each := range overwritten {
+		switch err := w.client.Patch(ctx, objectOf(each.Object), client.RawPatch(types.MergePatchType, each.Undo), client.FieldOwner("ichor-take-back")); {
+		case err == nil:
+			w.Restored = append(w.Restored, each.Object)
+		case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+			w.Unrestored = append(w.Unrestored, each.Object)
+		default:
+			first = cmp.Or(first, fmt.Errorf("failed to restore %s: %w", each.Object, withoutContent(err)))
+		}
+	}
+
+	return first
+}
+
+func (w *withdrawal) remove(ctx context.Context, kinds []string, isNeeded func(context.Context, *unstructured.Unstructured) (bool, error)) (first error) {
+	for _, object := range w.created {
+		if !slices.Contains(kinds, object.GroupVersionKind().GroupKind().String()) || len(object.GetFinalizers()) > 0 {
+			continue
+		}
+
+		if needed, err := isNeeded(ctx, object); needed || err != nil {
+			first = cmp.Or(first, err)
+		} else if err := deleteFormer(ctx, w.client, object); err != nil {
+			first = cmp.Or(first, err)
+		} else {
+			w.Removed = append(w.Removed, refOf(object))
+		}
+	}
+
+	return first
+}
+
+// policyNeeded is true in a new namespace, where a policy protects what stays and can harm nothing older.
+func (w *withdrawal) policyNeeded(_ context.Context, policy *unstructured.Unstructured) (bool, error) {
+	return slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
+		return other.GetKind() == "Namespace" && other.GetName() == policy.GetNamespace()
+	}), nil
+}
+
+// workloadNeeded reports whether a workload uses or provides volumes, may have to run a finalizer, or serves a webhook.
+func (w *withdrawal) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
+	var workload appsv1.Deployment // A DaemonSet has its template in the same field.
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &workload); err != nil {
+		return false, withoutContent(err)
+	}
+
+	pod := &workload.Spec.Template
+	usesClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
+	mayFinalize := slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
+		return other.GetNamespace() == object.GetNamespace() && other.GroupVersionKind().Group != "" && len(other.GetFinalizers()) > 0
+	})
+
+	if usesClaim || providesVolumes(&pod.Spec) || mayFinalize {
+		return true, nil
+	}
+
+	serves, err := w.servesWebhook(ctx, object.GetNamespace(), pod.Labels)
+	if err != nil {
+		return false, fmt.Errorf("failed to check whether a webhook needs %s: %w", refOf(object), withoutContent(err))
+	}
+
+	return serves, nil
+}
+
+// servesWebhook covers the webhooks that a workload registers by itself. Without its pods, they would reject requests.
+func (w *withdrawal) servesWebhook(ctx context.Context, namespace string, podLabels labels.Set) (bool, error) {
+	services := &corev1.ServiceList{}
+	err := w.client.List(ctx, services, client.InNamespace(namespace))
+
+	own := slices.DeleteFunc(services.Items, func(s corev1.Service) bool { return !labels.SelectorFromSet(s.Spec.Selector).Matches(podLabels) })
+	if err != nil || len(own) == 0 {
+		return false, err
+	}
+
+	validating, mutating := &admissionv1.ValidatingWebhookConfigurationList{}, &admissionv1.MutatingWebhookConfigurationList{}
+	err = cmp.Or(w.client.List(ctx, validating), w.client.List(ctx, mutating))
+
+	var called []*admissionv1.ServiceReference
+
+	for _, configuration := range validating.Items {
+		for _, webhook := range configuration.Webhooks {
+			called = append(called, webhook.ClientConfig.Service)
+		}
+	}
+
+	for _, configuration := range mutating.Items {
+		for _, webhook := range configuration.Webhooks {
+			called = append(called, webhook.ClientConfig.Service)
+		}
+	}
+
+	return slices.ContainsFunc(called, func(ref *admissionv1.ServiceReference) bool {
+		return ref != nil && ref.Namespace == namespace && slices.ContainsFunc(own, func(s corev1.Service) bool { return s.Name == ref.Name })
+	}), err
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// A later change does not shorten the watch of an earlier one. If the later one fails its own checks, it alone is taken back. A symptom that
+// the watch finds may stem from either, so both are.
+
+// maxEarlier is how many configs a Machine keeps besides its last good one.
+const maxEarlier = 3
+
+// indexRecent notes the rollouts within their watch period, whether or not they are still desired.
+func (w *watcher) indexRecent(trial *nodeops.Trial) {
+	if trial.Reversible() && w.Now.Sub(trial.Time) < w.Timing.WatchPeriod(trial) {
+		w.recent[trial.Rollout] = true
+	}
+
+	for i := range trial.Earlier {
+		w.indexRecent(&trial.Earlier[i])
+	}
+}
+
+// StillWatched returns those of a trial and its earlier ones whose watch continues under a later change, oldest first. A repair is not among
+// them, because no later change may lead back to the config before it.
+func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
+	var watched []nodeops.Trial
+
+	for _, each := range append(slices.Clip(trial.Earlier), trial) {
+		repair := each.Final || len(each.Failing) > 0 || each.Reverts && !each.Contained
+		each.Earlier = nil
+
+		switch {
+		case repair:
+			watched = nil
+		case each.Reversible() && v.recent[each.Rollout] && !v.FailedRollouts[each.Rollout]:
+			watched = append(watched, each)
+		}
+	}
+
+	return watched[max(0, len(watched)-maxEarlier):]
+}
+
+// watchedEarlier returns the oldest of a trial's earlier ones that is still watched, or nil.
+func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
+	if i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.recent[earlier.Rollout] }); i >= 0 {
+		return &trial.Earlier[i]
+	}
+
+	return nil
+}
+
+// failWithEarlier is failRollout for a symptom that any watched change of the Machine may have caused.
+func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
+	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && w.BlamedMachine == "" {
+		w.failRollout(m, cause+"; an earlier change was still watched, and is taken back too: "+earlier.Summary)
+		w.Failure.Earlier = earlier.Rollout
+
+		return
+	}
+
+	w.failRollout(m, cause)
+}
+
+// FailedEarlier returns the trial that replaces a node's own if one of its earlier ones has failed. Taking that back undoes both.
+func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
+	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
+	if i < 0 {
+		return nodeops.Trial{}, false
+	}
+
+	failed := trial.Earlier[i]
+	failed.Goal = trial.Goal
+	failed.Manifests.Spared, failed.Manifests.Withdrawal = trial.Manifests.Spared, trial.Manifests.Withdrawal
+
+	if failed.Manifests.Since.IsZero() {
+		failed.Manifests = trial.Manifests
+	}
+
+	return failed, true
+}

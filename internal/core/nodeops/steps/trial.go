@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"cmp"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
+func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
+	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
+		return nil
+	}
+
+	trial := nodeops.Trial{
+		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
+		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
+		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: o.stillWatched(&work),
+	}
+
+	last := o.State.History.Trial
+	laterStage := last.Includes(&work) && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
+
+	// After a final stage, the config before it is the harmful one, and no later stage may go back to it.
+	if laterStage && (!last.Final || trial.Final) {
+		trial.Rollout = last.Rollout
+		trial.Previous = last.Previous
+		trial.Inputs = last.Inputs
+		trial.Repaired = last.Repaired
+		trial.Manifests = last.Manifests
+		trial.Earlier = last.Earlier
+		trial.Contained = trial.Contained && last.Contained
+	}
+
+	if continuesDoubt(&last, &work, laterStage) {
+		trial.Rollout, trial.Manifests, trial.Doubt = last.Rollout, last.Manifests, last.Doubt
+		trial.Doubt.Phase = nodeops.DoubtRepeated
+	}
+
+	trial.Manifests = o.manifestTrial(work, trial.Manifests)
+
+	return &trial
+}
+
+// continuesDoubt reports whether work is the first or a later stage of the second attempt at a trial.
+func continuesDoubt(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
+	if last.Doubt.Phase == nodeops.DoubtUndone {
+		return last.Includes(work)
+	}
+
+	return last.Doubt.Phase == nodeops.DoubtRepeated && laterStage
+}
+
+// stillWatched returns the node's trials whose watch continues despite the work for a later edit. An edit that may be the user's repair ends it.
+func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
+	last := o.State.History.Trial
+	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
+
+	if mayRepair {
+		return nil
+	}
+
+	last.TakenBack = last.TakenBack || last.Previous == nodeops.Hash(o.Node.Active)
+
+	return o.Verdict.StillWatched(last)
+}
+
+// withCarriedTrial keeps an idle Machine's trial watched while a later edit has yet to reach the node.
+func (o *Operation) withCarriedTrial(s nodeops.State) nodeops.State {
+	trial := &s.History.Trial
+	undisputed := trial.Reversible() && !trial.Doubt.Untested() && !o.Verdict.FailedRollouts[trial.Rollout]
+
+	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(o.stillWatched(&o.Assessment.Work)) > 0 {
+		trial.Goal, trial.Carried = o.Assessment.Goals[nodeops.KindConfig], true
+	}
+
+	return s
+}

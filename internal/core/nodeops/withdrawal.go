@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+)
+
+// Withdrawal is what has happened to the objects that an undone change had added to the manifests.
+type Withdrawal struct {
+	// Removed and Left were created by the change.
+	Removed []ObjectRef `json:"removed,omitempty"`
+	Left    []ObjectRef `json:"left,omitempty"`
+
+	// Restored and Unrestored existed before, and were overwritten by it.
+	Restored   []ObjectRef `json:"restored,omitempty"`
+	Unrestored []ObjectRef `json:"unrestored,omitempty"`
+}
+
+// Including adds the result of another attempt, or of another node.
+func (w Withdrawal) Including(other Withdrawal) Withdrawal {
+	w.Removed, w.Restored = union(w.Removed, other.Removed), union(w.Restored, other.Restored)
+	w.Left = Without(union(w.Left, other.Left), w.Removed)
+	w.Unrestored = Without(union(w.Unrestored, other.Unrestored), w.Restored)
+
+	return w
+}
+
+// Sentences names every object.
+func (w Withdrawal) Sentences() []string {
+	var sentences []string
+
+	add := func(what string, objects []ObjectRef) {
+		if len(objects) > 0 {
+			sentences = append(sentences, what+strings.Join(slices.Sorted(slices.Values(xslices.Map(objects, ObjectRef.String))), ", "))
+		}
+	}
+
+	add("The take-back restored ", w.Restored)
+	add("The take-back removed ", w.Removed)
+	add("The API server rejects the previous version of these objects, so correct them yourself: ", w.Unrestored)
+
+	if len(w.Left) > 0 {
+		sentences = append(sentences, "The take-back left new objects that may hold data or be needed. "+
+			"To delete them WITH THEIR DATA, run in the workload cluster: "+deleteCommands(w.Left))
+	}
+
+	return sentences
+}
+
+func (r ObjectRef) String() string {
+	return r.Kind + " " + strings.TrimPrefix(r.Namespace+"/"+r.Name, "/")
+}
+
+// deleteCommands ends with the cluster-scoped objects, because a PersistentVolume waits for the deletion of its claim.
+func deleteCommands(objects []ObjectRef) string {
+	arguments := map[string][]string{}
+
+	for _, object := range objects {
+		command, resource := "kubectl delete", strings.ToLower(object.Kind)
+		if object.Namespace != "" {
+			command += " -n " + object.Namespace
+		}
+
+		if group, _, found := strings.Cut(object.APIVersion, "/"); found {
+			resource += "." + group
+		}
+
+		arguments[command] = append(arguments[command], resource+"/"+object.Name)
+	}
+
+	var commands []string
+
+	for _, command := range slices.Backward(slices.Sorted(maps.Keys(arguments))) {
+		commands = append(commands, command+" "+strings.Join(slices.Sorted(slices.Values(arguments[command])), " "))
+	}
+
+	return strings.Join(commands, "; ")
+}
