@@ -28,7 +28,7 @@ func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 		"Delay before a postponed node operation is retried.")
 	set.DurationVar(&timing.Watch, "operation-watch-period", timing.Watch,
 		"How long the cluster is monitored after a config change reaches the last node. A failure in this period takes the change back. "+
-			"Unless you set this flag, changes to only labels, annotations, taints or logging are not monitored.")
+			"Unless you set this flag, changes to only labels, annotations or logging are not monitored.")
 	set.DurationVar(&timing.Tolerance, "operation-failure-period", timing.Tolerance,
 		"How long the endpoint or a probe must keep failing to be considered failed. Nodes and etcd members get three times as long.")
 

@@ -57,7 +57,7 @@ The exit status is 0 once nothing is left to do. It is 1 if the folder is invali
 		`Secrets that are kept out of the folder, or "-" for standard input; needed only when they change (default on a new computer: DIR-secrets.yaml)`)
 	flags.DurationVar(&o.Timeout, "timeout", 30*time.Minute, "give up after this long without progress")
 	flags.DurationVar(&o.WatchPeriod, "take-back-period", nodeops.DefaultTiming().Watch,
-		"how long to watch a config change after the last node; at least 30s. Without this flag, labels, annotations, taints and logging are not watched")
+		"how long to watch a config change after the last node; at least 30s. Without this flag, labels, annotations and logging are not watched")
 	flags.IntVar(&o.Port, "port", 0, "loopback port of the management cluster's API server (default: a free one)")
 	flags.StringArrayVar(&o.Flags.ControlPlane, "control-plane-flag", nil, "flag for the control-plane manager, such as --v=4; may be repeated")
 	flags.StringArrayVar(&o.Flags.Infrastructure, "infrastructure-flag", nil, "flag for the infrastructure manager; may be repeated")

@@ -5,7 +5,6 @@ package workload_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -58,6 +57,9 @@ func manifests(t *testing.T, c client.Client) {
 		"objects of other tools stay":                 manifestCluster.respectsOtherTools,
 		"an error has no content":                     manifestCluster.hidesContent,
 		"pruning spares data and other objects":       manifestCluster.prunes,
+		"a take-back removes only what is safe":       manifestCluster.removesOnlyWhatIsSafe,
+		"a take-back spares older objects":            manifestCluster.sparesOlderObjects,
+		"a take-back restores what was overwritten":   manifestCluster.restoresOverwritten,
 	} {
 		t.Run(name, func(t *testing.T) { test(manifestCluster{NewWithT(t), t, c}) })
 	}
@@ -93,7 +95,7 @@ func (m manifestCluster) respectsOtherTools() {
 
 		m.Expect(workload.ApplyExtraManifests(m.t.Context(), m.client, ours)).To(ConsistOf(fmt.Sprintf("ConfigMap %s (%s)", name, tc.tool)))
 		m.Expect(workload.ApplyManifests(m.t.Context(), m.client, ours)).To(Succeed())
-		m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(ours), nil, time.Time{})).To(BeEmpty())
+		m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(ours), nil)).To(BeEmpty())
 		m.Expect(m.data(name)).To(HaveKeyWithValue("value", "theirs"))
 	}
 
@@ -127,8 +129,7 @@ func (m manifestCluster) prunes() {
 	former = append(former, m.objects(configMap("foreign", "", ""), configMap("absent", "", ""), "{apiVersion: example.com/v1, kind: Unknown, metadata: {name: a}}")...)
 	current := m.objects(configMap("remains", "", ""), "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: remains}}")
 
-	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), nil, time.Now().Add(time.Hour))).To(BeEmpty())
-	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), workload.ObjectRefs(current), time.Time{})).To(ConsistOf("ConfigMap remains"))
+	m.Expect(workload.PruneManifests(m.t.Context(), m.client, workload.ObjectRefs(former), workload.ObjectRefs(current))).To(ConsistOf("ConfigMap remains"))
 	m.Expect(m.data("remains")).To(BeEmpty())
 	m.Expect(m.data("foreign")).NotTo(BeEmpty())
 }

@@ -4,6 +4,7 @@ package workload
 
 import (
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	appsv1 "k8s.io/api/apps/v1"
@@ -32,9 +33,9 @@ func checkUpdates(t *testing.T, initial *workloads, cases map[string]outageCase)
 
 	before, err := initial.availability().InManifests(t.Context(), []map[string]any{
 		object("DaemonSet", "proxy"), object("StatefulSet", "db"), object("Deployment", "web"), object("DaemonSet", "new"), object("Service", "web"),
-	})
+	}, time.Now())
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(before).To(HaveLen(3))
+	g.Expect(before).To(HaveExactElements(HaveField("New", false), HaveField("New", false), HaveField("New", false), HaveField("New", true)))
 
 	for name, test := range cases {
 		w := newWorkloads()

@@ -119,6 +119,14 @@ func previousValues(before, after map[string]any, withOmitted bool) map[string]a
 		}
 	}
 
+	// The API server fills each of these two fields of a pod from the other.
+	_, name := patch["serviceAccountName"]
+	_, alias := patch["serviceAccount"]
+
+	if name || alias {
+		patch["serviceAccountName"], patch["serviceAccount"] = before["serviceAccountName"], before["serviceAccount"]
+	}
+
 	return patch
 }
 

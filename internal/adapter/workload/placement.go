@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/go-logr/logr"
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
@@ -30,13 +31,25 @@ func mayRunOn(pod *corev1.PodSpec, node *corev1.Node) bool {
 	return matches && !untolerated
 }
 
+// evicts reports whether a DaemonSet's running pod has to leave a Node.
+func evicts(node corev1.Node, pod *corev1.PodSpec) bool {
+	node.Spec.Taints = xslices.Filter(node.Spec.Taints, func(taint corev1.Taint) bool { return taint.Effect == corev1.TaintEffectNoExecute })
+
+	return !mayRunOn(pod, &node)
+}
+
 // Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints, and the storage
 // drivers that lose this Node, for which no other can stand in. own is the change of this
 // Node. all returns those of the cluster by Node, and is called only if a workload has to leave this one.
 func (a Availability) Stranded(
 	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),
 ) ([]string, error) {
-	displaced, err := a.displaced(ctx, own)
+	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
+	}
+
+	displaced, err := a.displaced(ctx, node, own.Apply(node))
 	if err != nil || len(displaced) == 0 {
 		return nil, err
 	}
@@ -55,7 +68,7 @@ func (a Availability) Stranded(
 	var stranded []string
 
 	for w, pod := range displaced {
-		if w.Kind == nodeops.KindDaemonSet && providesVolumes(pod) {
+		if w.Kind == nodeops.KindDaemonSet && providesVolumes(pod) && evicts(*own.Apply(node), pod) {
 			stranded = append(stranded, w.String()+" (for the volumes of Node "+a.Node+")")
 		} else if !slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return mayRunOn(pod, pending[node.Name].Apply(&node)) }) {
 			stranded = append(stranded, w.String())
@@ -68,18 +81,12 @@ func (a Availability) Stranded(
 }
 
 // displaced returns the workloads that the Node admits only until the change, with the spec of their next pod.
-func (a Availability) displaced(ctx context.Context, change configchange.PlacementChange) (map[nodeops.Workload]*corev1.PodSpec, error) {
-	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
-	}
-
+func (a Availability) displaced(ctx context.Context, node, changed *corev1.Node) (map[nodeops.Workload]*corev1.PodSpec, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	changed := change.Apply(node)
 	displaced := map[nodeops.Workload]*corev1.PodSpec{}
 
 	for w, own := range pods {

@@ -53,3 +53,29 @@ func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 		g.Expect(strings.ReplaceAll(strings.Join(stranded, ", "), "kube-system/", ""), err).To(Equal(test.want), name)
 	}
 }
+
+func TestStorageDriverMayNotBeEvictedAlthoughAnotherNodeKeepsIt(t *testing.T) {
+	type change = configchange.PlacementChange
+
+	label, named := map[string]string{"proxy": "on"}, []string{"DaemonSet kube-system/proxy (for the volumes of Node w1)"}
+
+	for name, test := range map[string]struct {
+		change change
+		want   []string
+	}{
+		"a removed label":    {change: change{From: configchange.Placement{Labels: label}}, want: named},
+		"a NoExecute taint":  {change: change{To: configchange.Placement{Taints: map[string]string{"gpu": "NoExecute"}}}, want: named},
+		"a NoSchedule taint": {change: change{To: configchange.Placement{Taints: map[string]string{"gpu": "NoSchedule"}}}},
+	} {
+		g, w := NewWithT(t), newWorkloads()
+		registry := &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins_registry"}
+		w.proxy.Spec.Template.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{HostPath: registry}}}
+		w.pods["proxy"].OwnerReferences[0].UID = "uid"
+
+		a, other := w.availability(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: label}}
+		g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
+
+		all := func() (map[string]change, error) { return map[string]change{"w1": test.change}, nil }
+		g.Expect(a.Stranded(t.Context(), test.change, all)).To(Equal(test.want), name)
+	}
+}

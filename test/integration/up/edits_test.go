@@ -275,6 +275,7 @@ func (l *lab) rejectsBadInput() {
 	port := strconv.Itoa(busy.Addr().(*net.TCPAddr).Port)
 	l.Expect(l.up(2, "--yes", "--port", port)).To(ContainSubstring("--port " + port + " is not available"))
 	l.Expect(busy.Close()).To(Succeed())
+	l.Expect(l.up(2, "--yes", "--take-back-period=1ms")).To(And(ContainSubstring("--take-back-period is 1ms"), Not(ContainSubstring("Starting"))))
 
 	// This invalid value passes the CRD's schema, so only Cluster API's webhook can reject it.
 	l.edit("cluster.yaml", "maxUnavailable: 1", "maxUnavailable: x")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -139,9 +140,10 @@ func TestHarmfulManifestIsRestored(t *testing.T) {
 				c.RunFor(2 * time.Minute)
 
 				c.EachTick(func() { harm(c, slices.Contains(settingsOf(c), "a=bad")) })
-				editManifests(c, inlineManifest("app", "a=bad", "left=1", "new=1"))
+				editManifests(c, inlineManifest("app", "a=bad", "left=2", "new=1"))
 				c.Reports(controlplanev1.OperationFailedReason, "Ichor undid the change")
-				c.Expect(settingsOf(c)).To(ConsistOf("a=good", "left=1"))
+				c.Expect(settingsOf(c)).To(ConsistOf("a=good", "left=1", "new=1"))
+				c.Expect(c.Plan().Warnings).To(ConsistOf("The take-back restored ConfigMap default/left", HaveSuffix("kubectl delete -n default configmap/new")))
 
 				editManifests(c, inlineManifest("app", "a=good"))
 			})
@@ -161,5 +163,40 @@ func TestNothingIsPrunedWhileADownloadMayHaveFailed(t *testing.T) {
 
 		editManifests(c, externalManifest("app", "https://example.com/v2"))
 		convergesTo(c, "a=1", "moves=1")
+	})
+}
+
+const agentManifest = `{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: agent, manifest: "---\n` +
+	`{apiVersion: apps/v1, kind: Deployment, metadata: {name: agent, namespace: default}, spec: {selector: {matchLabels: {app: agent}}, ` +
+	`template: {metadata: {labels: {app: agent}}, spec: {containers: [{name: agent, image: agent}]}}}}"}}`
+
+func TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObject(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		bubble.Must(c.Kubernetes.Create(c.Ctx, &corev1.ConfigMap{ObjectMeta: bubble.InDefault("cni"), Data: map[string]string{"value": "good"}}))
+		c.RunFor(time.Minute)
+
+		c.TakesBack(func() {
+			c.Patch("manifests", "cp", agentManifest, inlineManifest("cni", "cni=bad"))
+			c.Converge()
+			c.EachTick(func() { c.Network.EndpointDown.Store(slices.Contains(settingsOf(c), "cni=bad")) })
+		}, "the control-plane endpoint")
+
+		c.Expect(settingsOf(c)).To(ConsistOf("cni=good"))
+		c.Expect(c.Plan().Warnings).To(ContainElements("The take-back restored ConfigMap default/cni", "The take-back removed Deployment default/agent"))
+
+		c.DeletePatch("manifests")
+		c.RunUntil("the warnings have ended", func() bool { return len(c.Plan().Warnings) == 0 })
+	})
+}
+
+func TestNewWorkloadThatNeverBecomesReadyHasAWarningUntilItIsGone(t *testing.T) {
+	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
+		c.Patch("manifests", "cp", agentManifest)
+		c.RunUntil("the plan warns", func() bool { return len(c.Plan().Warnings) > 0 })
+		c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring("Deployment default/agent is not available")))
+		c.Converge()
+
+		bubble.Must(c.Kubernetes.Delete(c.Ctx, &appsv1.Deployment{ObjectMeta: bubble.InDefault("agent")}))
+		c.RunUntil("the warning has ended", func() bool { return len(c.Plan().Warnings) == 0 })
 	})
 }

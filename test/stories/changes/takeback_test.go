@@ -5,6 +5,7 @@ package changes_test
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 
@@ -73,3 +74,39 @@ var takeBackStories = map[string]bubble.Story{
 }
 
 func TestHarmfulChangesAreTakenBack(t *testing.T) { bubble.Tell(t, takeBackStories) }
+
+func TestLaterChangeDoesNotShortenAWatch(t *testing.T) {
+	const label = "{kind: KubeNodeConfig, kubeNodeConfig: {labels: {rack: r1}}}"
+
+	for name, later := range map[string]func(*bubble.Cluster){
+		"a label on all nodes":      func(c *bubble.Cluster) { c.Patch("later", "w", label); c.Converge() },
+		"a label on the other node": func(c *bubble.Cluster) { c.Patch("later", "w2", label); c.Converge() },
+		"a watched change":          func(c *bubble.Cluster) { c.Patch("later", "w1", bubble.Firewall); c.Converge() },
+		"a change that still waits": func(c *bubble.Cluster) { c.Lock("w1"); c.Patch("later", "w1", label); c.RunFor(2 * bubble.Tick) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+				c.TakesBack(func() {
+					c.Patch("harm", "w", bubble.Sysctl)
+					c.Converge()
+					later(c)
+					c.Expect(c.Plan().WatchedUntil).To(BeTemporally(">", time.Now()))
+
+					failsWith(c, "w1", bubble.SysctlMark)
+					c.Reports(controlplanev1.OperationFailedReason)
+					c.Unlock("w1")
+				}, "Machine w1 is unhealthy")
+				c.DeletePatch("harm")
+			})
+		})
+	}
+}
+
+func TestLaterChangeThatFailsItsOwnChecksLeavesTheEarlierOne(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		c.Patch("sysctl", "w", bubble.Sysctl)
+		c.Converge()
+		c.TakesBack(func() { c.Patch("harm", "w", bubble.BlockAll) }, "failed to apply")
+		c.DeletePatch("harm")
+	})
+}

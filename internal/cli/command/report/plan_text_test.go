@@ -6,8 +6,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -37,4 +41,31 @@ func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
 	g.Expect(text).To(MatchRegexp(`fghia +v1.14.0 +v1.14.1 +Upgrade`))
 	g.Expect(text).To(ContainSubstring("fghib: the same as above\ndemo-workers-abcde-fghic, demo-workers-abcde-fghid: queued\n"))
 	g.Expect(planText(plan, math.MaxInt)).To(And(ContainSubstring("NODE"), ContainSubstring(volume)), "a pipe gets whole lines")
+}
+
+func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
+	for name, test := range map[string]struct {
+		leader, holder string
+		renewedAgo     time.Duration
+		stale          bool
+	}{
+		"it runs":               {leader: "system/leader", holder: "pod"},
+		"it elects no leader":   {},
+		"it has crashed":        {leader: "system/leader", holder: "pod", renewedAgo: 2 * time.Minute, stale: true},
+		"it was scaled to zero": {leader: "system/leader", stale: true},
+		"it was uninstalled":    {leader: "gone/leader", stale: true},
+	} {
+		g, lease := NewWithT(t), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "system", Name: "leader"}}
+		lease.Spec = coordinationv1.LeaseSpec{HolderIdentity: &test.holder, RenewTime: &metav1.MicroTime{Time: time.Now().Add(-test.renewedAgo)}}
+
+		stale, err := analysis.Staleness(t.Context(), fake.NewClientBuilder().WithObjects(lease).Build(), test.leader, time.Now())
+		g.Expect(err).NotTo(HaveOccurred())
+
+		plan := &analysis.ClusterPlan{Stale: stale}
+		plan.WatchedUntil = time.Now().Add(time.Hour)
+		text := planText(plan, math.MaxInt)
+
+		g.Expect(strings.Contains(text, "were up to date\nNo manager has looked at this cluster")).To(Equal(test.stale), name)
+		g.Expect(strings.Contains(text, "Watching the last config change until")).To(Equal(!test.stale), name)
+	}
 }

@@ -128,3 +128,19 @@ func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	check.Equal(t, secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
 	check.Equal(t, true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
 }
+
+func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
+	dns, rejected := nodeops.Workload{Name: "coredns"}, nodeops.Workload{Name: "agent"}
+
+	k := newKubernetesCase(secrets.CAIssue)
+	k.State.Switched = k.Now.Add(-24 * time.Hour)
+	k.pods.System = []carotation.SystemWorkload{{Workload: dns, Complete: true}, {Workload: rejected, Complete: true, HostNetwork: true}}
+	check.EqualIn(t, "however late, every restart is attempted", []nodeops.Workload{rejected, dns}, k.decide().Restart)
+
+	k.pods.System[0].Restarted = k.Now
+	k.pods.FailingSince = map[nodeops.Workload]time.Time{rejected: k.Now}
+	check.EqualIn(t, "a failed request is retried", []nodeops.Workload{rejected}, k.decide().Restart)
+
+	k.Now = k.Now.Add(5 * time.Minute)
+	check.EqualIn(t, "the rotation advances in the end", true, k.decide().Advance)
+}

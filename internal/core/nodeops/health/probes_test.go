@@ -30,6 +30,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 		"the legacy API server port":    {change("Config", "cluster", "controlPlane", "localAPIServerPort"), true, append([]string{health.ProbeAPIPort}, apiServer...)},
 		"the node IP":                   {change("KubeNodeConfig", "nodeIP", "validSubnets"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
 		"the document with the node IP": {change("KubeNodeConfig"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
+		"a proxy":                       {change: change("EnvironmentConfig", "variables", "https_proxy"), want: []string{health.ProbeImagePull}},
 		"a legacy mirror":               {change("Config", "machine", "registries", "mirrors", "*"), false, []string{health.ProbeImagePull}},
 		"a worker's firewall":           {change("NetworkRuleConfig"), false, []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
 	} {
@@ -46,12 +47,16 @@ func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, true) }
 
 	check.Equal(t, health.Risk{}, riskOf())
-	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label, taint))
+	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label))
+	check.Equal(t, health.Risk{Placement: true}, riskOf(taint))
 	check.Equal(t, health.Risk{Contained: true}, riskOf(document("KmsgLogConfig")))
 	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
 
 	unknown := riskOf(document("FutureConfig"))
-	check.Equal(t, []any{false, true, 18, 2}, []any{unknown.Contained, unknown.Placement, len(unknown.Probes), len(unknown.Elected)})
+	check.EqualIn(t, "an unknown setting is contained", false, unknown.Contained)
+	check.EqualIn(t, "its placement is checked", true, unknown.Placement)
+	check.EqualIn(t, "the number of its probes, which is all", 18, len(unknown.Probes))
+	check.EqualIn(t, "the leaders that it concerns", []string{"kube-controller-manager", "kube-scheduler"}, unknown.Elected)
 }
 
 func TestNodePressureFailsAChangeAtOnce(t *testing.T) {

@@ -45,7 +45,7 @@ func (n *busyNode) failIf(fails bool, outage nodeops.Outage) {
 func starting(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w, Blamed: true} }
 
 func stalled(w nodeops.Workload) nodeops.Outage {
-	return nodeops.Outage{Workload: w, Blamed: true, Stalled: true}
+	return nodeops.Outage{Workload: w, Cause: "it is stalled", Blamed: true, Stalled: true}
 }
 
 // rollOut grants the work until no further attempt is due.
@@ -126,12 +126,12 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 		}, 2, failed, false, ""},
 		"a pod fails without the change too": {
 			func(n *busyNode) { n.failIf(n.attempt == 1, stalled(web)) }, 2, unproved, true,
-			"workloads failed, and did not recover while the change was undone: Deployment shop/web",
+			"Deployment shop/web is not available: it is stalled",
 		},
 		"another pod fails in the second attempt": {func(n *busyNode) {
 			n.failIf(n.attempt == 1 && n.changed(), stalled(web))
 			n.failIf(n.attempt == 2, stalled(db))
-		}, 2, unproved, true, "workloads did not become available again: StatefulSet shop/db"},
+		}, 2, unproved, true, "StatefulSet shop/db is not available: it is stalled"},
 		"a node agent fails too": {func(n *busyNode) {
 			n.failIf(n.changed(), stalled(web))
 			n.failIf(n.changed(), starting(cni))
@@ -159,7 +159,7 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 			n := rollOut(NewWithT(t), sysctlChange, test.world)
 
 			check.Equal(t, []any{test.attempts, test.outcome, test.stays, test.warning},
-				[]any{n.attempt, n.State.Outcome(sysctlChange), n.changed(), n.State.History.Warning})
+				[]any{n.attempt, n.State.Outcome(sysctlChange), n.changed(), n.State.History.Warnings()})
 		})
 	}
 }

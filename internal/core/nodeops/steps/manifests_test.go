@@ -155,6 +155,8 @@ func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
 		o.Node.Persistent, o.Proven, o.State.History.Trial.Manifests.Since = []byte("previous"), test.proven, now
 
+		o.State.Record.Before.Manifests.Objects = nil
+
 		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} {
 			o.Manifests.Objects = seen
 			g.Expect(attemptsSync(o, "")).To(BeFalse(), name)
@@ -201,5 +203,35 @@ func TestTrialOfManifestsRecordsTheUnhealthyMachines(t *testing.T) {
 		o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
 
 		NewWithT(t).Expect(steps.Next(o).State.Record.Trial.Manifests).To(Equal(test.want), name)
+	}
+}
+
+func TestObjectsOfAChangeInDoubtAreWithdrawnOnlyOnceItHasFailed(t *testing.T) {
+	for name, test := range map[string]struct {
+		withoutChange event
+		fails         bool
+	}{
+		"the application recovers": {withoutChange: all()},
+		"it still fails":           {withoutChange: suffers(starting(web)), fails: true},
+		"the node fails too":       {withoutChange: reports(health.Check{Name: "Node", Problem: "its Node is not ready"}), fails: true},
+	} {
+		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), inTryMode, suffers(starting(web)))
+		o.State.Record.Work.ExtraManifests, o.Manifests.Objects = []string{"99-cni"}, cniObjects
+
+		for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {
+			d := steps.Next(*o)
+			o.State = d.State
+			g.Expect(o.State.History.Sync.Withdrawn).To(BeEmpty(), name)
+
+			if d.Action == (steps.Undo{}) {
+				o.Node.Active, o.Manifests, o.Outages = o.Node.Persistent, nodeops.ManifestState{}, nil
+				test.withoutChange(o)
+			}
+		}
+
+		g.Expect(o.State.Failure.Rollout == "rollout").To(Equal(test.fails), name)
+
+		o.Verdict.FailedRollouts = map[string]bool{"rollout": true}
+		g.Expect(o.PendingSync().Withdrawn).To(Equal(cniObjects), name)
 	}
 }

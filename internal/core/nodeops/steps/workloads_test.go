@@ -44,7 +44,7 @@ func losing(work nodeops.Work, outage nodeops.Outage, lasts time.Duration) *cana
 }
 
 func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
-	const notBack = "workloads did not become available again: DaemonSet kube-system/cni"
+	const notBack = "DaemonSet kube-system/cni is not available: it fails"
 
 	elsewhere, starting, stalled := nodeops.Outage{}, nodeops.Outage{Blamed: true}, nodeops.Outage{Blamed: true, Stalled: true}
 	light := kubeletChange
@@ -76,7 +76,7 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		g.Expect(n.State.Running()).To(BeFalse(), name)
 		g.Expect(string(n.Node.Persistent) == "new").To(Equal(test.confirmed), name)
 		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
-		g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
+		g.Expect(n.State.History.Warnings()).To(Equal(test.warning), name)
 		g.Expect(len(n.State.History.Verified) > 0).To(Equal(test.failure == "" && !test.outage.Unread), name)
 		g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", min(test.lasts, 5*time.Minute)), name)
 	}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+)
+
+func TestWarningEndsWithItsCause(t *testing.T) {
+	g, o := NewWithT(t), changeAt("", withoutLease)
+	o.State = o.State.Awaiting(nodeops.Outages{stalled(web)})
+	o.State.History.Warning, o.State.History.Warned = "no canary", now
+
+	warnings := func() string {
+		o.State = steps.Next(*o).State
+
+		return o.State.History.Warnings()
+	}
+
+	o.Outages = nodeops.Outages{nodeops.UnreadOutage(web)}
+	g.Expect(warnings()).To(Equal("no canary; Deployment shop/web is not available: it is stalled"), "the workload cannot be read")
+
+	o.Outages = nil
+	g.Expect(warnings()).To(Equal("no canary"), "the workload has recovered")
+
+	o.Now = now.Add(25 * time.Hour)
+	g.Expect(warnings()).To(BeEmpty(), "the node has run with the change for a day")
+}
+
+func TestRevertThatIsProbablyARepairSkipsTheCanary(t *testing.T) {
+	for name, test := range map[string]struct {
+		changedAgo time.Duration
+		unhealthy  bool
+		firstStep  nodeops.Step
+	}{
+		"a recent change":   {changedAgo: 10 * time.Minute, firstStep: nodeops.StepApply},
+		"an unhealthy node": {changedAgo: 48 * time.Hour, unhealthy: true, firstStep: nodeops.StepApply},
+		"neither":           {changedAgo: 48 * time.Hour, firstStep: nodeops.StepCanaryBefore},
+	} {
+		o := &newCanaryNode(kubeletChange).Operation
+		o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), Previous: kubeletChange.ConfigHash}
+		o.Orders.Failing = test.unhealthy
+		grantedFor(nodeops.PurposeRevert)(o)
+
+		NewWithT(t).Expect(steps.Next(*o).State.Record.Step).To(Equal(test.firstStep), name)
+	}
+}
