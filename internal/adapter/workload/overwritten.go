@@ -119,12 +119,10 @@ func previousValues(before, after map[string]any, withOmitted bool) map[string]a
 		}
 	}
 
-	// The API server fills each of these two fields of a pod from the other.
-	_, name := patch["serviceAccountName"]
-	_, alias := patch["serviceAccount"]
-
-	if name || alias {
-		patch["serviceAccountName"], patch["serviceAccount"] = before["serviceAccountName"], before["serviceAccount"]
+	for field, derived := range derivedFields {
+		if _, changes := patch[field]; changes {
+			patch[derived] = before[derived]
+		}
 	}
 
 	return patch
@@ -132,3 +130,6 @@ func previousValues(before, after map[string]any, withOmitted bool) map[string]a
 
 // atomicMaps are the fields that an apply replaces as a whole.
 var atomicMaps = map[string]bool{"selector": true, "nodeSelector": true, "podSelector": true}
+
+// derivedFields holds, for a field, the one next to it that the API server fills in from it.
+var derivedFields = map[string]string{"serviceAccountName": "serviceAccount", "serviceAccount": "serviceAccountName", "type": "rollingUpdate"}

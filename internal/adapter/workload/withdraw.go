@@ -86,11 +86,13 @@ func Withdraw(ctx context.Context, c client.Client, change UndoneChange) (_ node
 }
 
 func (w *withdrawal) restore(ctx context.Context, overwritten []Overwritten) (first error) {
+	policyMayLinger := len(w.Removed) > 0 // Admission learns of a deletion only after a moment.
+
 	for _, each := range overwritten {
 		switch err := w.client.Patch(ctx, objectOf(each.Object), client.RawPatch(types.MergePatchType, each.Undo), client.FieldOwner("ichor-take-back")); {
 		case err == nil:
 			w.Restored = append(w.Restored, each.Object)
-		case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+		case !policyMayLinger && (apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)):
 			w.Unrestored = append(w.Unrestored, each.Object)
 		default:
 			first = cmp.Or(first, fmt.Errorf("failed to restore %s: %w", each.Object, withoutContent(err)))
@@ -125,7 +127,7 @@ func (w *withdrawal) policyNeeded(_ context.Context, policy *unstructured.Unstru
 	}), nil
 }
 
-// workloadNeeded reports whether a workload uses or provides volumes, may have to run a finalizer, or serves a webhook.
+// workloadNeeded reports whether a workload uses or provides volumes, may be the operator of an object that stays, or serves a webhook.
 func (w *withdrawal) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
 	var workload appsv1.Deployment // A DaemonSet has its template in the same field.
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &workload); err != nil {
@@ -134,11 +136,16 @@ func (w *withdrawal) workloadNeeded(ctx context.Context, object *unstructured.Un
 
 	pod := &workload.Spec.Template
 	usesClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
-	mayFinalize := slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
-		return other.GetNamespace() == object.GetNamespace() && other.GroupVersionKind().Group != "" && len(other.GetFinalizers()) > 0
+	mayBeOperator := slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
+		awaitsOperator := other.GroupVersionKind().Group != "" && len(other.GetFinalizers()) > 0
+		if object.GetKind() == nodeops.KindDaemonSet {
+			return awaitsOperator && other.GetNamespace() == object.GetNamespace()
+		}
+
+		return awaitsOperator || other.GetKind() == "CustomResourceDefinition"
 	})
 
-	if usesClaim || providesVolumes(&pod.Spec) || mayFinalize {
+	if usesClaim || providesVolumes(&pod.Spec) || mayBeOperator {
 		return true, nil
 	}
 

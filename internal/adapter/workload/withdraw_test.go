@@ -61,12 +61,12 @@ func (m manifestCluster) removesOnlyWhatIsSafe() {
 		"{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
 		networkPolicy("namespace: shop, name: protects-what-stays"),
 		controllerOf("StatefulSet", "shop", "may-own-claims", ""),
-		controllerOf("Deployment", "shop", "uses-a-claim", "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"),
+		controllerOf("DaemonSet", "shop", "uses-a-claim", "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"),
 		controllerOf("DaemonSet", "shop", "csi-driver", "volumes: [{name: v, hostPath: {path: /var/lib/kubelet/plugins_registry}}]"),
-		controllerOf("Deployment", "shop", "serves-a-webhook", ""),
+		controllerOf("DaemonSet", "shop", "serves-a-webhook", ""),
 		"{apiVersion: v1, kind: Service, metadata: {namespace: shop, name: hook}, spec: {selector: {app: serves-a-webhook}, ports: [{port: 443}]}}",
 		networkPolicy("namespace: kube-public, name: has-a-finalizer, finalizers: [example.com/prune]"),
-		controllerOf("Deployment", "kube-public", "may-run-that-finalizer", ""),
+		controllerOf("Deployment", "shop", "may-run-that-finalizer", ""),
 		configMap("holds-data", "", "a: b"),
 	)
 	m.createAs("operator", "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: hook}, webhooks: "+

@@ -61,7 +61,7 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	m.Withdrawn = union(earlier.Withdrawn, m.Withdrawn)
 
 	if len(earlier.Withdrawn) > 0 {
-		m.Introduced = earlier.Introduced
+		m.Introduced = Earliest(m.Introduced, earlier.Introduced)
 	}
 
 	return m

@@ -66,11 +66,7 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 
 // WatchEnds returns until when a trial or one of its earlier ones is watched, or the zero time.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
-	if !trial.Reversible() {
-		return ends
-	}
-
-	if period := t.WatchPeriod(trial); period > 0 {
+	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)
 	}
 

@@ -14,6 +14,15 @@ import (
 // Stamp rounds a time so that it survives being stored.
 func Stamp(now time.Time) time.Time { return now.UTC().Truncate(time.Millisecond) }
 
+// Earliest returns the earlier of two times, of which either may be unset.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+
+	return a
+}
+
 // At returns the state at the start of a step.
 func (s State) At(step Step, now time.Time) State {
 	s.Record.Step = step

@@ -176,7 +176,10 @@ func TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObj
 		c.RunFor(time.Minute)
 
 		c.TakesBack(func() {
+			c.Lock("cp3")
 			c.Patch("manifests", "cp", agentManifest, inlineManifest("cni", "cni=bad"))
+			c.RunFor(2 * time.Minute)
+			c.Unlock("cp3")
 			c.Converge()
 			c.EachTick(func() { c.Network.EndpointDown.Store(slices.Contains(settingsOf(c), "cni=bad")) })
 		}, "the control-plane endpoint")

@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -102,11 +103,17 @@ func TestLaterChangeDoesNotShortenAWatch(t *testing.T) {
 	}
 }
 
-func TestLaterChangeThatFailsItsOwnChecksLeavesTheEarlierOne(t *testing.T) {
+func TestLaterChangeThatFailsItsOwnChecksLeavesTheEarlierOneWatched(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		c.RestartManagerWith(func(r *nodeoperations.Reconciler) { r.OperationTiming.Watch = 5 * time.Minute })
 		c.Patch("sysctl", "w", bubble.Sysctl)
 		c.Converge()
 		c.TakesBack(func() { c.Patch("harm", "w", bubble.BlockAll) }, "failed to apply")
+
+		failsWith(c, "w1", bubble.SysctlMark)
+		c.Stops("an earlier change was still watched")
+		c.RunUntil("the earlier change is taken back", func() bool { return !bubble.Stores(bubble.SysctlMark)(c.Node("w1")) })
 		c.DeletePatch("harm")
+		c.DeletePatch("sysctl")
 	})
 }

@@ -47,6 +47,10 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 
 // watchedEarlier returns the oldest of a trial's earlier ones that is still watched, or nil.
 func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
+	if _, failed := v.FailedEarlier(trial); failed {
+		return nil
+	}
+
 	if i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.recent[earlier.Rollout] }); i >= 0 {
 		return &trial.Earlier[i]
 	}
@@ -56,14 +60,13 @@ func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 
 // failWithEarlier is failRollout for a symptom that any watched change of the Machine may have caused.
 func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
-	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && w.BlamedMachine == "" {
-		w.failRollout(m, cause+"; an earlier change was still watched, and is taken back too: "+earlier.Summary)
-		w.Failure.Earlier = earlier.Rollout
-
-		return
-	}
-
+	first := w.BlamedMachine == ""
 	w.failRollout(m, cause)
+
+	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && first {
+		w.Failure.Earlier = earlier.Rollout
+		w.Failure.Message += "; an earlier change was still watched, and is taken back too: " + earlier.Summary
+	}
 }
 
 // FailedEarlier returns the trial that replaces a node's own if one of its earlier ones has failed. Taking that back undoes both.

@@ -53,6 +53,9 @@ type Verdict struct {
 	// rollouts holds the rollouts that can continue, by both parts of their Change.
 	rollouts map[string]string
 
+	// ManifestsSince holds when the first node of a rollout got its manifests.
+	ManifestsSince map[string]time.Time
+
 	// recent holds the rollouts within their watch period.
 	recent map[string]bool
 }
@@ -104,6 +107,7 @@ type watcher struct {
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, doubts: map[string]string{}}
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
+	w.ManifestsSince = map[string]time.Time{}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
 	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
 	w.Offline = cluster.Vitals.NoResponse && cluster.SoleControlPlane() == nil
@@ -163,6 +167,7 @@ func (w *watcher) index(m *nodeops.Machine) {
 	if confirmed && trial.Reversible() && !trial.Carried {
 		w.rollouts[trial.Change.Revision] = trial.Rollout
 		w.rollouts[trial.Change.Paths] = trial.Rollout
+		w.ManifestsSince[trial.Rollout] = nodeops.Earliest(w.ManifestsSince[trial.Rollout], trial.Manifests.Since)
 	}
 
 	w.Repairing = w.Repairing || trial.Repaired && confirmed
@@ -244,11 +249,11 @@ func (w *watcher) evaluate() {
 
 	for i := range w.Machines {
 		m := &w.Machines[i]
-		if !w.suspected(m) {
+		trial := &m.State.History.Trial
+
+		if onlyEarlier := onTrial(m) && trial.TakenBack && w.watchedEarlier(trial) != nil; !w.suspected(m) && !onlyEarlier {
 			continue
 		}
-
-		trial := &m.State.History.Trial
 
 		if lostInReboot(m) && !trial.MayBeReclaimed() {
 			w.failRollout(m, "the node did not return from its reboot")

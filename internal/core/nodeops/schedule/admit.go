@@ -163,7 +163,7 @@ type scheduler struct {
 	// canaryMachines names the Machine whose canary pod is to give a proof.
 	canaryMachines map[nodeops.Proof]string
 
-	// ahead names, for each config change and pool, a Machine that runs the change or is about to retry it.
+	// ahead names, for each change and pool, a Machine that runs it, or is about to retry an unproven config.
 	ahead map[nodeops.Proof]string
 
 	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
@@ -316,8 +316,12 @@ func (s *scheduler) hold(m queued) {
 		s.disrupted = append(s.disrupted, m.NodeName)
 	}
 
-	if work.Kind == nodeops.KindConfig && !m.Deleting && !m.State.Record.Stuck {
-		s.configHolder, s.ahead[m.Proof(work.Signature)] = m.Name, m.Name
+	if !m.Deleting && !m.State.Record.Stuck {
+		s.ahead[m.Proof(work.Signature)] = m.Name
+
+		if work.Kind == nodeops.KindConfig {
+			s.configHolder = m.Name
+		}
 	}
 
 	if s.runsCanary(m) {

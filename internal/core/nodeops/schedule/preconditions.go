@@ -42,7 +42,7 @@ var preconditions = []precondition{
 	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
-	{"The manager's node gets a config change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
+	{"The manager's node gets a change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
 	{"The control plane gets new Kubernetes CAs only once every worker has them.", (*scheduler).kubeletsUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},

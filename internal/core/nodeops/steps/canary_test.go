@@ -140,16 +140,17 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 		started          int
 		failure, warning string
 	}{
-		"harmless":            {kubeletChange, []string{""}, 2, "", ""},
-		"DNS breaks":          {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it: dns fails", ""},
-		"no pod starts":       {kubeletChange, []string{"", "start"}, 4, "change it: start fails", ""},
-		"a passing failure":   {kubeletChange, []string{"", "dns", "start", ""}, 4, "", ""},
-		"DNS never worked":    {kubeletChange, []string{"dns"}, 2, "", "ignores what failed before the change: dns fails"},
-		"more breaks":         {kubeletChange, []string{"dns", "dns log"}, 4, "change it: log fails", "dns fails"},
-		"no pod ever started": {kubeletChange, []string{"start"}, 1, "", "the canary pod could not run: start fails"},
-		"a good upgrade":      {upgrade, []string{""}, 2, "", ""},
-		"no volume attaches":  {upgrade, []string{"", "volume"}, 4, "since the upgrade to Talos v1.14.1, volume fails", ""},
-		"no volume detaches":  {upgrade, []string{"", "release"}, 4, "release fails", ""},
+		"harmless":               {kubeletChange, []string{""}, 2, "", ""},
+		"DNS breaks":             {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it: dns fails", ""},
+		"no pod starts":          {kubeletChange, []string{"", "start"}, 4, "change it: start fails", ""},
+		"a passing failure":      {kubeletChange, []string{"", "dns", "start", ""}, 4, "", ""},
+		"DNS never worked":       {kubeletChange, []string{"dns"}, 2, "", "ignores what failed before the change: dns fails"},
+		"more breaks":            {kubeletChange, []string{"dns", "dns log"}, 4, "change it: log fails", ""},
+		"the change repairs DNS": {kubeletChange, []string{"dns", ""}, 2, "", ""},
+		"no pod ever started":    {kubeletChange, []string{"start"}, 1, "", "the canary pod could not run: start fails"},
+		"a good upgrade":         {upgrade, []string{""}, 2, "", ""},
+		"no volume attaches":     {upgrade, []string{"", "volume"}, 4, "since the upgrade to Talos v1.14.1, volume fails", ""},
+		"no volume detaches":     {upgrade, []string{"", "release"}, 4, "release fails", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -122,7 +122,7 @@ func (o *Operation) compared(string) nodeops.State {
 		s = o.takenBack(s)
 	}
 
-	return s.Awaiting(o.Outages).End()
+	return s.Awaiting(o.Outages.Known()).End()
 }
 
 // withSuspects adds the suspects to the workloads of a second attempt. Their recent failure may have kept them out.

@@ -43,7 +43,7 @@ func (o *Operation) withPendingSync() nodeops.State {
 		sync.Withdrawn, record.Manifests.Tried = o.withdraw(&s, tried), nil
 	}
 
-	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] {
+	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] || o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
 		sync.Withdrawn, trial.Manifests.Spared = slices.Concat(sync.Withdrawn, trial.Manifests.Spared), nil
 	}
 
@@ -186,7 +186,7 @@ func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
 
 // manifestTrial adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
 // node that it has not reached.
-func (o *Operation) manifestTrial(work nodeops.Work, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
+func (o *Operation) manifestTrial(work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
 	earlier.Spared, earlier.Withdrawal = nil, nodeops.Withdrawal{}
 
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
@@ -194,7 +194,8 @@ func (o *Operation) manifestTrial(work nodeops.Work, earlier nodeops.ManifestTri
 		return earlier
 	}
 
-	trial := nodeops.ManifestTrial{Since: nodeops.Stamp(o.Now)}
+	// What the first node has created is new on the others too.
+	trial := nodeops.ManifestTrial{Since: cmp.Or(o.Verdict.ManifestsSince[rollout], nodeops.Stamp(o.Now))}
 
 	for machine, orders := range o.Verdict.Orders {
 		if orders.Failing {

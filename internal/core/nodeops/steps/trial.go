@@ -40,7 +40,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		trial.Doubt.Phase = nodeops.DoubtRepeated
 	}
 
-	trial.Manifests = o.manifestTrial(work, trial.Manifests)
+	trial.Manifests = o.manifestTrial(work, trial.Rollout, trial.Manifests)
 
 	return &trial
 }
@@ -71,10 +71,11 @@ func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
 // withCarriedTrial keeps an idle Machine's trial watched while a later edit has yet to reach the node.
 func (o *Operation) withCarriedTrial(s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
-	undisputed := trial.Reversible() && !trial.Doubt.Untested() && !o.Verdict.FailedRollouts[trial.Rollout]
+	undisputed := trial.TakenBack || !trial.Doubt.Untested() && !o.Verdict.FailedRollouts[trial.Rollout]
 
 	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(o.stillWatched(&o.Assessment.Work)) > 0 {
 		trial.Goal, trial.Carried = o.Assessment.Goals[nodeops.KindConfig], true
+		trial.Manifests.Withdrawal = nodeops.Withdrawal{}
 	}
 
 	return s
