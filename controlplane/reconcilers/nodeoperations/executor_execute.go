@@ -59,7 +59,7 @@ func (o *operation) execute(ctx context.Context, decision steps.Decision) error 
 		o.evaluate(ctx, nil)
 
 		return o.execute(ctx, steps.Next(o.Operation))
-	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.Try, steps.Undo, steps.Revert,
+	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
 	}
@@ -146,6 +146,8 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 		return o.nodes.Reboot(ctx, name, talos.RebootOptions{PowerCycle: o.Settings.PowerCycle}, o.once(next))
 	case steps.MoveVIP:
 		return o.moveVIP(ctx, action)
+	case steps.RestartKubelet:
+		return o.nodes.RestartKubelet(ctx, name)
 	case steps.Try:
 		return o.try(ctx, next, action.Timeout)
 	case steps.Confirm:

@@ -112,7 +112,7 @@ func (n Node) podCheck(component string) health.Check {
 		check.Problem = component + " is not running"
 	case pod.Ended:
 		check.Problem, check.Severity = component+" has failed: "+pod.Problem, health.Crashing
-		check.GivenUp = true
+		check.Ended = true
 	case pod.lastError != "":
 		check.Problem = component + " keeps exiting: " + pod.lastError
 		check.Severity = health.Restarting

@@ -193,12 +193,12 @@ func SameObject(a, b nodeops.ObjectRef) bool {
 // field manager has written, and no other tool has taken over.
 func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
 	for _, ref := range slices.Backward(former) {
-		object, err := readFormer(ctx, c, ref, current)
+		object, err := readOutside(ctx, c, ref, current)
 		if err != nil {
 			return deleted, err
 		}
 
-		if object == nil || slices.Contains(keptKinds, ref.Kind) {
+		if object == nil || slices.Contains(keptKinds, ref.Kind) || !writtenByTalos(object) || takenOverBy(object, objectOf(ref)) != "" {
 			continue
 		}
 
@@ -210,16 +210,6 @@ func PruneManifests(ctx context.Context, c client.Client, former, current []node
 	}
 
 	return deleted, nil
-}
-
-// readFormer returns nil unless the object exists, belongs to Talos, and is in no current manifest.
-func readFormer(ctx context.Context, c client.Client, ref nodeops.ObjectRef, current []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
-	existing, err := readOutside(ctx, c, ref, current)
-	if existing == nil || !writtenByTalos(existing) || takenOverBy(existing, objectOf(ref)) != "" {
-		return nil, err
-	}
-
-	return existing, nil
 }
 
 // readOutside returns nil if the object is among some others, or does not exist.

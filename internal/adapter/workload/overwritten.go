@@ -61,7 +61,9 @@ func FindOverwritten(ctx context.Context, c client.Client, objects []map[string]
 }
 
 func createdByTalos(object *unstructured.Unstructured, since time.Time) bool {
-	return writtenByTalos(object) && !object.GetCreationTimestamp().Time.Before(since.Add(-clockSkew))
+	unmanaged := len(object.GetManagedFields()) == 0 // Applying only a name, as for a Namespace, records no manager.
+
+	return (unmanaged || writtenByTalos(object)) && !object.GetCreationTimestamp().Time.Before(since.Add(-clockSkew))
 }
 
 // undoOf covers only what the apply can change, so that the undo keeps what others write meanwhile.

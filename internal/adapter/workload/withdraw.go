@@ -60,8 +60,8 @@ func Withdraw(ctx context.Context, c client.Client, change UndoneChange) (_ node
 	var overwritten []Overwritten
 
 	for _, ref := range change.Objects {
-		object, readErr := readFormer(ctx, c, ref, change.Current)
-		if err = cmp.Or(err, readErr); object == nil {
+		object, readErr := readOutside(ctx, c, ref, change.Current)
+		if err = cmp.Or(err, readErr); object == nil || takenOverBy(object, objectOf(ref)) != "" {
 			continue
 		}
 

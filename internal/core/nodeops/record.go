@@ -49,6 +49,9 @@ type Record struct {
 	// Handovers counts the attempts to move a virtual IP.
 	Handovers int `json:"handovers,omitempty"`
 
+	// Readmissions counts the restarts of the kubelet for a static pod that it has ended.
+	Readmissions int `json:"readmissions,omitempty"`
+
 	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
 	Cordoned bool `json:"cordoned,omitempty"`
 

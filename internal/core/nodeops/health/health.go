@@ -47,8 +47,11 @@ type Check struct {
 	Problem  string
 	Severity Severity
 
-	// GivenUp is true for a failed service or static pod that nothing starts again in this boot.
+	// GivenUp is true for a failed service that Talos does not start again in this boot.
 	GivenUp bool
+
+	// Ended is true for a static pod that the kubelet admits again only when it starts.
+	Ended bool
 
 	// Skipped is why a check that applies could not run. Such a check has no Problem.
 	Skipped string

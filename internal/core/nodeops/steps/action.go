@@ -28,6 +28,9 @@ type (
 	// runs in etcd and favors a leader that its peers cannot reach.
 	MoveVIP struct{ WithLeadership bool }
 
+	// RestartKubelet has the kubelet admit its static pods again.
+	RestartKubelet struct{}
+
 	// Confirm persists the config that the node is trying.
 	Confirm struct{}
 
@@ -82,21 +85,22 @@ func is[T Action](action Action) bool {
 	return ok
 }
 
-func (Pull) isAction()          {}
-func (EvictReplicas) isAction() {}
-func (Drain) isAction()         {}
-func (MoveVIP) isAction()       {}
-func (Confirm) isAction()       {}
-func (Undo) isAction()          {}
-func (Revert) isAction()        {}
-func (SyncManifests) isAction() {}
-func (Restore) isAction()       {}
-func (StartHook) isAction()     {}
-func (StopHook) isAction()      {}
-func (StartCanary) isAction()   {}
-func (StopCanary) isAction()    {}
-func (Install) isAction()       {}
-func (Reboot) isAction()        {}
-func (Try) isAction()           {}
-func (Rollback) isAction()      {}
-func (RebootAgain) isAction()   {}
+func (Pull) isAction()           {}
+func (EvictReplicas) isAction()  {}
+func (Drain) isAction()          {}
+func (MoveVIP) isAction()        {}
+func (Confirm) isAction()        {}
+func (Undo) isAction()           {}
+func (Revert) isAction()         {}
+func (SyncManifests) isAction()  {}
+func (Restore) isAction()        {}
+func (StartHook) isAction()      {}
+func (StopHook) isAction()       {}
+func (StartCanary) isAction()    {}
+func (StopCanary) isAction()     {}
+func (Install) isAction()        {}
+func (Reboot) isAction()         {}
+func (Try) isAction()            {}
+func (Rollback) isAction()       {}
+func (RebootAgain) isAction()    {}
+func (RestartKubelet) isAction() {}

@@ -35,9 +35,7 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 
 func (o *Operation) failed(d Decision, result Result) nodeops.State {
 	// An attempt that timed out has restarted the kubelet all the same.
-	if is[MoveVIP](d.Action) {
-		o.State.Record.Handovers = d.State.Record.Handovers
-	}
+	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
 
 	if is[SyncManifests](d.Action) {
 		o.State = o.syncFailed(d.State, result.Error)
@@ -90,7 +88,7 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
 	case Reboot, RebootAgain, Try, Rollback:
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
+	case EvictReplicas, Drain, MoveVIP, RestartKubelet, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
 	}
 
 	return d.State

@@ -28,7 +28,9 @@ func (o *Operation) repairHint() string {
 
 // bootTimeout shortens the wait for a node that has booted, if waiting is unlikely to help, or holds up the repair of an outage.
 func (o *Operation) bootTimeout(timeout time.Duration) time.Duration {
-	givenUp := func(check health.Check) bool { return check.GivenUp }
+	givenUp := func(check health.Check) bool {
+		return check.GivenUp || check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
+	}
 	etcdCrashes := func(check health.Check) bool {
 		return check.Name == health.CheckEtcd && check.Severity == health.Crashing
 	}

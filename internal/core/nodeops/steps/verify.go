@@ -138,7 +138,7 @@ func (o *Operation) verify() Decision {
 
 	switch {
 	case problem != "" && !wrongVersion:
-		return store(o.unhealthy("waiting for the node to become ready: %s", problem))
+		return o.readmit(o.unhealthy("waiting for the node to become ready: %s", problem))
 	case upgrade && !o.Node.Meets(record.Work.Target):
 		return store(o.notUpgraded())
 	case record.Work.Kind == nodeops.KindConfig && !o.applied() && !o.Assessment.InSync:
@@ -169,7 +169,7 @@ func (o *Operation) recover() Decision {
 			o.State = blameSpared(o.State, problem)
 		}
 
-		return store(o.unhealthy("waiting for the node to recover: %s", problem))
+		return o.readmit(o.unhealthy("waiting for the node to recover: %s", problem))
 	}
 
 	switch s, longEnough := o.stayedHealthy(); {
@@ -180,6 +180,24 @@ func (o *Operation) recover() Decision {
 	default:
 		return store(o.returnToService(s))
 	}
+}
+
+// maxReadmissions is how often one operation restarts the kubelet for a static pod.
+const maxReadmissions = 3
+
+// readmit restarts a kubelet that has ended a static pod. As it starts, a kubelet admits pods by its Node's status, which may still have the
+// allocatable resources of the harmful config. It updates that status afterwards, but does not look at the pod again.
+func (o *Operation) readmit(s nodeops.State) Decision {
+	attempt := s.Record.Readmissions + 1
+	due := attempt <= maxReadmissions && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
+
+	if !due || !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Ended }) {
+		return store(s)
+	}
+
+	s.Record.Readmissions = attempt
+
+	return Decision{s, RestartKubelet{}}
 }
 
 // notReady handles a node that did not pass StepVerify in time.

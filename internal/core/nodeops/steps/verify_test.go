@@ -9,6 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestNodeMustStayHealthyForLongerIfStaticPodsRestart(t *testing.T) {
@@ -47,4 +48,20 @@ func TestOperationSyncsManifestsOnlyIfTheAPIIsReachable(t *testing.T) {
 		"reachable":   {"Try", []event{persisted, manifest, reports(health.Check{Name: "Node"})}, "SyncManifests", ""},
 		"unreachable": {"Try", []event{persisted, manifest, neverReachable}, "", ""},
 	}.check(t, changeAt)
+}
+
+func TestKubeletIsRestartedAFewTimesIfAStaticPodStaysEndedAfterAnUndo(t *testing.T) {
+	for _, result := range []steps.Result{{}, {Error: "timeout"}} {
+		o := changeAt(nodeops.StepRecover, onControlPlane, reports(health.Check{Name: health.CheckAPIServer, Problem: "it was rejected", Ended: true}))
+
+		var restarts []time.Duration
+
+		for ; o.Now.Before(now.Add(5 * time.Minute)); o.Now = o.Now.Add(10 * time.Second) {
+			if d := steps.Next(*o); d.Action == (steps.RestartKubelet{}) {
+				o.State, restarts = steps.After(*o, d, result), append(restarts, o.Now.Sub(now))
+			}
+		}
+
+		check.Equal(t, []time.Duration{30 * time.Second, time.Minute, 90 * time.Second}, restarts)
+	}
 }
