@@ -194,6 +194,7 @@ func TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObj
 
 func TestNewWorkloadThatNeverBecomesReadyHasAWarningUntilItIsGone(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.Mode = controlplanev1.CanaryPodDisabled })
 		c.Patch("manifests", "cp", agentManifest)
 		c.RunUntil("the plan warns", func() bool { return len(c.Plan().Warnings) > 0 })
 		c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring("Deployment default/agent is not available")))
