@@ -141,7 +141,7 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 	v.Checks.Schematics = schedule.CheckSchematics(config)
 
 	v.GatesOpenAt = s.gatesOpenAt()
-	s.markManager(ctx, v)
+	s.locateManager(ctx, v)
 
 	admissions := v.admit()
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })

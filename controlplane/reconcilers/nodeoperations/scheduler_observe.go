@@ -143,6 +143,7 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 		v.Machines = append(v.Machines, m)
 	}
 
+	v.markManager(ptr.Deref(s.shared.managerNode, ""))
 }
 
 func (s *scope) nodesByName(ctx context.Context) (map[string]*corev1.Node, error) {
@@ -173,17 +174,19 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.
 	}
 }
 
-// markManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
-func (s *scope) markManager(ctx context.Context, v *clusterView) {
+// locateManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
+func (s *scope) locateManager(ctx context.Context, v *clusterView) {
 	if s.shared.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.readManagerNode(ctx); err == nil {
 			s.shared.managerNode = &node
+			v.markManager(node)
 		} else {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether the manager runs in the cluster; retrying")
 		}
 	}
+}
 
-	node := ptr.Deref(s.shared.managerNode, "")
+func (v *clusterView) markManager(node string) {
 	for i := range v.Machines {
 		v.Machines[i].RunsManager = node != "" && v.Machines[i].NodeName == node
 	}

@@ -171,7 +171,7 @@ func TestSchedulerViewOfAMachine(t *testing.T) {
 		"no Node, and new inputs":    {all(withoutNode, newInputs), "unjoined"},
 		"no Node, and new operation": {all(withoutNode, newOperation), "unjoined"},
 		"endpoint":                   {func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, "Config endpoint"},
-		"manager":                    {func(o *operation) { o.shared.managerNode = "w1" }, "Config manager"},
+		"manager":                    {func(o *operation) { o.shared.managerNode = new("w1") }, "Config manager"},
 		"skew":                       {func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, "Config skew"},
 		"not covered":                {uncovered, ""},
 		"not covered, but leased":    {all(uncovered, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), "Config leased"},
