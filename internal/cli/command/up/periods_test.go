@@ -34,7 +34,7 @@ func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
 	s.machines[0].Annotations = map[string]string{}
 	check.NoError(t, nodeops.State{History: nodeops.History{Trial: trial}}.Store(s.machines[0].Annotations))
 
-	check.Equal(t, trial.Time, Options{WatchPeriod: time.Minute}.watchEnds(s))
+	check.Equal(t, time.Time{}, Options{WatchPeriod: time.Minute}.watchEnds(s))
 	check.Equal(t, trial.Time.Add(time.Minute), Options{WatchPeriod: time.Minute, WatchAll: true}.watchEnds(s))
 }
 
