@@ -176,7 +176,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.
 
 // locateManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
 func (s *scope) locateManager(ctx context.Context, v *clusterView) {
-	if s.shared.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
+	if s.Pod.UID != "" && s.shared.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.readManagerNode(ctx); err == nil {
 			s.shared.managerNode = &node
 			v.markManager(node)
