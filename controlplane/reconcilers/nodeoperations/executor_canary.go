@@ -84,8 +84,10 @@ func (o *operation) observeLeaders(ctx context.Context) error {
 			continue
 		}
 
-		if state, _ := o.shared.stateOf(m); state.History.Canary == work.Signature { // the scheduler reports an unreadable state
-			o.Canary.PassedElsewhere = true
+		state, _ := o.shared.stateOf(m) // the scheduler reports an unreadable state
+
+		if passed := state.History.Canary == work.Signature; passed || state.History.Verified[work.Kind] == work.Signature {
+			o.Canary.PassedElsewhere = o.Canary.PassedElsewhere || passed
 			changedHosts = append(changedHosts, o.safety.controlPlanes[m.Name].Hostname)
 		} else if o.shared.result(m.Name).Work.Signature == work.Signature {
 			othersFollow = true

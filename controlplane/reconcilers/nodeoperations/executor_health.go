@@ -62,7 +62,7 @@ func (o *operation) observeHealth(ctx context.Context) {
 	kubernetes := o.readKubernetes(ctx, node)
 	probing.Wait()
 
-	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work.Component, work.Images[work.Component]), probed)
+	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
 func (o *operation) etcdCheck() health.Check {
@@ -101,7 +101,7 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) health.
 
 // holdsVIP errs on the side of true, because the next attempt only costs a kubelet restart.
 func (o *operation) holdsVIP(ctx context.Context) bool {
-	if !o.Disruption.ControlPlane || o.State.Record.Work.Light() || o.Unreachable != "" {
+	if !o.Disruption.ControlPlane || !o.State.Record.Work.InterruptsAPIServer() || o.Unreachable != "" {
 		return false
 	}
 

@@ -21,6 +21,11 @@ func (o *operation) observeStart(ctx context.Context) {
 
 	o.Interruptible = !o.Disruption.ControlPlane && o.isInterruptible(ctx)
 
+	if o.Disruption.ControlPlane && o.Assessment.Work.Component != "" {
+		others, _ := o.otherUpgrades(ctx) // An error only costs a run of the canary.
+		o.LastToUpgrade = len(others) == 0
+	}
+
 	if o.Assessment.Placement.Pending() {
 		if err := o.observePlacement(ctx); err != nil {
 			o.PlacementUnknown = err.Error()

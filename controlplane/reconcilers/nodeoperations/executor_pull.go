@@ -9,7 +9,9 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -28,9 +30,8 @@ func (o *operation) pull(ctx context.Context) error {
 		return err
 	}
 
-	if image, err := o.pullImages(ctx, needs); err != nil {
-		return fmt.Errorf("failed to pull %s; check that the image exists and that the node has access to the registry: %s%s",
-			image, talos.Message(err), o.assumption(image))
+	if err := o.pullSideBySide(ctx, needs); err != nil {
+		return err
 	}
 
 	if needs.TimeServer {
@@ -44,6 +45,53 @@ func (o *operation) pull(ctx context.Context) error {
 	}
 
 	return nil
+}
+
+// pullSideBySide lets the whole control plane pull with the first node of a Kubernetes upgrade, so that a missing image stops none midway.
+func (o *operation) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds) (err error) {
+	all := map[string]machineconfig.BootNeeds{}
+
+	if o.State.Record.Work.Component == configchange.APIServer.String() && !o.Proven {
+		if all, err = o.otherUpgrades(ctx); err != nil {
+			return err
+		}
+	}
+
+	all[o.machine.Name] = own
+
+	var pulls errgroup.Group
+
+	for machine, needs := range all {
+		pulls.Go(func() error {
+			if image, err := o.pullImages(ctx, machine, needs); err != nil {
+				return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
+					image, machine, talos.Message(err), o.assumption(image))
+			}
+
+			return nil
+		})
+	}
+
+	return pulls.Wait()
+}
+
+// otherUpgrades returns the images that the other control-plane Machines need for a Kubernetes upgrade, by their names.
+func (o *operation) otherUpgrades(ctx context.Context) (map[string]machineconfig.BootNeeds, error) {
+	machines, err := o.machines(ctx)
+	others := map[string]machineconfig.BootNeeds{}
+
+	for i := range machines {
+		m := &machines[i]
+		if m.Name == o.machine.Name || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(o.tcp, m).Hold.Blocks() {
+			continue
+		}
+
+		if images := o.shared.result(m.Name).Work.Images; len(images) > 0 {
+			others[m.Name] = withComponents(machineconfig.BootNeeds{}, images)
+		}
+	}
+
+	return others, err
 }
 
 // assumption explains an image that the target may not need.
@@ -65,7 +113,7 @@ func (o *operation) install(ctx context.Context, next nodeops.State) error {
 		return err
 	}
 
-	if _, err := o.pullImages(ctx, needs); err != nil {
+	if _, err := o.pullImages(ctx, o.machine.Name, needs); err != nil {
 		return err
 	}
 
@@ -88,21 +136,25 @@ func (o *operation) needs() (needs machineconfig.BootNeeds, err error) {
 		needs.SystemImages = slices.Insert(needs.SystemImages, 0, work.Installer)
 	}
 
-	for _, component := range slices.Sorted(maps.Keys(work.Images)) {
-		if image := work.Images[component]; component == configchange.Kubelet.String() {
+	return withComponents(needs, work.Images), err
+}
+
+func withComponents(needs machineconfig.BootNeeds, images map[string]string) machineconfig.BootNeeds {
+	for _, component := range slices.Sorted(maps.Keys(images)) {
+		if image := images[component]; component == configchange.Kubelet.String() {
 			needs.SystemImages = append(needs.SystemImages, image)
 		} else {
 			needs.PodImages = append(needs.PodImages, image)
 		}
 	}
 
-	return needs, err
+	return needs
 }
 
 // pullImages stops at the first image that fails. Talos contacts no registry for an image that it has.
-func (o *operation) pullImages(ctx context.Context, needs machineconfig.BootNeeds) (failed string, _ error) {
+func (o *operation) pullImages(ctx context.Context, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
 	for _, image := range slices.Concat(needs.SystemImages, needs.PodImages) {
-		if err := o.nodes.Pull(ctx, o.machine.Name, image, slices.Contains(needs.SystemImages, image)); err != nil {
+		if err := o.nodes.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
 			return image, err
 		}
 	}

@@ -147,7 +147,7 @@ func (s *scope) markVIPHolders(ctx context.Context, v *clusterView) {
 	for i := range v.Machines {
 		m := &v.Machines[i]
 		work := m.Work()
-		interruptsLive := work.Pending() && !work.Light() && !work.Reboots()
+		interruptsLive := work.Pending() && work.InterruptsAPIServer() && !work.Reboots()
 
 		if m.ControlPlane && !m.Unavailable && interruptsLive {
 			vips, _ := s.nodes.VIPs(ctx, m.Name) // only the order depends on it

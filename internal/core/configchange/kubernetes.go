@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Component is a Kubernetes component. Components are upgraded in the order of their values.
+// Component is a Kubernetes component. None is upgraded before one with a lower value.
 type Component int
 
 // The components of a Kubernetes upgrade.
@@ -128,7 +128,7 @@ var manifests = []struct{ ids, settings []string }{
 }
 
 // Manifests returns the IDs of the manifests to apply after the changes reach a control-plane node: Talos creates their objects but
-// never updates them. The kubelet is the last stage of a Kubernetes upgrade, so it brings all of them.
+// never updates them. The kubelet is in the last stage of a Kubernetes upgrade, so it brings all of them.
 func (c Changes) Manifests() []string {
 	var ids []string
 

@@ -8,13 +8,15 @@ import "slices"
 //
 //  1. Try changes, if anything else restarts or reboots. Talos cannot undo what it reads at boot, and a restart can outlast try mode.
 //  2. All changes that are not in a later stage. They go together, because one may refer to a file that another creates.
-//  3. The image of each Kubernetes component, in upgrade order, with the settings of that component. The first of these stages also
-//     carries the images of components that do not run.
-//  4. Reinstall changes.
+//  3. The API server's image and settings, unless all images only change to another patch release. Through KubePrism, the other components
+//     reach any API server, and none may be a minor version ahead of one.
+//  4. The images of the other Kubernetes components, with their settings. The first of these two stages also carries the images of
+//     components that do not run.
+//  5. Reinstall changes.
 //
 // A change that alters no value has no stage of its own. It joins the first stage in which Talos accepts it.
 func NextStage(running, desired Config, changes Changes) (Changes, []byte, error) {
-	due := firstStage(changes)
+	due := firstStage(changes, changesMinor(running, desired, changes))
 	now := slices.DeleteFunc(changes.Effective(), func(change Change) bool { return !due(change) })
 	live := now.Effect() < Reboot
 	staged := desired
@@ -34,7 +36,20 @@ func NextStage(running, desired Config, changes Changes) (Changes, []byte, error
 	return now, encoded, err
 }
 
-func firstStage(changes Changes) func(Change) bool {
+// changesMinor reports whether a component may get another minor version. A tag that is no version may hide one.
+func changesMinor(running, desired Config, changes Changes) bool {
+	return slices.ContainsFunc(changes, func(c Change) bool {
+		if c.Component == NoComponent {
+			return false
+		}
+
+		minor := minorOf(desired.Value(c))
+
+		return minor == 0 || minor != minorOf(running.Value(c))
+	})
+}
+
+func firstStage(changes Changes, newMinor bool) func(Change) bool {
 	component := changes.NextComponent()
 	interrupts := func(c Change) bool { return c.Effect == Restart || c.Effect >= Reboot }
 	inUpgrade := func(c Change) bool {
@@ -47,8 +62,10 @@ func firstStage(changes Changes) func(Change) bool {
 		return func(c Change) bool { return c.nominal == Try }
 	case slices.ContainsFunc(changes.Effective(), independent):
 		return independent
-	case component != NoComponent:
+	case component == APIServer && newMinor:
 		return func(c Change) bool { return changes.upgradedWith(c) == component || c.unusedImage }
+	case component != NoComponent:
+		return inUpgrade
 	default:
 		return func(Change) bool { return true }
 	}

@@ -30,8 +30,7 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			"LinkConfig/eth0",
 			"Config:/machine/sysctls/a EnvironmentConfig KernelModuleConfig/x",
 			"kube-apiserver Config:/cluster/apiServer/image",
-			"kube-proxy Config:/cluster/proxy/image",
-			"kubelet Config:/machine/kubelet/extraArgs/a Config:/machine/kubelet/image",
+			"kube-proxy Config:/cluster/proxy/image Config:/machine/kubelet/extraArgs/a Config:/machine/kubelet/image",
 			"Config:/machine/install/extraKernelArgs",
 		}},
 		// A fix for an already upgraded API server must not wait for the other nodes' API servers to be upgraded, because those upgrades
@@ -39,6 +38,17 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 		"repair of an upgraded component": {
 			edit{from: "cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}", to: "cluster: {apiServer: {image: new}, scheduler: {image: new}}"},
 			[]string{"Config:/cluster/apiServer/extraArgs/removed", "kube-scheduler Config:/cluster/scheduler/image"},
+		},
+		"a patch release": {
+			vary("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s}}", "'i:v1.35.1'", "'i:v1.35.2'"),
+			[]string{"kube-apiserver Config:/cluster/apiServer/image Config:/machine/kubelet/image"},
+		},
+		"a new patch release in the middle of a minor upgrade": {
+			edit{
+				from: "cluster: {apiServer: {image: 'i:v1.36.1'}, scheduler: {image: 'i:v1.35.1'}}",
+				to:   "cluster: {apiServer: {image: 'i:v1.36.2'}, scheduler: {image: 'i:v1.36.2'}}",
+			},
+			[]string{"kube-apiserver Config:/cluster/apiServer/image", "kube-scheduler Config:/cluster/scheduler/image"},
 		},
 		"try and restart": {
 			edit{to: "machine: {certSANs: [a], kubelet: {extraArgs: {v: '2'}}}\ncluster: {apiServer: {certSANs: [a]}}"},

@@ -7,6 +7,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -120,8 +122,10 @@ type Work struct {
 	// ConfigHash is the SHA-256 of the config to apply.
 	ConfigHash string `json:"configHash,omitempty"`
 
-	// Component is the Kubernetes component to upgrade. Images are those of all components that remain to be upgraded, by name.
+	// Component is the first Kubernetes component to upgrade, and Along are the others. Images are those of all components that remain to
+	// be upgraded, by name.
 	Component string            `json:"component,omitempty"`
+	Along     []string          `json:"along,omitempty"`
 	Images    map[string]string `json:"images,omitempty"`
 
 	// Change identifies the inputs and the paths of a config change.
@@ -129,6 +133,9 @@ type Work struct {
 
 	// Contained is true if the change needs neither the canary pod, nor the check of workloads, nor the watch. See health.Risk.
 	Contained bool `json:"contained,omitempty"`
+
+	// SparesAPIServer is true if the change restarts only something other than the API server and the kubelet.
+	SparesAPIServer bool `json:"sparesAPIServer,omitempty"`
 
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
@@ -151,6 +158,17 @@ func (w Work) SyncsManifests() bool { return len(w.Manifests)+len(w.ExtraManifes
 
 // Light reports whether the work interrupts nothing.
 func (w Work) Light() bool { return w.Impact == ImpactLight }
+
+// InterruptsAPIServer reports whether the work may keep a control-plane node from serving its virtual IP.
+func (w Work) InterruptsAPIServer() bool { return !w.Light() && !w.SparesAPIServer }
+
+// Upgraded returns the images of the components that the work upgrades, by name.
+func (w Work) Upgraded() map[string]string {
+	images := maps.Clone(w.Images)
+	maps.DeleteFunc(images, func(name, _ string) bool { return name != w.Component && !slices.Contains(w.Along, name) })
+
+	return images
+}
 
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }

@@ -196,6 +196,11 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	record := stateOf(machine).Record
 
 	a.Log(name, "  calls "+call)
+
+	if call == "Pull" && node.ControlPlane() && record.ID == "" && slices.ContainsFunc(a.Machines(), pullsForControlPlane) {
+		return
+	}
+
 	a.Never(record.ID == "", "%s on %s without a stored record", call, name)
 	a.Never(a.lease().Entries[name].Operation != record.ID, "%s on %s without the lease", call, name)
 	a.Never(!metav1.HasAnnotation(machine.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation), "%s on %s while it can be remediated", call, name)
@@ -215,6 +220,13 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	case call == "Apply NO_REBOOT" && record.Step == nodeops.StepTry:
 		a.Never(a.has(name, servedBeforeTry) && !node.ServesAPI() && !a.insists(), "a harmful config is confirmed on %s", name)
 	}
+}
+
+// pullsForControlPlane reports whether a Machine's operation is the one for which all control-plane nodes pull their Kubernetes images.
+func pullsForControlPlane(machine clusterv1.Machine) bool {
+	record := stateOf(&machine).Record
+
+	return record.Step == nodeops.StepPull && record.Work.Component == "kube-apiserver"
 }
 
 func (a *audit) checkUrgentCall(machine *clusterv1.Machine, call string, work *nodeops.Work) {
@@ -237,7 +249,7 @@ func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
 
 	keepsVIP := node.HoldsVIP() && node.ServesAPI() && !work.GoesBack() && !a.has(node.Name(), "MoveVIP")
 
-	a.Never(keepsVIP, "a try on %s while it holds the virtual IP", node.Name())
+	a.Never(keepsVIP && !work.SparesAPIServer, "a try on %s while it holds the virtual IP", node.Name())
 	a.checkControlPlaneSurvives(node, "a try", work.Urgent())
 }
 
@@ -276,6 +288,8 @@ func (a *audit) checkControlPlaneSurvives(node *talossim.Node, call string, repa
 func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 	name, before, after := machine.Name, stateOf(old), stateOf(machine)
 	from, to := before.Record.Step, after.Record.Step
+
+	a.checkSkew()
 
 	movesWorkloads := to == nodeops.StepDrain || to == nodeops.StepEvict
 	a.Never(after.Record.Work.Urgent() && movesWorkloads, "urgent work on %s reaches step %s", name, to)
@@ -363,6 +377,7 @@ func (a *audit) checkCluster() {
 
 	a.checkPlan(machines)
 	a.checkLease()
+	a.checkSkew()
 
 	for _, machine := range machines {
 		record := stateOf(&machine).Record

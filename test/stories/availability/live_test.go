@@ -130,26 +130,6 @@ func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 	}
 }
 
-func TestKubernetesUpgradeKeepsTheAPIAvailable(t *testing.T) {
-	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
-		for _, node := range c.Nodes("cp") {
-			node.UseDelays(2)
-		}
-
-		c.Expect(availabilityDuring(c, func() {
-			c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-				tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
-			})
-
-			for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"} {
-				c.RunUntil(component+" is upgraded", func() bool {
-					return bubble.Count(c.Nodes("cp"), bubble.Stores(component+":"+bubble.KubernetesNext)) == 3
-				})
-			}
-		})).To(Equal(availability{fewestServing: 2, stopped: 3}))
-	})
-}
-
 // The change takes down the only API server, so the next manager must undo it without the workload cluster's Kubernetes API.
 func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
 	bubble.Shape{Talos: legacyTalos}.Run(t, func(c *bubble.Cluster) {

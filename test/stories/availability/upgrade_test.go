@@ -56,7 +56,7 @@ func TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot(t *testing.T) {
 
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(kubelet))).To(Equal(1))
 		c.Expect(c.Nodes("")).To(HaveEach(HaveField("Boots()", 1)))
-		c.Expect(c.Node("cp1").CallCount("ApplyConfiguration")).To(Equal(2*5), "each component is tried and confirmed once")
+		c.Expect(c.Node("cp1").CallCount("ApplyConfiguration")).To(Equal(2*2), "each pass is tried and confirmed once")
 	})
 }
 

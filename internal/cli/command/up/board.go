@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 const (
@@ -80,6 +82,8 @@ func (b *board) update(current progress, now time.Time) {
 
 func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 	switch {
+	case l.queued && othersMove:
+		return false
 	case l.factual:
 		return true
 	case l.activity == blocked:
@@ -111,7 +115,16 @@ func (b *board) omitDetails(lines progress) {
 	}
 }
 
-// unloggedLines returns the lines that the log lacks.
+// remaining counts the nodes that have yet to get their turn, for the line of one that has it.
+func (b *board) remaining() string {
+	if count := len(xslices.Filter(b.rows, func(r row) bool { return !r.pool && !r.operating && r.activity != done })); count > 0 {
+		return ", " + prose.Plural(count, "more node") + " to go"
+	}
+
+	return ""
+}
+
+// unloggedLines returns the lines that the log lacks. A wait for a turn is among them only if no node has had one for a while.
 func (b *board) unloggedLines(now time.Time) progress {
 	var lines progress
 
@@ -124,9 +137,15 @@ func (b *board) unloggedLines(now time.Time) progress {
 			l.detail = ""
 		}
 
-		if (newStep || newDetail) && l.text() != "" {
-			b.logged[l.name], lines = l, append(lines, l)
+		if isNew := newStep && !l.queued || newDetail; !isNew || l.text() == "" {
+			continue
 		}
+
+		if b.logged[l.name] = l; l.operating {
+			l.step += b.remaining()
+		}
+
+		lines = append(lines, l)
 	}
 
 	return lines

@@ -179,3 +179,18 @@ func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
 	clear(s.lease)
 	g.Expect(f.checkFinished(t.Context(), s)).Error().To(MatchError(ContainSubstring("is blocked")))
 }
+
+func TestLogShowsTheActiveNodeAndAWaitOnlyIfNoNodeMoves(t *testing.T) {
+	g, c, s := NewWithT(t), newClock(), healthy()
+	active := &s.plan.Nodes[1-worker]
+	active.Step, active.Description = nodeops.StepTry, "upgrade kubelet"
+	s.plan.Nodes[worker].Blocker = nodeops.Queued("another Machine goes first")
+
+	c.pass(s, 10*time.Minute)
+	g.Expect(c.log.String()).To(And(HaveSuffix("Upgrade kubelet (Try), 1 more node to go"), Not(ContainSubstring("Waiting"))))
+
+	active.Step = ""
+
+	c.pass(s, time.Minute)
+	g.Expect(c.log.String()).To(HaveSuffix("another Machine goes first"))
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
@@ -65,6 +66,11 @@ func changesSince(before, after snapshot) []string {
 		}
 	}
 
+	return hostLines(changed)
+}
+
+// hostLines returns a line for each change, with its hosts.
+func hostLines(changed map[string][]string) []string {
 	return xslices.Map(slices.Sorted(maps.Keys(changed)), func(change string) string {
 		return change + ": " + strings.Join(slices.Sorted(slices.Values(changed[change])), ", ")
 	})
@@ -89,11 +95,11 @@ func changeOf(name string, before, after snapshot) string {
 	oldState, _ := nodeops.StateOf(old) // The plan reports an unreadable state.
 	state, _ := nodeops.StateOf(m)
 
-	switch previous := before.row(old).Current.Version; {
+	switch upgrades := upgradesOf(old, m, before.row(old).Current.Version, version); {
 	case state.History.Last == oldState.History.Last:
 		return ""
-	case previous != "" && previous != version:
-		return "Upgraded to Talos " + version
+	case upgrades != "":
+		return "Upgraded to " + upgrades
 	case state.History.Applied != oldState.History.Applied:
 		return "Reconfigured"
 	case state.History.Rebooted != oldState.History.Rebooted:
@@ -101,6 +107,21 @@ func changeOf(name string, before, after snapshot) string {
 	default:
 		return "Finished an operation"
 	}
+}
+
+// upgradesOf names the versions that are new on a Machine that has stayed.
+func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string) string {
+	var upgrades []string
+
+	if talosBefore != "" && talosBefore != talosAfter {
+		upgrades = append(upgrades, "Talos "+talosAfter)
+	}
+
+	if before.Spec.Version != after.Spec.Version {
+		upgrades = append(upgrades, "Kubernetes "+after.Spec.Version+" in place")
+	}
+
+	return strings.Join(upgrades, " and ")
 }
 
 // forFolder makes the commands in a message work on this folder's management cluster.

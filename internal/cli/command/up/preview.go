@@ -37,11 +37,14 @@ type preview struct {
 
 	// retemplated names the hosts whose machine template changes.
 	retemplated []string
+
+	// inPlace reports for each host that gets a new template whether its Machine stays.
+	inPlace map[string]bool
 }
 
 // newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ from the stored ones.
 func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
-	p := &preview{disruptions: consent.Set{}}
+	p := &preview{disruptions: consent.Set{}, inPlace: map[string]bool{}}
 
 	after := maps.Clone(c.stored)
 	maps.Copy(after, c.accepted)
@@ -90,6 +93,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 
 	p.addPools(afterSide, staying)
 	p.addDeclinedUpdates(now)
+	p.addKubernetesUpgrades(staying)
 	p.addRebootRequests(c, now)
 	p.addRotationRequest(c, now)
 	p.addPending(pending, now)
@@ -120,6 +124,7 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 			continue
 		}
 
+		diff.Notes = nodeops.Without(diff.Notes, []string{analysis.NoteNeedsExtension}) // This command runs the extension.
 		m := now.machineOf(diff.Object)
 		node, _ := nodeDiff(pending, m)
 
@@ -137,11 +142,19 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 		if diff.NewTemplate && diff.Effect == analysis.EffectReset {
 			p.addReplacement(m, now)
 		} else if diff.NewTemplate {
-			p.retemplated = append(p.retemplated, consent.HostOf(m))
+			p.addRetemplated(consent.HostOf(m), diff.Effect)
 		}
 	}
 
 	p.lines = append(p.lines, groupedLines(shown)...)
+}
+
+func (p *preview) addRetemplated(host, effect string) {
+	p.retemplated = append(p.retemplated, host)
+
+	if effect != analysis.EffectImpossible && effect != analysis.EffectNewMachinesOnly {
+		p.inPlace[host] = effect != analysis.EffectReplaced
+	}
 }
 
 func groupedLines(diffs []analysis.MachineDiff) []string {

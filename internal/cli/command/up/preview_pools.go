@@ -25,20 +25,20 @@ import (
 
 // pool is a TalosControlPlane or a MachineDeployment.
 type pool struct {
-	kind, name   string
-	replicas     int
-	rolloutAfter metav1.Time
+	kind, name, version string
+	replicas            int
+	rolloutAfter        metav1.Time
 }
 
 func poolsOf(set *manifest.Set) []pool {
 	var pools []pool
 
 	for _, tcp := range set.TalosControlPlanes {
-		pools = append(pools, pool{kindControlPlane, tcp.Name, int(ptr.Deref(tcp.Spec.Replicas, 1)), tcp.Spec.Rollout.After})
+		pools = append(pools, pool{kindControlPlane, tcp.Name, tcp.Spec.Version, int(ptr.Deref(tcp.Spec.Replicas, 1)), tcp.Spec.Rollout.After})
 	}
 
 	for _, d := range set.MachineDeployments {
-		pools = append(pools, pool{kindDeployment, d.Name, int(ptr.Deref(d.Spec.Replicas, 1)), d.Spec.Rollout.After})
+		pools = append(pools, pool{kindDeployment, d.Name, d.Spec.Template.Spec.Version, int(ptr.Deref(d.Spec.Replicas, 1)), d.Spec.Rollout.After})
 	}
 
 	return pools
@@ -104,8 +104,36 @@ func (p *preview) addDeclinedUpdates(now snapshot) {
 	}
 }
 
+// addKubernetesUpgrades says which hosts get another Kubernetes version, and how.
+func (p *preview) addKubernetesUpgrades(now snapshot) {
+	upgrades := map[string][]string{}
+
+	for _, each := range poolsOf(p.after) {
+		for _, m := range now.machinesOf(manifest.Ref{Kind: each.kind, Name: each.name}) {
+			inPlace, changes := p.inPlace[consent.HostOf(m)]
+			if !changes || m.Spec.Version == each.version {
+				continue
+			}
+
+			how := "by replacing Machines"
+			if inPlace {
+				how = "in place"
+			}
+
+			upgrade := fmt.Sprintf("Upgrade Kubernetes from %s to %s %s", m.Spec.Version, each.version, how)
+			upgrades[upgrade] = append(upgrades[upgrade], consent.HostOf(m))
+		}
+	}
+
+	if len(upgrades) > 0 {
+		p.lines = slices.Concat(p.lines, []string{""}, hostLines(upgrades))
+	}
+}
+
 // addReplacement adds the deletion of a Machine, and another install on the disks that its host has used.
 func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
+	p.inPlace[consent.HostOf(m)] = false
+
 	host := now.host(consent.HostOf(m))
 	if p.disruptions.AddDeletion(m, host, false); host == nil {
 		return

@@ -11,6 +11,7 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
@@ -288,4 +289,25 @@ func TestResumedRunShowsWhatIsPending(t *testing.T) {
 	s.machines[cp].Annotations = map[string]string{}
 	g.Expect(nodeops.State{Record: nodeops.Record{ID: "1", Work: nodeops.Work{Summary: "change it"}}}.Store(s.machines[cp].Annotations)).To(Succeed())
 	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
+}
+
+func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
+	g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+	before, after := healthy(), healthy()
+	before.machines[worker].Spec.Version, after.machines[worker].Spec.Version = "v1.35.4", "v1.36.1"
+
+	for mode, how := range map[string]string{"Automatic": "in place", "PlanOnly": "by replacing Machines"} {
+		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer("v1.35.4", "v1.36.1", "Automatic", mode).Replace(manifests))}
+		for ref := range c.accepted {
+			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+		}
+
+		p, err := newPreview(c, false, before, nil)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(p.lines).To(ContainElement("Upgrade Kubernetes from v1.35.4 to v1.36.1 " + how + ": worker"))
+		g.Expect(p.lines).NotTo(ContainElement(ContainSubstring("unless in-place updates are enabled")))
+	}
+
+	after.machines[worker].Annotations = map[string]string{controlplanev1.OperationHistoryAnnotation: `{"last":"config-1"}`}
+	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"))
 }

@@ -61,6 +61,9 @@ type line struct {
 	// factual is true if the detail describes an operation or a failure, and can be shown at once.
 	factual bool
 
+	// queued is true if the node only waits for its turn, and operating if it has that.
+	queued, operating bool
+
 	// manual is true if the detail may advise an edit for which there is no command.
 	manual bool
 
@@ -223,7 +226,7 @@ func operationStatus(row schedule.Row) line {
 	default:
 		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
 
-		return line{step: step, detail: row.Message, factual: true, activity: working}
+		return line{step: step, detail: row.Message, factual: true, operating: true, activity: working}
 	}
 }
 
@@ -285,7 +288,7 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 	case !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition):
 		return line{step: "Waiting for its Node to be ready", detail: conditions.GetMessage(m, clusterv1.MachineNodeReadyCondition), activity: waiting}
 	case awaitsUpdate(m):
-		return line{step: "Waiting for its update", activity: waiting}
+		return line{step: "Waiting for its update", queued: true, activity: waiting}
 	default:
 		return line{step: "Up to date, with Talos " + row.Current.Version}
 	}
@@ -294,7 +297,8 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 // queuedStatus names at once what pending work waits for, but holds back advice.
 func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
 	status := lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
-	status.factual = status.activity == working || row.Reason == controlplanev1.OperationQueuedReason
+	status.queued = row.Reason == controlplanev1.OperationQueuedReason
+	status.factual = status.activity == working || status.queued
 
 	if row.Reason == controlplanev1.NodesUnavailableReason {
 		status.step += ", once the other nodes are available"

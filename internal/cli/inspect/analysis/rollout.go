@@ -26,6 +26,9 @@ import (
 // inPlaceLabel selects the namespaces that the shipped ExtensionConfig serves.
 const inPlaceLabel = "controlplane.ichor.maesh.dev/in-place-updates"
 
+// NoteNeedsExtension is the note of a diff that assumes the runtime extension.
+const NoteNeedsExtension = "the machine template changes, which replaces the Machines unless in-place updates are enabled"
+
 // groupRollout is what an owner does with its Machines after an edit.
 type groupRollout struct {
 	treatment controlplane.Treatment
@@ -118,7 +121,7 @@ func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.S
 		r.treatment, r.surges = controlplane.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
 	case assumesExtension:
 		r.treatment = controlplane.InPlace
-		r.notes = []string{"the machine template changes, which replaces the Machines unless in-place updates are enabled"}
+		r.notes = []string{NoteNeedsExtension}
 	default:
 		r.treatment = controlplane.Replace
 		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, add Namespace %s with its label %s to the input",

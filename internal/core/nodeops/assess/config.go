@@ -5,8 +5,11 @@ package assess
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -143,14 +146,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 		work.Purpose = nodeops.PurposeInstallerImage
 	}
 
-	if component := stage.NextComponent(); component != configchange.NoComponent {
-		work.Component = component.String()
-		work.Images = map[string]string{}
-		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(stage)
-
-		for each, image := range a.changes.Images(desired) {
-			work.Images[each.String()] = image
-		}
+	if stage.NextComponent() != configchange.NoComponent {
+		a.describeUpgrade(&work, stage, desired)
 	}
 
 	if effect == configchange.Reinstall {
@@ -160,6 +157,19 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	return work, err
+}
+
+// describeUpgrade completes the work for a stage of a Kubernetes upgrade.
+func (a *assessor) describeUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
+	names := xslices.Map(slices.Sorted(maps.Keys(stage.Images(desired))), configchange.Component.String)
+
+	work.Component, work.Along = names[0], append([]string(nil), names[1:]...)
+	work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", strings.Join(names, ", "), a.Input.Machine.KubernetesVersion) + notes(stage)
+	work.Images = map[string]string{}
+
+	for each, image := range a.changes.Images(desired) {
+		work.Images[each.String()] = image
+	}
 }
 
 // configWork returns the work that applies one stage.
@@ -174,6 +184,7 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 
 	if a.Input.Machine.ControlPlane {
 		work.Manifests, work.ExtraManifests = stage.Manifests(), a.changedManifests(config)
+		work.SparesAPIServer = effect == configchange.Restart && health.SparesAPIServer(stage)
 	}
 
 	return work

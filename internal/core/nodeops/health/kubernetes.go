@@ -3,6 +3,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,23 +36,21 @@ type Kubernetes struct {
 	MirrorPods map[string]*corev1.Pod
 }
 
-// Checks compares the Node and its mirror pods with the node's boot and with the pods that Talos wants. If upgraded names a
-// component, that must also run the given image.
-func (k Kubernetes) Checks(bootID string, wanted map[string]StaticPod, upgraded, image string) Checks {
+// Checks compares the Node and its mirror pods with the node's boot and with the pods that Talos wants. The components in upgraded
+// must also run the given images.
+func (k Kubernetes) Checks(bootID string, wanted map[string]StaticPod, upgraded map[string]string) Checks {
 	var checks Checks
 
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		pod := wanted[name]
-		if name == upgraded {
-			pod.Image = image
-		}
+		pod.Image = cmp.Or(upgraded[name], pod.Image)
 
 		checks = append(checks, k.mirrorCheck(name, pod))
 	}
 
 	checks = append(checks, k.nodeCheck(bootID))
 
-	if upgraded == configchange.Kubelet.String() {
+	if image := upgraded[configchange.Kubelet.String()]; image != "" {
 		checks = append(checks, k.kubeletVersionCheck(image))
 	}
 

@@ -28,7 +28,7 @@ func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 
 		found := health.Kubernetes{MirrorPods: map[string]*corev1.Pod{"kube-apiserver": pod}}
 
-		return found.Checks("", map[string]health.StaticPod{"kube-apiserver": wanted}, "", "")[0]
+		return found.Checks("", map[string]health.StaticPod{"kube-apiserver": wanted}, nil)[0]
 	}
 
 	for annotation := range wanted.Versions {
@@ -80,7 +80,7 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 		test.change(&found)
 
 		var got string
-		for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Component, test.work.Images[test.work.Component]) {
+		for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Upgraded()) {
 			got += result.Problem
 		}
 

@@ -158,3 +158,11 @@ func risksOf(change configchange.Change) []Risk {
 func RestartsAPIServerToo(changes configchange.Changes) bool {
 	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
 }
+
+// SparesAPIServer reports whether some changes restart only what the API server does not depend on.
+func SparesAPIServer(changes configchange.Changes) bool {
+	return !slices.ContainsFunc(changes, func(change configchange.Change) bool {
+		return change.Effect > configchange.Immediate &&
+			!configchange.Changes{change}.Touch("/cluster/controllerManager", "KubeControllerManagerConfig", "/cluster/proxy", "KubeProxyConfig")
+	})
+}

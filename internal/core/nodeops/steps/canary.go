@@ -57,8 +57,9 @@ func (o *Operation) needsCanary(work *nodeops.Work) bool {
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
 	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
 
-	// Only the last control-plane node is certain to find leaders that have the change.
-	untested := !o.ProvenInPool || len(work.Elected) > 0
+	// Only the last control-plane node is certain to find leaders that have the change. A Kubernetes upgrade leaves them to that node.
+	testsLeaders := len(work.Elected) > 0 && (work.Component == "" || o.LastToUpgrade)
+	untested := !o.ProvenInPool || testsLeaders
 
 	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
 }

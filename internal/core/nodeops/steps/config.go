@@ -56,7 +56,7 @@ func (o *Operation) apply() Decision {
 	checks := o.health()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
-	if o.HoldsVIP && canResign && !s.Record.Work.Light() {
+	if o.HoldsVIP && canResign && s.Record.Work.InterruptsAPIServer() {
 		return store(s.At(nodeops.StepMoveVIP, o.Now))
 	}
 
@@ -127,12 +127,7 @@ func (o *Operation) try() Decision {
 
 // tryingWith handles a problem that the node did not have before the change. Most pass once the components have restarted.
 func (o *Operation) tryingWith(problem health.Check) Decision {
-	// New Kubernetes CAs restart the kubelet together with the static pods. It stops the previous pods only once it has reached the API,
-	// for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
-	if o.State.Record.Work.RotatesKubernetesCA() {
-		problem.Severity = min(problem.Severity, health.Failing)
-	}
-
+	problem.Severity = o.severityOf(problem)
 	s, probeFails := o.trackProbes(o.unhealthy("%s", problem.Problem))
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
@@ -158,6 +153,19 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 		return store(o.suspect(s, cause).At(nodeops.StepUndo, o.Now))
 	default:
 		return store(s)
+	}
+}
+
+// severityOf excuses crashes if the kubelet restarts together with the static pods. It stops the previous pods only once it has reached the
+// API, for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
+func (o *Operation) severityOf(problem health.Check) health.Severity {
+	switch work := &o.State.Record.Work; {
+	case work.RotatesKubernetesCA():
+		return min(problem.Severity, health.Failing)
+	case slices.Contains(work.Along, health.CheckKubelet) && problem.Name == health.CheckAPIServer && !problem.Ended:
+		return min(problem.Severity, health.Restarting)
+	default:
+		return problem.Severity
 	}
 }
 

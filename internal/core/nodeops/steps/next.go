@@ -36,6 +36,9 @@ type Operation struct {
 	// ProvenInPool is true if such a node is in the same pool.
 	ProvenInPool bool
 
+	// LastToUpgrade is true if no other control-plane node has a Kubernetes upgrade left. It is set only if StartsChange holds.
+	LastToUpgrade bool
+
 	// Verdict is the last result of Watch, and Orders its part for this Machine.
 	Verdict rolloutwatch.Verdict
 	Orders  rolloutwatch.Orders

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package availability_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func upgradeInPlace(c *bubble.Cluster, version string) {
+	c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = version, controlplanev1.InPlaceRollout
+	})
+}
+
+func awaitComponents(c *bubble.Cluster, version string) {
+	for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"} {
+		c.RunUntil(component+" is upgraded", func() bool { return bubble.Count(c.Nodes("cp"), bubble.Stores(component+":"+version)) == 3 })
+	}
+}
+
+func TestKubernetesUpgradeKeepsTheAPIAvailableAndDoesEachThingOnce(t *testing.T) {
+	for version, passes := range map[string]int{bubble.KubernetesNext: 2, "v1.35.5": 1} {
+		t.Run(version, func(t *testing.T) {
+			bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+				c.RunCanaries("")
+
+				for _, node := range c.Nodes("cp") {
+					node.UseDelays(2)
+				}
+
+				c.Expect(availabilityDuring(c, func() {
+					upgradeInPlace(c, version)
+					awaitComponents(c, version)
+				})).To(Equal(availability{fewestServing: 2, stopped: 3}))
+				c.Converge()
+
+				for _, node := range c.Nodes("cp") {
+					c.Expect(node.CallCount("ApplyConfiguration")).To(Equal(2*passes), "each pass is tried and confirmed once")
+				}
+
+				c.Expect(strings.Count(c.Audit.Transcript(), "calls MoveVIP")).To(Equal(passes))
+				c.Expect(strings.Count(c.Audit.Transcript(), "CanaryAfter")).To(Equal(passes+1), "the first node of each pass, and the last of all")
+				c.Expect(c.Plan().Warnings).NotTo(ContainElement(MatchRegexp("another node leads.*kube-scheduler")))
+			})
+		})
+	}
+}
+
+func TestNoNodeIsUpgradedUntilTheWholeControlPlaneHasItsImages(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		previous := c.Machine("cp1").Spec.Version
+
+		c.Node("cp1").SetFaults(talossim.Faults{ImageMissing: "kube-scheduler:" + bubble.KubernetesNext})
+		upgradeInPlace(c, bubble.KubernetesNext)
+		c.Reports(bubble.Postponed, "failed to pull", "Machine cp1 has access")
+		c.RunFor(5 * bubble.Tick)
+		c.Expect(c.Audit.Transcript()).NotTo(ContainSubstring("calls Apply"))
+
+		upgradeInPlace(c, previous)
+	})
+}
+
+// Earlier releases had a pass for each component.
+func TestUpgradeThatStoppedBetweenTwoComponentsFinishes(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		c.KillManager()
+
+		upgrade := func(node, component string) {
+			image := regexp.MustCompile(component + `:v[\d.]+`)
+			c.ApplyByHand(node, image.ReplaceAll(c.Node(node).Config(), []byte(component+":"+bubble.KubernetesNext)))
+		}
+
+		for _, node := range c.Nodes("cp") {
+			upgrade(node.Name(), "kube-apiserver")
+		}
+
+		upgrade("cp2", "kube-controller-manager")
+		upgradeInPlace(c, bubble.KubernetesNext)
+		c.StartManager()
+
+		awaitComponents(c, bubble.KubernetesNext)
+		c.Expect(c.Order()).To(ConsistOf("cp1", "cp2", "cp3"))
+	})
+}
+
+func TestVirtualIPStaysIfItsAPIServerKeepsRunning(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		c.Expect(availabilityDuring(c, func() {
+			c.Patch("verbose", "cp1", `{kind: KubeControllerManagerConfig, kubeControllerManagerConfig: {extraArgs: {v: ["2"]}}}`)
+			c.Converge()
+		})).To(Equal(availability{fewestServing: 3}))
+		c.Expect(c.Node("cp1").HoldsVIP()).To(BeTrue())
+	})
+}
