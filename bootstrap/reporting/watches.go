@@ -5,6 +5,7 @@ package reporting
 import (
 	"context"
 	"maps"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -46,19 +47,43 @@ func Wake(forObject MapFunc) handler.EventHandler {
 
 // WakeLater batches changes, enqueuing each object once after a delay.
 func WakeLater(forObject MapFunc, after time.Duration) handler.EventHandler {
-	type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
-	wake := func(ctx context.Context, object client.Object, q queue) {
+	return onEvent(func(ctx context.Context, object client.Object, q queue) {
 		for _, request := range forObject.requests(ctx, object) {
 			q.AddAfter(request, after)
 		}
-	}
+	})
+}
 
+type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+func onEvent(wake func(context.Context, client.Object, queue)) handler.EventHandler {
 	return handler.Funcs{
 		CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { wake(ctx, e.Object, q) },
 		UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) { wake(ctx, e.ObjectNew, q) },
 		DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { wake(ctx, e.Object, q) },
 	}
+}
+
+// WakeGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the whole group, and whose
+// result is the same for each member.
+func WakeGrouped(groupOf func(client.Object) string, forObject MapFunc, delay time.Duration) handler.EventHandler {
+	var pending sync.Map
+
+	return onEvent(func(ctx context.Context, object client.Object, q queue) {
+		group := client.ObjectKey{Namespace: object.GetNamespace(), Name: groupOf(object)}
+		if _, scheduled := pending.LoadOrStore(group, true); scheduled {
+			return
+		}
+
+		time.AfterFunc(delay, func() {
+			pending.Delete(group)
+
+			// The context of an event ends with its handler.
+			for _, request := range forObject.requests(context.WithoutCancel(ctx), object) {
+				q.Add(request)
+			}
+		})
+	})
 }
 
 // Typed adapts a function to a watch whose objects are of type T.

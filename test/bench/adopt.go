@@ -3,10 +3,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
 	"time"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -17,7 +19,7 @@ import (
 
 const (
 	adoptGrowth    = 10
-	maxAdoptGrowth = 15
+	maxAdoptGrowth = 12
 )
 
 // measureAdopt times adopt on config files with bonds, VLANs, WireGuard and volumes. The first run only warms up.
@@ -25,7 +27,7 @@ func measureAdopt(_ context.Context, s sizes) ([]result, error) {
 	var took []time.Duration
 
 	for _, files := range []int{s.adoptFiles, s.adoptFiles, adoptGrowth * s.adoptFiles} {
-		duration, err := timeAdopt(files)
+		duration, err := timeAdopt(files, s.profiles)
 		if err != nil {
 			return nil, err
 		}
@@ -38,7 +40,7 @@ func measureAdopt(_ context.Context, s sizes) ([]result, error) {
 	return []result{limited(name, float64(took[2])/float64(took[1]), times, maxAdoptGrowth, fmt.Sprintf("%v against %v", took[2], took[1])).noisy()}, nil
 }
 
-func timeAdopt(files int) (time.Duration, error) {
+func timeAdopt(files int, profiles string) (time.Duration, error) {
 	root, err := os.MkdirTemp("", "ichor-adopt-")
 	if err != nil {
 		return 0, err
@@ -51,6 +53,16 @@ func timeAdopt(files int) (time.Duration, error) {
 
 	streams, _, _, messages := genericiooptions.NewTestIOStreams()
 	args := []string{"clusterctl-ichor", "adopt", "--name", "lab", "-f", root, "--output-dir", root + "/out", "--secrets-file", root + "/secrets"}
+
+	if profiles != "" {
+		profile, err := os.Create(filepath.Join(profiles, fmt.Sprintf("adopt-%d.cpu", files)))
+		if err := cmp.Or(err, pprof.StartCPUProfile(profile)); err != nil {
+			return 0, err
+		}
+
+		defer profile.Close() //nolint:errcheck // It is only a profile.
+		defer pprof.StopCPUProfile()
+	}
 
 	begin := time.Now()
 	if cli.Main(args, "bench", streams) != 0 {

@@ -79,6 +79,7 @@ var parts = []part{
 	{"render", measureRender},
 	{"machines", inWorld(scale.Options{Audit: true}, measureMachines)},
 	{"memory", inWorld(scale.Options{}, measureMemory)},
+	{"start", inWorld(scale.Options{}, measureStart)},
 	{"hostile", inWorld(scale.Options{}, measureHostile)},
 	{"plan", measurePlan},
 	{"storage-verdicts", measureStorage},
@@ -117,7 +118,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, snapshot, clusters, hosts, adopt, nodes, scenario, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, snapshot, clusters, hosts, adopt, nodes, scenario, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -127,7 +128,7 @@ func main() {
 	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
 	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
-	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts, upgrades: directory to write pprof profiles to")
+	flag.StringVar(&s.profiles, "profiles", "", "adopt, memory, rollouts, upgrades: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.adoptFiles, "adopt-files", 50, "adopt: number of config files, which is compared with ten times as many")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
@@ -137,7 +138,7 @@ func main() {
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
 	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, hosts, ui: number of nodes; rollouts also runs half and five times as many")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
-	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
+	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip, also in rollouts)")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")
 	flag.IntVar(&s.nodeRounds, "node-rounds", 5, "nodes: number of times to start the light nodes")
 	flag.IntVar(&s.fullControlPlanes, "full-control-planes", 3, "nodes: number of full-fidelity control-plane nodes")

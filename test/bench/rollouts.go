@@ -14,6 +14,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -38,6 +39,10 @@ type patchRollout struct {
 
 	workers int
 
+	// idle is what the manager uses in idlePeriod before the patch. With zero, that is not measured.
+	idlePeriod time.Duration
+	idle       usage
+
 	// bare and required are the durations of bareRollout and requiredRollout.
 	bare, required time.Duration
 }
@@ -46,6 +51,8 @@ type patchRollout struct {
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 	now := &patchRollout{workers: s.fleet}
 	small, large := &patchRollout{workers: s.fleet / 2}, &patchRollout{workers: s.fleet / 2 * patchGrowth}
+	small.idlePeriod = time.Duration(min(s.steadyIntervals, 1)) * healthInterval
+	large.idlePeriod = small.idlePeriod
 	moreMemory := fmt.Sprintf("GOMEMLIMIT=%dKiB", memoryPerWorker*max(large.workers, 1000))
 
 	for _, run := range []struct {
@@ -71,14 +78,30 @@ func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 			fmt.Sprintf("%v against %v", now.usage, now.bare.Round(time.Millisecond))).failsAbove(patchRatioLimit),
 		informational(name+"against the required calls", against(now.required), times, now.required.Round(time.Millisecond).String()),
 		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, ""),
-		limited(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, patchGrowthGoal,
-			fmt.Sprintf("%v, and %v", small.usage, large.usage)).failsAbove(patchGrowthLimit),
+		limited(growth+"CPU time per node without idle polls", float64(large.busyCPU())/float64(small.busyCPU()), times, patchGrowthGoal,
+			fmt.Sprintf("%v and %v", small.busyCPU(), large.busyCPU())).failsAbove(patchGrowthLimit),
+		informational(growth+"CPU time per node", float64(large.cpu)/float64(small.cpu), times, fmt.Sprintf("%v, and %v", small.usage, large.usage)),
 		limited(growth+"peak memory", large.peakMegabytes/small.peakMegabytes, times, patchGrowth,
 			fmt.Sprintf("%.0f and %.0f MB", small.peakMegabytes, large.peakMegabytes)),
 	}, nil
 }
 
+// busyCPU returns the CPU time per node beyond what the idle manager would have used meanwhile.
+func (r *patchRollout) busyCPU() time.Duration {
+	if r.idlePeriod == 0 {
+		return r.cpu
+	}
+
+	return r.cpu - time.Duration(float64(r.idle.cpu)*float64(r.took)/float64(r.idle.took))
+}
+
 func (r *patchRollout) measure(ctx context.Context, m *meter) (err error) {
+	if r.idlePeriod > 0 {
+		if r.idle, err = m.measure(ctx, "idle", func() error { return scale.Pause(ctx, r.idlePeriod) }); err != nil {
+			return err
+		}
+	}
+
 	stopCanaries, err := m.runCanaries(ctx)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -57,6 +58,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	r.failing = reporting.NewFailing(r.Clock)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
+	bundleUser := reporting.WakeGrouped(clustersecrets.CarrierOf, r.forBundleUser, 250*time.Millisecond)
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
 
@@ -66,10 +68,10 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&clusterv1.Machine{}, reporting.Wake(reporting.Typed(r.forMachine)), machineChanged()).
 		Watches(&clusterv1.MachinePool{}, reporting.Wake(reporting.Typed(r.forMachinePool)), machineChanged()).
 		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
-		Watches(&clusterv1.Machine{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
-		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, reporting.Wake(r.forBundleUser), clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.Machine{}, bundleUser, clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.MachinePool{}, bundleUser, clustersecrets.CarrierChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, bundleUser, clustersecrets.CarrierChanged()).
+		Watches(&corev1.Secret{}, bundleUser, clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), contentChanged()).
 		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(reporting.Typed(r.forPatch)), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
 		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(reporting.Typed(r.forStorage)), contentChanged()).

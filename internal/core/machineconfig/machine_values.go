@@ -260,19 +260,15 @@ func (p *Patch) fieldError(reason Reason, i int, field values.Field, err error) 
 	return &Error{Reason: reason, Source: p.source(documentPath(i)), Document: string(p.object.Spec.Documents[i].Kind), Field: field.Pointer, Err: err}
 }
 
-// mayName reports whether the patch's values give a machine a hostname with the first label.
-func (p *Patch) mayName(in *Input, label string) bool {
+// hostnameFields returns the hostnames that the patch takes from a machine's values.
+func (p *Patch) hostnameFields() (hostnames []values.Field) {
 	for _, fields := range p.fields {
 		for _, field := range fields {
-			if !strings.HasSuffix(field.Pointer, "/hostname") {
-				continue
-			}
-
-			if first, _, _ := strings.Cut(field.Expand(in.value), "."); strings.EqualFold(first, label) {
-				return true
+			if strings.HasSuffix(field.Pointer, "/hostname") {
+				hostnames = append(hostnames, field)
 			}
 		}
 	}
 
-	return false
+	return hostnames
 }

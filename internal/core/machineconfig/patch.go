@@ -22,6 +22,7 @@ import (
 type Patch struct {
 	object    *bootstrapv1.TalosConfigPatch
 	layer     Layer
+	selects   targeting.Matcher
 	documents []*merge.Patch         // nil for a document that is unresolved or omitted
 	waiting   []int                  // the documents with references or placeholders
 	objects   []ObjectKey            // the objects that they reference
@@ -40,6 +41,7 @@ type Patch struct {
 func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
 
+	patch.selects = targeting.Machines(object.Spec.MachineTargeting)
 	patch.emptied, patch.fields = map[int][]string{}, map[int][]values.Field{}
 
 	allowed, err := rules.ParseAllowed(object.Annotations[bootstrapv1.AllowAnnotation])
@@ -257,7 +259,7 @@ func (p *Patch) targets(in *Input) (bool, error) {
 		return false, err
 	}
 
-	return targeting.Machine(spec.MachineTargeting, in.Machine.Labels)
+	return p.selects(in.Machine.Labels)
 }
 
 func documentPath(index int) string { return fmt.Sprintf("spec.documents[%d]", index) }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
@@ -17,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
 // Peer is a machine of the same cluster.
@@ -173,6 +175,8 @@ func (r *render) machineWithNodeName(nodeName string) string {
 
 	host, _, _ := strings.Cut(nodeName, ".")
 
+	hostnames := xslices.FlatMap(r.in.Patches, (*Patch).hostnameFields)
+
 	var naming []*Patch
 
 	for _, patch := range r.in.Patches {
@@ -189,7 +193,11 @@ func (r *render) machineWithNodeName(nodeName string) string {
 			return targeted || slices.Contains(peer.TalosConfig.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.object.Name})
 		}
 
-		byValue := slices.ContainsFunc(r.in.Patches, func(patch *Patch) bool { return patch.mayName(&in, host) })
+		byValue := slices.ContainsFunc(hostnames, func(field values.Field) bool {
+			first, _, _ := strings.Cut(field.Expand(in.value), ".")
+
+			return strings.EqualFold(first, host)
+		})
 		mayHaveName := byValue || slices.ContainsFunc(naming, applies)
 
 		if peer.Machine.Name != r.in.Machine.Name && mayHaveName && rules.NodeName(r.configOf(peer)) == nodeName {

@@ -3,6 +3,7 @@
 package targeting
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -24,7 +25,7 @@ func Cluster(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 	}
 
 	if target.ClusterSelector != nil {
-		matches, err := match("clusterSelector", target.ClusterSelector, cluster.Labels)
+		matches, err := matcher("clusterSelector", target.ClusterSelector)(cluster.Labels)
 
 		return matches && cluster.Namespace == objectNamespace, err
 	}
@@ -45,18 +46,25 @@ func Matches(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 //
 // An invalid selector never matches and returns an error that names the field.
 func Machine(target bootstrapv1.MachineTargeting, machineLabels map[string]string) (bool, error) {
-	if target.MachineSelector == nil {
-		return true, nil
-	}
-
-	return match("machineSelector", target.MachineSelector, machineLabels)
+	return Machines(target)(machineLabels)
 }
 
-func match(field string, selector *metav1.LabelSelector, set map[string]string) (bool, error) {
-	parsed, err := metav1.LabelSelectorAsSelector(selector)
-	if err != nil {
-		return false, fmt.Errorf("%s: %w", field, err)
-	}
+// Matcher reports whether a selector matches some labels, or why it is invalid.
+type Matcher func(map[string]string) (bool, error)
 
-	return parsed.Matches(labels.Set(set)), nil
+// Machines is Machine for many machines. Parsing a selector takes far longer than matching it.
+func Machines(target bootstrapv1.MachineTargeting) Matcher {
+	return matcher("machineSelector", cmp.Or(target.MachineSelector, &metav1.LabelSelector{}))
+}
+
+func matcher(field string, selector *metav1.LabelSelector) Matcher {
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+
+	return func(set map[string]string) (bool, error) {
+		if err != nil {
+			return false, fmt.Errorf("%s: %w", field, err)
+		}
+
+		return parsed.Matches(labels.Set(set)), nil
+	}
 }
