@@ -181,7 +181,7 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 		c.Expect(c.Metric("ichor_etcd_snapshot_last_success_timestamp_seconds")).To(ConsistOf(BeNumerically(">", 0)))
 
 		c.Converge()
-		c.Expect(c.Order()).To(HaveExactElements("cp1", "cp1", "cp1", "cp1", "cp1", "w1"))
+		c.Expect(c.Order()).To(HaveExactElements("cp1", "cp1", "w1"))
 		c.Expect(checksOfRemovedAPIs.Load()).To(BeEquivalentTo(1))
 		c.Expect(c.Events()).NotTo(ContainElement(ContainSubstring("RemovedAPIsInUse")))
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Runs("kubelet:"+bubble.KubernetesNext))).To(Equal(2))
