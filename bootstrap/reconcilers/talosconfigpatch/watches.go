@@ -48,6 +48,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	// Wait slightly longer than the minimum survey interval.
 	later := r.Settle + r.Settle/editedPatchDivisor
 	all := reporting.WakeLater(r.all, later)
+	grouped := reporting.WakeGrouped(r.noteChange, r.patches, later) // There may be a patch for each Machine.
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
 	metadata := func(kind string) source.Source {
@@ -57,11 +58,11 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfigPatch{}, builder.WithPredicates(reporting.Own())).
 		Watches(&bootstrapv1.TalosConfigPatch{}, all, predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})).
-		Watches(&bootstrapv1.TalosConfig{}, all, configChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, grouped, configChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, all, predicate.GenerationChangedPredicate{}).
 		Watches(&bootstrapv1.TalosStorage{}, all, predicate.GenerationChangedPredicate{}).
 		Watches(&clusterv1.Cluster{}, all, changed()).
-		Watches(&clusterv1.Machine{}, all, changed()).
+		Watches(&clusterv1.Machine{}, grouped, changed()).
 		Watches(&clusterv1.MachinePool{}, all, changed()).
 		Watches(&corev1.Secret{}, all, pinChanged()).
 		WatchesRawSource(metadata(machineconfig.KindSecret)).
@@ -128,8 +129,19 @@ func pinChanged() predicate.Predicate {
 
 // all records a change in the object's namespace and returns all patches in it.
 func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+	r.noteChange(object)
+
+	return r.patches(ctx, object)
+}
+
+// noteChange records a change in the object's namespace, and returns that.
+func (r *Reconciler) noteChange(object client.Object) string {
 	r.windows.GetOrAdd(object.GetNamespace(), &window{}).changes.Add(1)
 
+	return object.GetNamespace()
+}
+
+func (r *Reconciler) patches(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosConfigPatchList{}, object.GetNamespace(), objects.All, watchfilter.Labels(r.WatchFilter))
 }
 

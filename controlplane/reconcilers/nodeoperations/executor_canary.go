@@ -94,7 +94,7 @@ func (o *operation) observeLeaders(ctx context.Context) error {
 		}
 	}
 
-	if othersFollow || len(o.safety.controlPlanes) == 1 {
+	if othersFollow || len(changedHosts) >= len(o.safety.controlPlanes) {
 		return nil
 	}
 

@@ -14,15 +14,19 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
@@ -57,12 +61,17 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		return []ctrl.Request{{NamespacedName: client.ObjectKey{Name: changed.GetNamespace()}}}
 	})
 
+	// A rollout writes its lease for every few nodes, and each reconcile reads all TalosConfigs.
+	notLease := predicate.NewPredicateFuncs(func(o client.Object) bool {
+		return o.GetName() != disruption.Name(o.GetLabels()[clusterv1.ClusterNameLabel])
+	})
+
 	return ctrl.NewControllerManagedBy(mgr).Named("rolledout").WithOptions(options).
 		Watches(&bootstrapv1.TalosClusterConfig{}, namespace).
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace).
 		Watches(&bootstrapv1.TalosStorage{}, namespace).
 		Watches(&controlplanev1.TalosControlPlane{}, namespace).
-		Watches(&corev1.ConfigMap{}, namespace).
+		Watches(&corev1.ConfigMap{}, namespace, builder.WithPredicates(notLease)).
 		Complete(r)
 }
 

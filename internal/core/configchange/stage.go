@@ -8,7 +8,7 @@ import "slices"
 //
 //  1. Try changes, if anything else restarts or reboots. Talos cannot undo what it reads at boot, and a restart can outlast try mode.
 //  2. All changes that are not in a later stage. They go together, because one may refer to a file that another creates.
-//  3. The API server's image and settings, unless all images only change to another patch release. Through KubePrism, the other components
+//  3. The API server's image and settings, unless only images change, to another patch release. Through KubePrism, the other components
 //     reach any API server, and none may be a minor version ahead of one.
 //  4. The images of the other Kubernetes components, with their settings. The first of these two stages also carries the images of
 //     components that do not run.
@@ -16,7 +16,7 @@ import "slices"
 //
 // A change that alters no value has no stage of its own. It joins the first stage in which Talos accepts it.
 func NextStage(running, desired Config, changes Changes) (Changes, []byte, error) {
-	due := firstStage(changes, changesMinor(running, desired, changes))
+	due := firstStage(changes, changesMinor(running, desired, changes) || configuresAPIServer(changes))
 	now := slices.DeleteFunc(changes.Effective(), func(change Change) bool { return !due(change) })
 	live := now.Effect() < Reboot
 	staged := desired
@@ -49,7 +49,13 @@ func changesMinor(running, desired Config, changes Changes) bool {
 	})
 }
 
-func firstStage(changes Changes, newMinor bool) func(Change) bool {
+// configuresAPIServer reports whether settings of the API server change with its image. Undoing those must not restart the kubelet, which
+// would stop the broken pod only once it has reached the API.
+func configuresAPIServer(changes Changes) bool {
+	return slices.ContainsFunc(changes.Effective(), func(c Change) bool { return c.Component == NoComponent && changes.upgradedWith(c) == APIServer })
+}
+
+func firstStage(changes Changes, apiServerAlone bool) func(Change) bool {
 	component := changes.NextComponent()
 	interrupts := func(c Change) bool { return c.Effect == Restart || c.Effect >= Reboot }
 	inUpgrade := func(c Change) bool {
@@ -62,7 +68,7 @@ func firstStage(changes Changes, newMinor bool) func(Change) bool {
 		return func(c Change) bool { return c.nominal == Try }
 	case slices.ContainsFunc(changes.Effective(), independent):
 		return independent
-	case component == APIServer && newMinor:
+	case component == APIServer && apiServerAlone:
 		return func(c Change) bool { return changes.upgradedWith(c) == component || c.unusedImage }
 	case component != NoComponent:
 		return inUpgrade

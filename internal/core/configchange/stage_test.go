@@ -50,6 +50,10 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			},
 			[]string{"kube-apiserver Config:/cluster/apiServer/image", "kube-scheduler Config:/cluster/scheduler/image"},
 		},
+		"a patch release with a setting of the API server": {
+			vary("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s, extraArgs: {a: %[1]s}}}", "'i:v1.35.1'", "'i:v1.35.2'"),
+			[]string{"kube-apiserver Config:/cluster/apiServer/extraArgs/a Config:/cluster/apiServer/image", "kubelet Config:/machine/kubelet/image"},
+		},
 		"try and restart": {
 			edit{to: "machine: {certSANs: [a], kubelet: {extraArgs: {v: '2'}}}\ncluster: {apiServer: {certSANs: [a]}}"},
 			[]string{"Config:/machine/certSANs", "Config:/cluster/apiServer/certSANs Config:/machine/kubelet/extraArgs/v"},

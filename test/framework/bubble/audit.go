@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -236,6 +237,9 @@ func (a *audit) checkUrgentCall(machine *clusterv1.Machine, call string, work *n
 	a.Never(disrupts && metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, machine.Name)
 }
 
+// onlyControllerManager matches the summary of a change that leaves the API server running.
+var onlyControllerManager = regexp.MustCompile(` at KubeControllerManagerConfig\S*$`)
+
 const servedBeforeTry = "served before the try"
 
 func (a *audit) insists() bool {
@@ -249,7 +253,7 @@ func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
 
 	keepsVIP := node.HoldsVIP() && node.ServesAPI() && !work.GoesBack() && !a.has(node.Name(), "MoveVIP")
 
-	a.Never(keepsVIP && !work.SparesAPIServer, "a try on %s while it holds the virtual IP", node.Name())
+	a.Never(keepsVIP && !onlyControllerManager.MatchString(work.Summary), "a try on %s while it holds the virtual IP", node.Name())
 	a.checkControlPlaneSurvives(node, "a try", work.Urgent())
 }
 

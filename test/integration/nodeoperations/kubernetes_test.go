@@ -77,7 +77,7 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 	node.SetFaults(talossim.Faults{})
 	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.all()...)).To(BeTrue()) })
 	c.Settled(1)
-	c.Expect(c.changes()).To(And(HaveLen(2*5), HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$"))))
+	c.Expect(c.changes()).To(And(HaveLen(2*2), HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$"))))
 	c.Expect(c.kubeProxyImage()).To(HaveSuffix(nextKubernetes))
 }
 
@@ -108,7 +108,7 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 
 	c := await(t, created, shape{controlPlanes: 3, workers: replicas})
 
-	// Record how many images of the new Kubernetes version each applied config has. A node must get one more with each config.
+	// Record how many images of the new Kubernetes version each applied config has. All API servers must precede the rest.
 	newImages := make(chan int, 100)
 
 	for _, name := range c.controlPlanes {
@@ -125,14 +125,14 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 			func() { c.Patch(object, scenario.Cluster, func() { object.Spec.Topology.Version = nextKubernetes }) },
 			func() bool { return c.runKubernetes(nextKubernetes, c.all()...) }, c.registerExtension)
 
-		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-proxy", "cp kubelet", "worker kubelet"}, "Pull", "Apply", "Try")))
+		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-controller-manager", "worker kubelet"}, "Pull", "Apply", "Try")))
 		c.Settled(3)
 		c.Machines(3 + replicas)
 		c.Expect(c.kubeProxyImage()).To(HaveSuffix(nextKubernetes))
 		c.Expect(c.changes()).To(HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$")))
 
-		for i := range 15 {
-			c.Expect(newImages).To(Receive(Equal(i/3 + 1)))
+		for _, images := range []int{1, 1, 1, 5, 5, 5} {
+			c.Expect(newImages).To(Receive(Equal(images)))
 		}
 	})
 }

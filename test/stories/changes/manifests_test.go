@@ -195,12 +195,12 @@ func TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObj
 func TestNewWorkloadThatNeverBecomesReadyHasAWarningUntilItIsGone(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.Mode = controlplanev1.CanaryPodDisabled })
-		c.Patch("manifests", "cp", agentManifest)
+		c.Patch("manifests", "cp", strings.Replace(agentManifest, "Deployment", "StatefulSet", 1)) // The simulator runs no StatefulSet.
 		c.RunUntil("the plan warns", func() bool { return len(c.Plan().Warnings) > 0 })
-		c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring("Deployment default/agent is not available")))
+		c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring("StatefulSet default/agent is not available")))
 		c.Converge()
 
-		bubble.Must(c.Kubernetes.Delete(c.Ctx, &appsv1.Deployment{ObjectMeta: bubble.InDefault("agent")}))
+		bubble.Must(c.Kubernetes.Delete(c.Ctx, &appsv1.StatefulSet{ObjectMeta: bubble.InDefault("agent")}))
 		c.RunUntil("the warning has ended", func() bool { return len(c.Plan().Warnings) == 0 })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -159,14 +160,14 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 // severityOf excuses crashes if the kubelet restarts together with the static pods. It stops the previous pods only once it has reached the
 // API, for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
 func (o *Operation) severityOf(problem health.Check) health.Severity {
-	switch work := &o.State.Record.Work; {
-	case work.RotatesKubernetesCA():
+	work := &o.State.Record.Work
+	portInUse := slices.Contains(work.Along, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
+
+	if work.RotatesKubernetesCA() || portInUse {
 		return min(problem.Severity, health.Failing)
-	case slices.Contains(work.Along, health.CheckKubelet) && problem.Name == health.CheckAPIServer && !problem.Ended:
-		return min(problem.Severity, health.Restarting)
-	default:
-		return problem.Severity
 	}
+
+	return problem.Severity
 }
 
 // trackProbes reports whether probes have been the node's only problem for longer than the tolerance. Until the other checks pass, a
