@@ -167,7 +167,6 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]schedule.Admission
 		if err := s.readWorkload(ctx, read, v.objects[v.Machines[i].Name]); err != nil {
 			return nil, err
 		}
-
 	}
 
 	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/siderolabs/gen/xslices"
 )
 
 // ManifestState describes some inline and extra manifests of a node, without their content.
@@ -86,8 +84,14 @@ func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 func union[T comparable](first, second []T) []T { return slices.Concat(first, Without(second, first)) }
 
 // Without returns the items that are not among others.
-func Without[T comparable](items, others []T) []T {
-	return xslices.Filter(items, func(each T) bool { return !slices.Contains(others, each) })
+func Without[T comparable](items, others []T) (rest []T) {
+	for _, each := range items {
+		if !slices.Contains(others, each) {
+			rest = append(rest, each)
+		}
+	}
+
+	return rest
 }
 
 // ManifestProgress is what a running operation remembers about its work's manifests.

@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/siderolabs/gen/xslices"
 )
 
 // Withdrawal is what has happened to the objects that an undone change had added to the manifests.
@@ -35,8 +33,13 @@ func (w Withdrawal) Sentences() []string {
 	var sentences []string
 
 	add := func(what string, objects []ObjectRef) {
-		if len(objects) > 0 {
-			sentences = append(sentences, what+strings.Join(slices.Sorted(slices.Values(xslices.Map(objects, ObjectRef.String))), ", "))
+		var names []string
+		for _, object := range objects {
+			names = append(names, object.String())
+		}
+
+		if slices.Sort(names); len(names) > 0 {
+			sentences = append(sentences, what+strings.Join(names, ", "))
 		}
 	}
 

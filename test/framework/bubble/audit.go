@@ -202,6 +202,13 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 		return
 	}
 
+	a.checkOwnCall(node, machine, call)
+}
+
+// checkOwnCall checks a call that must belong to the Machine's own operation.
+func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, call string) {
+	name, record := node.Name(), stateOf(machine).Record
+
 	a.Never(record.ID == "", "%s on %s without a stored record", call, name)
 	a.Never(a.lease().Entries[name].Operation != record.ID, "%s on %s without the lease", call, name)
 	a.Never(!metav1.HasAnnotation(machine.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation), "%s on %s while it can be remediated", call, name)

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
-
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
@@ -161,7 +159,10 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 
 // describeUpgrade completes the work for a stage of a Kubernetes upgrade.
 func (a *assessor) describeUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
-	names := xslices.Map(slices.Sorted(maps.Keys(stage.Images(desired))), configchange.Component.String)
+	var names []string
+	for _, component := range slices.Sorted(maps.Keys(stage.Images(desired))) {
+		names = append(names, component.String())
+	}
 
 	work.Component, work.Along = names[0], append([]string(nil), names[1:]...)
 	work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", strings.Join(names, ", "), a.Input.Machine.KubernetesVersion) + notes(stage)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -156,8 +154,12 @@ func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck
 		return check.Problem != "" && slices.Contains(canary.Worked, check.Name)
 	})
 	if lost < 0 {
-		problems := xslices.Map(result, func(check nodeops.CanaryCheck) string { return check.Problem })
-		s = s.WithWarning("the canary pod ignores what failed before the change", prose.JoinNonEmpty("; ", problems...))
+		var problems string
+		for _, check := range result {
+			problems = prose.JoinNonEmpty("; ", problems, check.Problem)
+		}
+
+		s = s.WithWarning("the canary pod ignores what failed before the change", problems)
 		s.History.Canary = s.Record.Work.Signature
 
 		return o.awaitWorkloads(s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))

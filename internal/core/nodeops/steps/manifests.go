@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -172,13 +170,15 @@ func (o *Operation) unchangedDownloads() []string {
 // withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
 // Those that have no available pod hold up nothing, and the first node checks them later.
 func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
-	added := xslices.Filter(o.Workloads, func(w nodeops.Workload) bool { return w.New })
-	if !o.Proven {
-		s = s.Awaiting(xslices.Map(added, func(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }))
-	}
+	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
-	if !slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests }) {
-		s.Record.Workloads = slices.Concat(s.Record.Workloads, nodeops.Without(o.Workloads, added))
+	for _, w := range o.Workloads {
+		switch {
+		case w.New && !o.Proven:
+			s = s.Awaiting(nodeops.Outages{{Workload: w}})
+		case !w.New && !recorded:
+			s.Record.Workloads = append(slices.Clip(s.Record.Workloads), w)
+		}
 	}
 
 	return s

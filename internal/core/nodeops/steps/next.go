@@ -307,7 +307,7 @@ func (o *Operation) current() nodeops.State {
 	return s
 }
 
-// idle starts or declines a granted operation.
+// idle decides for a Machine on which no operation runs.
 func (o *Operation) idle() Decision {
 	// The assessment is for the later trial, so nothing else is decided from it.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
@@ -317,11 +317,17 @@ func (o *Operation) idle() Decision {
 	}
 
 	s := o.current()
-	work := o.Assessment.Work
 
 	if o.Granted == "" || o.Granted == s.History.Last {
 		return store(o.resumeCleanup(s))
 	}
+
+	return o.takeGrant(s)
+}
+
+// takeGrant starts or declines a granted operation.
+func (o *Operation) takeGrant(s nodeops.State) Decision {
+	work := o.Assessment.Work
 
 	// The scheduler decides whether work is urgent, and the ID of its grant tells.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
