@@ -5,6 +5,7 @@ package machineconfig
 import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
 // TalosPatch builds a patch from a document in Talos' format, so that tests can check the merged config with values that the API types
@@ -15,5 +16,5 @@ func TalosPatch(object *bootstrapv1.TalosConfigPatch, document string) (*Patch, 
 		return nil, err
 	}
 
-	return &Patch{object: object, layer: Layer(object.Spec.Layer), documents: []*merge.Patch{loaded}}, nil
+	return &Patch{selects: targeting.Machines(object.Spec.MachineTargeting), object: object, layer: Layer(object.Spec.Layer), documents: []*merge.Patch{loaded}}, nil
 }
