@@ -61,6 +61,9 @@ type Trial struct {
 
 	Doubt Doubt `json:"doubt,omitzero"`
 
+	// RepairsDrift is true if the config before the change came from another tool.
+	RepairsDrift bool `json:"repairsDrift,omitempty"`
+
 	// Carried is true if Goal is that of a later edit, which the node has yet to get.
 	Carried bool `json:"carried,omitempty"`
 

@@ -31,7 +31,7 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
 	for _, each := range append(slices.Clip(trial.Earlier), trial) {
-		repair := each.Final || len(each.Failing) > 0 || each.Reverts && !each.Contained
+		repair := each.Final || each.RepairsDrift || len(each.Failing) > 0 || each.Reverts && !each.Contained
 		each.Earlier = nil
 
 		switch {

@@ -19,6 +19,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
 		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
 		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: o.stillWatched(&work),
+		RepairsDrift: o.Assessment.Drifted,
 	}
 
 	last := o.State.History.Trial
@@ -59,7 +60,10 @@ func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
 	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
 
-	if mayRepair {
+	// The harm of a later change must not cost the cluster objects that it has come to need, such as a new CNI.
+	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
+
+	if mayRepair || risksManifests {
 		return nil
 	}
 
