@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -84,28 +85,60 @@ func (c capdNodes) sync(ctx context.Context) error {
 		return err
 	}
 
-	unclaimed := map[string]*talossim.Node{}
+	nodes := map[string]*talossim.Node{}
 	for _, node := range c.Nodes() {
-		unclaimed[node.Name()] = node
+		nodes[node.Name()] = node
 	}
 
 	for _, machine := range list.Items {
-		if machine.Spec.ProviderID != "" && len(machine.Status.Addresses) == 0 {
-			if err := c.provide(ctx, &machine, unclaimed[machine.Name]); err != nil {
+		if machine.Spec.ProviderID != "" && len(machine.Status.Addresses) == 0 && machine.DeletionTimestamp.IsZero() {
+			if err := c.provide(ctx, &machine, nodes[machine.Name]); err != nil {
 				return err
 			}
 		}
 
-		delete(unclaimed, machine.Name)
-	}
-
-	for _, node := range unclaimed {
-		if err := node.Destroy(); err != nil {
+		if err := c.release(ctx, &machine, nodes[machine.Name]); err != nil {
 			return err
 		}
 	}
 
 	return nil
+}
+
+// nodeFinalizer keeps a DevMachine until its node is destroyed. A node that outlived it could register its deleted Node again.
+const nodeFinalizer = "test.ichor.maesh.dev/node"
+
+// release destroys the node of a deleted DevMachine, and gives any other the finalizer.
+func (c capdNodes) release(ctx context.Context, machine *clusterv1.Machine, node *talossim.Node) error {
+	object := devMachineOf(machine)
+	if err := c.api.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+
+	deleted := object.GetDeletionTimestamp() != nil
+	if deleted && node != nil {
+		return node.Destroy()
+	}
+
+	change := controllerutil.AddFinalizer
+	if deleted {
+		change = controllerutil.RemoveFinalizer
+	}
+
+	if !change(object, nodeFinalizer) {
+		return nil
+	}
+
+	return c.api.Update(ctx, object)
+}
+
+func devMachineOf(machine *clusterv1.Machine) *unstructured.Unstructured {
+	object := &unstructured.Unstructured{}
+	object.SetGroupVersionKind(clusterv1.GroupVersionInfrastructure.WithKind("DevMachine"))
+	object.SetNamespace(machine.Namespace)
+	object.SetName(machine.Spec.InfrastructureRef.Name)
+
+	return object
 }
 
 // provide boots a node from the Machine's bootstrap data unless it has one, and reports its address on the DevMachine.
@@ -121,11 +154,6 @@ func (c capdNodes) provide(ctx context.Context, machine *clusterv1.Machine, node
 		}
 	}
 
-	object := &unstructured.Unstructured{}
-	object.SetGroupVersionKind(clusterv1.GroupVersionInfrastructure.WithKind("DevMachine"))
-	object.SetNamespace(machine.Namespace)
-	object.SetName(machine.Spec.InfrastructureRef.Name)
-
-	return c.api.Status().Patch(ctx, object,
+	return c.api.Status().Patch(ctx, devMachineOf(machine),
 		client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{"addresses":[{"type":"InternalIP","address":%q}]}}`, node.Address())))
 }
