@@ -6,7 +6,7 @@ run:
   relative-path-mode: cfg
   modules-download-mode: readonly
   # These replace the tags in GOFLAGS. Without the Makefile's, the linter would compile gRPC and its importers again.
-  build-tags: [e2e, kustomize_disable_go_plugin_support, grpcnotrace]
+  build-tags: [e2e, integration, kustomize_disable_go_plugin_support, grpcnotrace]
   allow-serial-runners: true
 
 linters:

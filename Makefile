@@ -24,31 +24,10 @@ CONTROLLER_GEN := $(TOOL) controller-gen
 GOLANGCI_LINT_DIR := internal/tools/golangci-lint
 GOLANGCI_LINT := $(BIN)/tools/golangci-lint
 
-# More flags for go test, for example TESTFLAGS='-run Merge -count 1'.
-TESTFLAGS ?=
-# More flags for make bench, and the number and duration of the chaos runs in make test-long.
-BENCHFLAGS ?=
-SEEDS ?= 5
-TURMOIL ?= 3m
-# The addresses of the machines for make test-real, a free address in their subnet, and more flags. ERASE=true confirms the run.
-HOSTS ?=
-VIP ?=
-ERASE ?= false
-REALFLAGS ?=
 # How many control-plane machines make demo begins with: 1 or 3.
 DEMO_CONTROL_PLANES ?= 1
 # With false, make demo only creates the cluster, and leaves the changes to the reader of docs/tutorial.md.
 DEMO_TOUR ?= true
-# How many control planes make test-long creates under random faults.
-LIVES ?= 200
-# How many sequences make test-sequences runs, in batches of 20.
-SEQUENCES ?= 200
-# How long each fuzz target runs, and how many attempts it makes to minimize an input. Go's default spends a minute on each.
-FUZZTIME ?= 1m
-FUZZMINIMIZETIME ?= 10x
-# The infrastructure provider of make test-e2e, and how many Machines its MachineDeployment has.
-E2E_INFRA ?= capd
-E2E_MACHINES ?= $(if $(filter sim,$(E2E_INFRA)),50,200)
 
 VERSION ?= $(shell git describe --tags --always --dirty --match 'v*' 2>/dev/null || echo unknown)
 LDFLAGS = -s -w -X main.version=$(VERSION)
@@ -69,7 +48,7 @@ MODULE_DIRS = $(sort $(dir $(shell git ls-files -co --exclude-standard -- go.mod
 .PHONY: help
 help: ## Show this help
 	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} \
-		/^[a-z][a-z0-9-]*:.*## / {printf "  %-24s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
+		/^[a-z][a-z0-9-]*:.*## / {printf "  %-24s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: clean
 clean: ## Remove build output
@@ -200,151 +179,7 @@ verify-clean:
 		git --no-pager diff --stat; \
 		echo "to fix it: run make generate, look at the changes, commit them"; exit 1; }
 
-##@ Test
-
-# Stripped test binaries link faster, and make lint runs go vet.
-GO_TEST = go test -vet=off -ldflags='-s -w'
-# The product's concurrent packages: those that start a goroutine, or import a package for synchronization. internal/cli has the
-# tests of the packages below it.
-RACE_PACKAGES ?= ./internal/cli/ $(addprefix ./,$(sort $(dir $(shell git grep -lE '^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- \
-	'*.go' ':!*_test.go' ':!test' ':!*/testdata/*'))))
-# One line per tested package that is not in SKIP_PACKAGES: its path, then the imports of its tests.
-LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... \
-	$(foreach p,$(SKIP_PACKAGES:./%=%),| grep -v '^[^ ]*/ichor/$(p) ')
-NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
-# The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
-SCENARIO_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation)
-VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
-# Suites that have a target of their own, or that only make test-long runs.
-SEPARATE_PACKAGES = /test/(demo|framework/graceful|integration/(hosts|up)|realtalos|stress)$$
-# What make test leaves to make test-slow: the tests of the project's own tools and simulators, and the longer suites.
-TOOLING_PACKAGES = /(internal/(codegen|tools)|test/(bench|framework|sim|tools))(/|$$)
-SLOW_PACKAGES = $(TOOLING_PACKAGES)|/test/(e2e|stories/.*|integration/(admission|compat|controlplane|longhorn|nodeoperations|operations|ui))$$
-PATHS = cut -d ' ' -f 1 | grep -vE '$(SEPARATE_PACKAGES)'
-UNIT_PACKAGES = $(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
-SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | $(PATHS) | grep -vE '$(SLOW_PACKAGES)'
-# The tools that those suites start.
-SERVERS = etcd kube-apiserver kube-controller-manager capi-core-manager-for-tests core-components.yaml
-# Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
-ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
-
-.PHONY: test
-test: ## Run the unit and integration tests
-	$(MAKE) test-unit
-	$(MAKE) test-integration
-
-.PHONY: test-unit
-test-unit: ## Run the product's tests that need no test tools
-	$(GO_TEST) $$($(UNIT_PACKAGES)) $(TESTFLAGS)
-
-.PHONY: test-integration
-# With false, simulated nodes of an older Talos validate configs with the current machinery, which saves two builds. CI sets it to true.
-test-integration: export ICHOR_TEST_OLD_VALIDATORS ?= false
-test-integration: ## Run the suites that start servers, one at a time
-	go run ./test/tools/build $(SERVERS) $(if $(filter false,$(ICHOR_TEST_OLD_VALIDATORS)),,machinery-validate-1.12 machinery-validate-1.13)
-	@# Compile first, so that the compiler does not starve a running suite.
-	@$(TOOL) -n kustomize >/dev/null
-	@go list -export -test $$($(SERVER_PACKAGES)) >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES)) $(TESTFLAGS)
-
-.PHONY: test-slow
-test-slow: test-tools ## Test the control plane, node operations, admission, older Talos versions, the installed managers, the web view and the project's tools
-	@go list -export -test ./... >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m $$($(LIST_TESTS) | $(PATHS) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
-	$(if $(ICHOR_OLDEST_KUBERNETES),$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(TESTFLAGS),@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES")
-	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
-
-.PHONY: test-race
-test-race: test-tools ## Test every concurrent package with the race detector, which compiles all dependencies again
-	CGO_ENABLED=1 $(GO_TEST) -race $(ONE_AT_A_TIME) -timeout 60m $(RACE_PACKAGES) $(TESTFLAGS)
-
-# In virtual time, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
-# That clock never ends a time slice, so gRPC's retry loop could spin forever. With gcstoptheworld, it yields at each collection.
-GO_TEST_VIRTUAL = $(GO_TEST) $$(test/tools/virtual-time.sh $(BIN)/virtual-time $(TAGS)) \
-	-exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1,gcstoptheworld=1'
-
-.PHONY: test-virtual test-failures
-test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time
-	@# Each suite uses one core. They all start at once, so that none runs alone at the end.
-	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 90m $(VIRTUAL_PACKAGES) $(TESTFLAGS)
-
-test-failures: test-virtual
-
-.PHONY: test-real-servers
-test-real-servers: test-tools ## Run every scenario of SCENARIO_PACKAGES on real etcd, kube-apiserver and Cluster API
-	$(GO_TEST) -p 1 -count=1 -timeout 0 $(SCENARIO_PACKAGES) -real -long $(TESTFLAGS)
-
-.PHONY: test-sequences
-test-sequences: test-tools ## Run SEQUENCES random sequences of edits, faults and restarts on the whole system
-	@# A process keeps the logs and secrets of all its sequences, and searches them after each step. Batches bound that cost.
-	for first in $$(seq 1 20 $(SEQUENCES)); do \
-		$(GO_TEST_VIRTUAL) -timeout 0 ./test/integration/hosts -run RandomSequences -seed $$first -seeds 20 $(TESTFLAGS); \
-	done
-
-.PHONY: test-hosts
-test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts
-	$(GO_TEST) -timeout 30m ./test/integration/hosts $(TESTFLAGS)
-
-.PHONY: test-up
-test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move clusters on simulated hosts with the up command
-	$(GO_TEST) -count=1 -timeout 30m ./test/integration/up $(TESTFLAGS)
-
-.PHONY: test-tutorial
-test-tutorial: test-tools ## Run the commands of docs/tutorial.md on the demo, and compare their output with the page
-	$(GO_TEST) -count=1 -timeout 30m ./test/demo -long $(TESTFLAGS)
-
-.PHONY: test-real
-test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/realtalos/README.md
-	$(GO_TEST) -count=1 -timeout 0 -v ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(ERASE)' $(REALFLAGS)
-
-# The scenarios in which the scheduler, the executors and their background tasks run at once.
-RACE_SCENARIOS = ^Test(TwoManagers|MachineDeletedMidway|ChangeThatCutsTheNodeOff)
-
-.PHONY: test-race-operations
-test-race-operations: test-tools ## Run node operations with the race detector
-	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' -real -long $(TESTFLAGS)
-
-.PHONY: test-long
-test-long: export ICHOR_TEST_LONG = 1
-test-long: test-tools ## Run the tests of the real clock with more seeds, larger sizes and longer chaos
-	$(GO_TEST) -p 1 -count=1 -timeout 0 $$(go list ./... | grep -v '/test/stress$$') $(TESTFLAGS)
-	$(GO_TEST_VIRTUAL) -count=1 -timeout 0 ./test/integration/controlplane -run BootstrappedOnceUnderRandomFaults -seeds $(LIVES) $(TESTFLAGS)
-	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)
-
-.PHONY: test-tools
-test-tools: ## Build and cache the Kubernetes, etcd and Cluster API binaries for the tests
-	go run ./test/tools/build
-
-.PHONY: test-e2e
-test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterctl life cycle, and scaling on E2E_INFRA (capd or sim)
-	ICHOR_TEST_LONG=1 $(GO_TEST) -tags=$(TAGS),e2e -p 1 -count=1 -timeout 90m -v ./test/e2e/upgrade
-	E2E_INFRA=$(E2E_INFRA) $(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -long -machines $(E2E_MACHINES)
-	$(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -run QuickStart -oldest
-
-.PHONY: test-e2e-upstream
-test-e2e-upstream: ## Run only Cluster API's specs; E2EFLAGS selects specs or your own management cluster
-	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 0 -v ./test/e2e/upstream -ginkgo.v -ginkgo.timeout 12h $(E2EFLAGS)
-
-.PHONY: test-providers
-test-providers: test-tools ## Test with the real infrastructure PROVIDER whose files are in INPUTS; see test/providers/README.md
-	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 60m -v -exec 'unshare --net --map-root-user' ./test/providers \
-		-provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(TESTFLAGS)
-
-.PHONY: test-ceph
-test-ceph: ## Test the Ceph check against a real Ceph; see test/README.md
-	$(GO_TEST) -tags=$(TAGS),e2e -count=1 -timeout 30m -v -exec 'unshare --net --map-root-user' ./test/realceph $(TESTFLAGS)
-
-.PHONY: fuzz
-fuzz: ## Run each fuzz target for FUZZTIME
-	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -r dirname | sort -u | while read -r dir; do \
-		for target in $$(go test -list '^Fuzz' "$$dir" | grep '^Fuzz'); do \
-			go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime $(FUZZMINIMIZETIME) "$$dir" || exit 1; \
-		done; \
-	done
-
-.PHONY: bench
-bench: test-tools ## Measure speed, API writes and memory; BENCHFLAGS='-run machines' selects a part
-	go run ./test/bench $(BENCHFLAGS)
+include test/tiers.mk
 
 ##@ Demo
 

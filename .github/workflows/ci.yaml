@@ -81,16 +81,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target:
-          - test-long
+        target: # the parts of test-long
+          - test-real-clock
+          - test-lives
           - test-sequences
           - test-virtual
           - test-race-operations
           # A job may take six hours, so each suite has its own.
-          - test-real-servers SCENARIO_PACKAGES=./test/integration/controlplane
-          - test-real-servers SCENARIO_PACKAGES=./test/integration/evacuation
-          - test-real-servers SCENARIO_PACKAGES=./test/integration/hosts
-          - test-real-servers SCENARIO_PACKAGES=./test/integration/nodeoperations
+          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/controlplane
+          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/evacuation
+          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/hosts
+          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/nodeoperations
     steps:
       - uses: actions/checkout@v5
         with:

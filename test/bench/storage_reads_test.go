@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Unlike durations, the number of list requests does not depend on the hardware. Without -long, test/integration/longhorn checks that
+// Unlike durations, the number of list requests does not depend on the hardware. In CI, test/integration/longhorn checks that
 // waiting needs no lists.
 func TestWaitingControllersMakeNoLonghornListRequests(t *testing.T) {
 	tier.OnlyLong(t)

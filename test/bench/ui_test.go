@@ -11,7 +11,7 @@ import (
 )
 
 // The UI benchmark runs on a small cluster and must load every page completely. Its time and memory limits apply to large clusters, so they
-// are not checked here. Without -long, test/integration/ui loads the same pages.
+// are not checked here. In CI, test/integration/ui loads the same pages.
 func TestUIBenchmarkLoadsEveryPage(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -23,7 +23,7 @@ var small = sizes{
 }
 
 // The benchmarks of the bootstrap manager run one after the other in one management cluster. "hostile" must run last, because it leaves
-// webhook configurations behind that no manager serves. Without -long, TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite and
+// webhook configurations behind that no manager serves. In CI, TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite and
 // TestHostilePatchesAreValidatedInBoundedMemory check the same writes and patches.
 func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	tier.OnlyLong(t)
@@ -124,7 +124,7 @@ func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 }
 
 // The "nodes" benchmark starts a few simulated nodes, both without Kubernetes and with real etcd and API servers. Only make bench checks
-// the startup times. Without -long, the tests of talossim start the same nodes.
+// the startup times. In CI, the tests of talossim start the same nodes.
 func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -138,7 +138,7 @@ func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
-// Without -long, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged rolls out a patch to more workers than there are slots.
+// In CI, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged rolls out a patch to more workers than there are slots.
 func TestRolloutBenchmarkRunsTheCanaryAndBothLoops(t *testing.T) {
 	tier.OnlyLong(t)
 

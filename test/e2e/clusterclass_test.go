@@ -51,7 +51,7 @@ func (r *reader) usesTheHostsClass() {
 	Expect(machinesAndBoots()).To(Equal(before))
 
 	// Resetting the hosts takes a minute, and the quick start has covered it.
-	if !tier.Long() {
+	if !tier.Long {
 		return
 	}
 

@@ -121,7 +121,7 @@ var _ = Describe("The quick start", Ordered, func() {
 		ctx := context.Background()
 
 		unconfined = pods.CanConfine(ctx)
-		home := must(clusterctl.Start(ctx, clusterctl.Options{CAPD: true, Oldest: *oldest, FastRetry: !tier.Long(), Confined: unconfined == nil}))
+		home := must(clusterctl.Start(ctx, clusterctl.Options{CAPD: true, Oldest: *oldest, FastRetry: !tier.Long, Confined: unconfined == nil}))
 		DeferCleanup(home.Stop)
 
 		user = reader{shell: newShell(ctx, home), home: home, versions: quickStart("Choose versions and sizes")[0]}

@@ -28,7 +28,7 @@ func simCluster(*world) []builder.Builder {
 // simProvider is the namespace of the simulated infrastructure provider.
 const simProvider = "ichor-infrastructure-sim-system"
 
-// rebootsMachines crashes the sim provider. Its machines reboot with their etcd data, as after a power failure. Without -long, talossim's
+// rebootsMachines crashes the sim provider. Its machines reboot with their etcd data, as after a power failure. In CI, talossim's
 // TestMachinesKeepTheirStateAcrossASimulatorRestart covers that.
 func rebootsMachines(t *testing.T, home *clusterctl.World) {
 	tier.OnlyLong(t)

@@ -63,7 +63,7 @@ const waitTimeout = 8 * time.Minute
 
 var machines = flag.Int("machines", 3, "number of Machines that a MachineDeployment scales up to, at least 2")
 
-// startWorld starts an empty management cluster, with two versions of Ichor in its repository. Without -long, Kubernetes and
+// startWorld starts an empty management cluster, with two versions of Ichor in its repository. In CI, Kubernetes and
 // Cluster API have the oldest supported versions.
 func startWorld(t *testing.T) *clusterctl.World {
 	t.Helper()
@@ -76,7 +76,7 @@ func startWorld(t *testing.T) *clusterctl.World {
 	g.Expect(*machines).To(BeNumerically(">=", 2), "-machines")
 
 	infra = infrastructures[name]
-	infra.options.Earlier, infra.options.Oldest = true, !tier.Long()
+	infra.options.Earlier, infra.options.Oldest = true, !tier.Long
 
 	// The sim infrastructure provider stores the state of its machines there.
 	dir, err := scratch.Dir("e2e")

@@ -46,7 +46,7 @@ func TestLonghornStepsPassOnTheSimulator(t *testing.T) {
 	// CI has the other steps in the tests of internal/core/storage, the stories of reboots and the suite evacuation.
 	inCI := []string{createStep, "longhorn-reinstall", "longhorn-managers-down", "longhorn-no-space"}
 
-	r.all(slices.DeleteFunc(slices.Clone(longhornSteps), func(s step) bool { return !tier.Long() && !slices.Contains(inCI, s.name) }))
+	r.all(slices.DeleteFunc(slices.Clone(longhornSteps), func(s step) bool { return !tier.Long && !slices.Contains(inCI, s.name) }))
 }
 
 // simulatedLonghorn stores no data. The simulator records instead whenever a volume has no readable copy.

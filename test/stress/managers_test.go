@@ -3,7 +3,6 @@
 package stress_test
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -30,7 +29,7 @@ import (
 )
 
 var (
-	turmoil = flag.Duration("turmoil", 0, "how long the managers are killed and machines come and go (default 12s, or 1m with -long)")
+	turmoil = flag.Duration("turmoil", tier.Pick(2*longestLife, time.Minute), "how long the managers are killed and machines come and go")
 	seeds   = flag.Int("seeds", 1, "how many rounds, each with a seed of its own")
 	seed    = flag.Uint64("seed", 1, "seed of the first round")
 )
@@ -52,7 +51,7 @@ func machines() int { return tier.Pick(60, 200) }
 // Machine has one data Secret, which matches its cluster's secrets and has not changed since Cluster API handed it over. No existing
 // TalosConfig ever had two, each cluster's secrets were created once, and deleted Machines leave nothing behind.
 func TestSecretsStayConsistentWhenManagersAreKilledAtRandom(t *testing.T) {
-	*turmoil = cmp.Or(*turmoil, tier.Pick(2*longestLife, time.Minute))
+	tier.OnlyLong(t)
 
 	for i := range *seeds {
 		round := *seed + uint64(i)

@@ -69,7 +69,7 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 }
 
 func TestSnapshotsAreSavedToS3(t *testing.T) {
-	if _, err := exec.LookPath("rclone"); err != nil && !tier.Long() {
+	if _, err := exec.LookPath("rclone"); err != nil && !tier.Long {
 		tier.Missing(t, "rclone 1.65 or later is not on the PATH")
 	}
 

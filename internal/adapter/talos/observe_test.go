@@ -133,7 +133,7 @@ func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 		begun := time.Now()
 		seen := w.open().Observe(w.ctx)
 
-		if tier.Long() {
+		if tier.Long {
 			w.Expect(time.Since(begun)).To(BeNumerically("<", timeout+5*time.Second), what)
 		}
 

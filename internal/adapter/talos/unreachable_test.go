@@ -41,7 +41,7 @@ func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	w.Expect(first.Err).To(HaveOccurred())
 	w.Expect(again).To(Equal(first), "the same error is reported for it")
 
-	if tier.Long() {
+	if tier.Long {
 		w.Expect(hurried).To(BeNumerically("<", waited/2))
 	}
 

@@ -93,7 +93,7 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 			err := workload.Serves(t.Context(), test.server, authority)
 			check.ErrorContains(t, err, test.want)
 
-			if took := time.Since(begun); tier.Long() && took > 15*time.Second {
+			if took := time.Since(begun); tier.Long && took > 15*time.Second {
 				t.Errorf("it took %s: a question lasts five seconds at most", took)
 			}
 		})

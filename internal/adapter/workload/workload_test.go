@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build integration
+
 package workload_test
 
 import (
@@ -181,7 +183,7 @@ func answers(t *testing.T, mc *harness.ManagementCluster) {
 			begun := time.Now()
 			err := workload.Answers(t.Context(), c, key)
 
-			if tier.Long() {
+			if tier.Long {
 				g.Expect(time.Since(begun)).To(BeNumerically("<", 15*time.Second), "a question lasts five seconds at most")
 			}
 

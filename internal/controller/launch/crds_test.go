@@ -87,7 +87,7 @@ func TestWaitForCRDsEndsOnForbiddenOrCancel(t *testing.T) {
 		began := time.Now()
 		g.Expect(await(ctx, g, http.StatusOK, groups)).To(MatchError(ContainSubstring("Deployment of apps/v1 is not served; install")))
 
-		if tier.Long() {
+		if tier.Long {
 			g.Expect(time.Since(began)).To(BeNumerically("<", crdTimeout/2))
 		}
 	})

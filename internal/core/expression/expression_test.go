@@ -150,7 +150,7 @@ func TestHostileExpressionsAreParsedOrRejectedQuickly(t *testing.T) {
 
 		t.Logf("%s: %v, %d KiB, %.60v", name, elapsed.Round(time.Millisecond), (after.TotalAlloc-before.TotalAlloc)>>10, err)
 
-		if tier.Long() && elapsed > limit {
+		if tier.Long && elapsed > limit {
 			t.Errorf("%s takes %v", name, elapsed)
 		}
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build faketime
+
 package tier_test
 
 import (
@@ -7,15 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 func TestClockMovesOnlyToTheNextTimer(t *testing.T) {
-	if !tier.Virtual {
-		t.Skip("needs virtual time: run make test-virtual")
-	}
-
 	start := time.Now()
 
 	runtime.GC()
@@ -29,10 +25,6 @@ func TestClockMovesOnlyToTheNextTimer(t *testing.T) {
 
 // gRPC retries a call on a closed connection in such a loop, until another goroutine replaces the connection.
 func TestBusyLoopThatAllocatesDoesNotStarveOtherGoroutines(t *testing.T) {
-	if !tier.Virtual {
-		t.Skip("needs virtual time: run make test-virtual")
-	}
-
 	// Start the collector's workers, which would yield once.
 	runtime.GC()
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build faketime || virtual
+//go:build faketime
 
 package tier
 
@@ -10,7 +10,7 @@ import (
 )
 
 // Virtual reports whether the tests run in virtual time. Go's runtime then stops the clock while any goroutine can run, and otherwise
-// moves it to the next timer. That needs CGO_ENABLED=0 and the flags of test/tools/virtual-time.sh, and holds only within one process.
+// moves it to the next timer. That needs CGO_ENABLED=0, and holds only within one process.
 const Virtual = true
 
 func init() {

@@ -1,36 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tier separates the fast tests of `make test` from the slower ones of `make test-long`. Any test may import it.
+// Package tier tells a test its tier and its clock. Any test may import it.
 package tier
 
 import (
 	"flag"
-	"os"
 	"strings"
 	"sync"
 	"testing"
 )
 
-var (
-	long    = flag.Bool("long", os.Getenv("ICHOR_TEST_LONG") != "", "also run the long tests (or set ICHOR_TEST_LONG)")
-	allReal = flag.Bool("real", false, "also run the scenarios of virtual time on the real clock, with real servers")
-)
+var allReal = flag.Bool("real", false, "also run the scenarios of virtual time on the real clock, with real servers")
 
-// Long reports whether the slow tests are enabled, as by make test-long. In virtual time, they are unless -short is given, as in CI.
-func Long() bool { return *long || Virtual && flag.Parsed() && !testing.Short() }
+// named reports whether the tests were selected by name. They then run in any tier, and on any clock that they support.
+func named() bool { return flag.Lookup("test.run").Value.String() != "" }
 
-// OnlyLong skips a test unless the slow tests are enabled.
+// OnlyLong leaves a test to the long tier.
 func OnlyLong(t *testing.T) {
 	t.Helper()
 
-	if !Long() {
-		t.Skip("long test: run make test-long, or pass -long")
+	if !Long && !named() {
+		t.Skip("long test: run make test-long, or select it by name")
 	}
 }
 
-// Pick returns one of two values, such as a number of seeds, depending on whether the slow tests are enabled.
+// Pick returns one of two values, such as a number of seeds, depending on whether the long tier runs.
 func Pick[T any](short, long T) T {
-	if Long() {
+	if Long {
 		return long
 	}
 
@@ -51,17 +47,17 @@ func OnlyReal(t *testing.T) {
 	t.Helper()
 
 	if Virtual {
-		t.Skip("needs real servers")
+		t.Skip("needs real servers: run make test-one CLOCK=real NAME=" + t.Name())
 	}
 
 	AlsoReal(t)
 }
 
-// AlsoReal makes a scenario run on real servers without -real, and only there with -short. Call it before the scenario starts.
+// AlsoReal makes a scenario run on real servers in CI. The long tier runs it on both clocks. Call it before the scenario starts.
 func AlsoReal(t *testing.T) {
 	t.Helper()
 
-	if Virtual && !Long() {
+	if Virtual && !Long && !named() {
 		t.Skip("runs on real servers")
 	}
 
@@ -89,11 +85,11 @@ func PreferVirtual() { virtualPreferred = true }
 func Select(t *testing.T) {
 	t.Helper()
 
-	if Virtual || !virtualPreferred || *allReal {
+	if Virtual || !virtualPreferred || *allReal || named() {
 		return
 	}
 
 	if _, onReal := onRealServers.Load(topLevel(t)); !onReal {
-		t.Skip("runs in virtual time: run make test-virtual, or pass -real")
+		t.Skip("runs in virtual time: run make test-integration, or select it by name")
 	}
 }

@@ -77,7 +77,7 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 	g.Expect(faults).To(BeEmpty(), "no wildcard")
 
 	// Check for unused RBAC permissions only among those for leader election and metrics authentication. The tests in
-	// test/integration/controlplane cover the permissions for managing machines.
+	// test/scenarios/controlplane cover the permissions for managing machines.
 	for _, fault := range permissions.Compare(granted, requests) {
 		g.Expect(fault).NotTo(HavePrefix("missing: "))
 		g.Expect(fault).NotTo(Or(ContainSubstring("authentication.k8s.io"), ContainSubstring("authorization.k8s.io"), ContainSubstring("in namespace "+namespace)))

@@ -55,7 +55,7 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 	live.checkKubelet(w1)
 	live.checkLegacyUpgrade(w2)
 
-	if tier.Long() {
+	if tier.Long {
 		s.checkRealEtcd()
 	}
 

@@ -72,7 +72,7 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 	for _, provider := range providers {
 		manager := placeholder(t, filepath.Join(t.TempDir(), "ichor-"+provider+"-manager"))
 
-		if tier.Long() {
+		if tier.Long {
 			built, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
 			g.Expect(err).NotTo(HaveOccurred())
 
@@ -110,7 +110,7 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 	}
 }
 
-// With -long, test/integration/up runs the real CLI from such an archive.
+// In the long tier, test/e2e/up runs the real CLI from such an archive.
 func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
 	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
 	placeholder(t, filepath.Join(binaries, hostPlatform, cli))
@@ -131,7 +131,7 @@ func TestInstalledCLIWorksOutsideTheCheckout(t *testing.T) {
 
 	// Build from a fresh clone only in the long tests, because the clone's different path recompiles all of Ichor's packages.
 	source := o.Root
-	if tier.Long() {
+	if tier.Long {
 		source = t.TempDir()
 		run(t, source, "git", "clone", o.Root, ".")
 	}

@@ -30,7 +30,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 0, "the seed of the first series of random edits")
-	seeds     = flag.Uint64("seeds", 0, "the number of series of random edits (default 8, or 2 with -short)")
+	seeds     = flag.Uint64("seeds", 0, "the number of series of random edits (default 2, or 8 in the long tier)")
 )
 
 const (

@@ -27,7 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-var seeds = flag.Uint64("seeds", 0, "number of control planes to create under random faults (default 10, or 3 with -short)")
+var seeds = flag.Uint64("seeds", 0, "number of control planes to create under random faults (default 3, or 10 in the long tier)")
 
 // faultPeriod is how long faults are injected, unless etcd is bootstrapped sooner.
 const faultPeriod = time.Minute

@@ -32,7 +32,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first random sequence")
-	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (default 6, or 2 with -short)")
+	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (default 2, or 6 in the long tier)")
 )
 
 // The chance that a write of a manager is lost, that its reply is lost, and that the manager is killed at either moment.
@@ -51,7 +51,7 @@ const kubeletPull = 10 * time.Second
 // A seed fixes the layout and the events. It does not fix how goroutines interleave, so a failure may take a few runs to recur.
 func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
 	if !tier.Virtual {
-		t.Skip("needs virtual time: run make test-virtual")
+		t.Skip("needs virtual time: run make test-one NAME=" + t.Name())
 	}
 
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](2, 6)); seed++ {

@@ -76,7 +76,7 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	})
 
 	l.Step("upgrade Talos", func() {
-		if !tier.Long() {
+		if !tier.Long {
 			return // CI has TestChangingTheExtensionsUpgradesTheNodes and TestOneVersionEditUpgradesAllAdoptedNodes.
 		}
 
@@ -240,7 +240,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 
 	l.create(tier.Pick(1, 3), 1, "--image-factory", factory.URL)
 
-	if !tier.Long() {
+	if !tier.Long {
 		l.enableNodeOperations() // The only control-plane node needs allowDowntime.
 	}
 

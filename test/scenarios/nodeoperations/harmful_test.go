@@ -74,7 +74,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 
 	for _, patch := range harmfulPatches {
 		// CI has the other patches in the bubble.
-		if patch.needsRealAPIServer == tier.Virtual && (tier.Virtual || !tier.Long()) {
+		if patch.needsRealAPIServer == tier.Virtual && (tier.Virtual || !tier.Long) {
 			continue
 		}
 
@@ -97,7 +97,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		})
 	}
 
-	if !tier.Long() {
+	if !tier.Long {
 		return
 	}
 

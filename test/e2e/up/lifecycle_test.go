@@ -64,7 +64,7 @@ func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
 func newFullLab(t *testing.T) *lab {
 	t.Helper()
 
-	if !tier.Long() {
+	if !tier.Long {
 		return newLab(t, installed, talossim.Options{Full: true}, 1, 1)
 	}
 
@@ -98,7 +98,7 @@ func (l *lab) upgradesAlthoughKilled() {
 	l.edit("cluster.yaml", "version: "+site.BootTalos, "version: "+nextTalos)
 
 	// CI has TestDisruptiveChangesNeedConfirmation, and declines other disruptions in TestUpRejectsBadInputAndRecoversFromLostState.
-	if tier.Long() {
+	if tier.Long {
 		l.Expect(l.up(2)).To(And(ContainSubstring("Reboots lab-cp-1, lab-cp-2, lab-cp-3, lab-worker-1"), ContainSubstring("--yes")))
 		l.Expect(l.calls(installMethod)).To(BeZero())
 	}
@@ -106,7 +106,7 @@ func (l *lab) upgradesAlthoughKilled() {
 	l.killAt(installMethod, "lab-cp-1", "lab-cp-2", "lab-cp-3")
 
 	// CI has TestManagerKilledAtEachStepUpgradesEachNodeOnce.
-	if tier.Long() {
+	if tier.Long {
 		l.killAt("Reboot", "lab-cp-1", "lab-cp-2", "lab-cp-3")
 		l.killAt("Reboot", "lab-worker-1")
 	}

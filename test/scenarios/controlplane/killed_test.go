@@ -85,7 +85,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 
 			// Leftovers of an interrupted Machine creation are deleted after two minutes. Waiting for that in two runs is enough.
 			// CI has TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay.
-			if run < sweeps && tier.Long() {
+			if run < sweeps && tier.Long {
 				s.tidy(3)
 			}
 

@@ -61,7 +61,7 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 		s.available()
 	})
 	s.Step("upgrade Talos in place", func() {
-		if !tier.Long() {
+		if !tier.Long {
 			return // CI has the story upgrade.
 		}
 

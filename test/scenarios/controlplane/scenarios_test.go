@@ -32,7 +32,7 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s.renewKubeconfig()
 
 	// CI has TestControlPlaneScalesToFiveAndBackToOne, and scales down in TestRunningClusterIsRolledBackToAnEtcdSnapshot.
-	if tier.Long() {
+	if tier.Long {
 		s.change(replicas(3))
 		s.Expect(names(s.settled(3))).To(ContainElement(first[0].Name))
 

@@ -67,7 +67,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.replacesAPatchWithoutAQuestion()
 
 	// CI has the story api-server-crashes-without-a-manager, and kills up during an upgrade.
-	if tier.Long() {
+	if tier.Long {
 		l.resumesAChangeThatTalosHasUndone()
 	}
 

@@ -98,7 +98,7 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 
 			objects := s.generate(file, variables)
 
-			boots := tier.Long() || filepath.Base(file) == "cluster-template.yaml"
+			boots := tier.Long || filepath.Base(file) == "cluster-template.yaml"
 			options := []client.CreateOption{client.FieldValidation(metav1.FieldValidationStrict)}
 
 			if !boots {

@@ -1,4 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-// Package up tests the installed up command on simulated hosts. Run it with make test-up.
-package up
