@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -168,6 +169,10 @@ func run(ctx context.Context, only string, s sizes) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return fmt.Errorf("-run: %w", err)
+	}
+
+	if err := os.MkdirAll(cmp.Or(s.profiles, "."), 0o750); err != nil {
+		return fmt.Errorf("-profiles: %w", err)
 	}
 
 	var (

@@ -10,10 +10,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 
 	"github.com/go-logr/logr"
 	"k8s.io/cli-runtime/pkg/printers"
+	"k8s.io/klog/v2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
@@ -130,7 +132,7 @@ func (o *CommandOptions) start(ctx context.Context) error {
 
 	// A second Ctrl-C ends this process at once, and its children with it.
 	context.AfterFunc(ctx, stop)
-	log.SetLogger(logr.Discard())
+	discardLibraryLogs()
 
 	ask := console.Prompt{IOStreams: o.Input.IOStreams, Yes: o.Yes}
 
@@ -160,3 +162,9 @@ func (o *CommandOptions) start(ctx context.Context) error {
 		return o.State.Explain(err)
 	}
 }
+
+// discardLibraryLogs keeps the clients' log lines out of the progress. Their errors are also returned.
+var discardLibraryLogs = sync.OnceFunc(func() {
+	log.SetLogger(logr.Discard())
+	klog.SetLogger(logr.Discard())
+})

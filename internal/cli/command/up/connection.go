@@ -9,10 +9,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
@@ -97,7 +95,7 @@ func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State,
 		return err
 	}
 
-	log.SetLogger(logr.Discard())
+	discardLibraryLogs()
 
 	if !c.Writes {
 		console.PrintMessages(c.ErrOut, "note", "up is not running for "+c.Directory+", so statuses are those of its last run")

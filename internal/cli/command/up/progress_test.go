@@ -218,3 +218,13 @@ func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting to be updated" + want))
 	}
 }
+
+func TestCanaryWarningIsPrintedOnceAndANodesWarningForEachNode(t *testing.T) {
+	g, r := NewWithT(t), &run{}
+
+	r.latest.plan.Warnings = []string{"Machine a: the canary pod ignores DNS", "Machine a: its next boot may start Talos v1.14.1"}
+	g.Expect(r.newWarnings()).To(Equal(r.latest.plan.Warnings))
+
+	r.latest.plan.Warnings = []string{"Machine a, b: the canary pod ignores DNS", "Machine b: its next boot may start Talos v1.14.1"}
+	g.Expect(r.newWarnings()).To(ConsistOf("Machine b: its next boot may start Talos v1.14.1"))
+}

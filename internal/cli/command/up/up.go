@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -298,10 +299,18 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 	return nil
 }
 
+// canaryMachines matches the Machines of a warning about the canary pod. It concerns the cluster, wherever the pod ran.
+var canaryMachines = regexp.MustCompile(`^Machine [^:]+: the canary pod`)
+
 // newWarnings returns each warning of the latest plan once.
 func (r *run) newWarnings() []string {
-	fresh := slices.DeleteFunc(slices.Clone(r.latest.plan.Warnings), func(warning string) bool { return slices.Contains(r.warned, warning) })
-	r.warned = append(r.warned, fresh...)
+	var fresh []string
+
+	for _, warning := range r.latest.plan.Warnings {
+		if finding := canaryMachines.ReplaceAllString(warning, ""); !slices.Contains(r.warned, finding) {
+			fresh, r.warned = append(fresh, warning), append(r.warned, finding)
+		}
+	}
 
 	return fresh
 }
