@@ -16,18 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
-
-func TestEachInvariantCanFailInMemory(t *testing.T) {
-	tier.OnlyLong(t) // CI has TestDeletedAndDeadMachinesAreReplaced, which ends with the same step.
-
-	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 3))
-	s.settled(3)
-	s.breaksEachInvariant()
-}
 
 func TestInvariantsCanFailInAnotherManagementCluster(t *testing.T) {
 	there, s := secondStage(t), newScenario(t)

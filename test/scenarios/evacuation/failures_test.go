@@ -130,36 +130,6 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e.finish()
 }
 
-func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T) {
-	tier.OnlyLong(t) // CI has the story of the same name.
-
-	t.Parallel()
-	e := newEnv(t)
-	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))
-	cp, w := e.joined(4)
-	e.installLonghorn(true, w...)
-	e.must(e.longhorn.Create(e.Ctx, volume("data", "w1", "w2").AttachedTo(cp[0])))
-	e.longhorn.StallRebuilds(true)
-
-	// The upgrade of w2 holds the disruption lease until its replica is rebuilt.
-	e.startUpgrade("w2")
-	e.Eventually(e.lease).Should(HaveKey("w2"))
-
-	e.StartDeletion(&clusterv1.Machine{}, "w1")
-	e.evacuation("w1", "False WaitingForDisruptionLease: .*held by w2")
-	e.untouched("w1")
-
-	e.longhorn.StallRebuilds(false)
-	e.Eventually(func() error {
-		e.Expect(len(e.lease())).To(BeNumerically("<=", 1))
-		_, err := e.machine("w1")
-
-		return err
-	}).Should(Satisfy(apierrors.IsNotFound))
-	e.upgraded("w2")
-	e.finish()
-}
-
 func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testing.T) {
 	e := newEnv(t)
 	hooked := HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))

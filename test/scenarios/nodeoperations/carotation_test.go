@@ -4,18 +4,11 @@ package nodeoperations_test
 
 import (
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/crypto/x509"
-	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
-	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -178,84 +171,4 @@ func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
 		c.eventually(func(g Gomega) { g.Expect(c.caRotated()).To(BeTrue()) })
 	})
 	c.trustsOnlyTheNewCA(old)
-}
-
-// applyCAPhase patches the config of a node as talosctl rotate-ca does, to the phase that a copy of the bundle Secret is in.
-func (c *cluster) applyCAPhase(secret *corev1.Secret, machine string) {
-	bundle, _, err := secrets.FromSecret(secret, clock.RealClock{})
-	c.Expect(err).NotTo(HaveOccurred())
-
-	rotation, err := secrets.CARotationOf(secret)
-	c.Expect(err).NotTo(HaveOccurred())
-
-	running, err := configloader.NewFromBytes(c.Node(machine).Config())
-	c.Expect(err).NotTo(HaveOccurred())
-
-	patched, err := running.PatchV1Alpha1(func(config *v1alpha1.Config) error {
-		config.MachineConfig.MachineCA, config.MachineConfig.MachineAcceptedCAs = bundle.Certs.OS, nil
-		if !c.Node(machine).ControlPlane() {
-			config.MachineConfig.MachineCA = &x509.PEMEncodedCertificateAndKey{Crt: bundle.Certs.OS.Crt}
-		}
-
-		if len(rotation.Accepted) > 0 {
-			config.MachineConfig.MachineAcceptedCAs = []*x509.PEMEncodedCertificate{{Crt: rotation.Accepted}}
-		}
-
-		return nil
-	})
-	c.Expect(err).NotTo(HaveOccurred())
-
-	data, err := patched.EncodeBytes()
-	c.Expect(err).NotTo(HaveOccurred())
-
-	issued, err := secrets.Talosconfig(bundle, scenario.Cluster, []string{c.Node(machine).Address()}, time.Hour, time.Now())
-	c.Expect(err).NotTo(HaveOccurred())
-
-	issued, err = rotation.Trusting(issued, scenario.Cluster)
-	c.Expect(err).NotTo(HaveOccurred())
-
-	talosconfig, err := clientconfig.FromBytes(issued)
-	c.Expect(err).NotTo(HaveOccurred())
-
-	talosctl, err := talosclient.New(c.Ctx, talosclient.WithConfig(talosconfig))
-	c.Expect(err).NotTo(HaveOccurred())
-
-	_, err = talosctl.ApplyConfiguration(c.Ctx, &machineapi.ApplyConfigurationRequest{Data: data, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
-	c.Expect(err).NotTo(HaveOccurred())
-	c.Expect(talosctl.Close()).To(Succeed())
-}
-
-func TestCARotationByTalosctlIsDetectedAndTheNewCACanBeImported(t *testing.T) {
-	tier.OnlyLong(t) // CI has TestForeignCAIsDetectedAndCanBeImported.
-
-	c := parallel(t, shape{workers: 1})
-	foreign := c.bundleSecret()
-
-	c.Step("rotate behind Ichor's back", func() {
-		// Ichor would otherwise repair the first phase as drift.
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
-
-		for range 3 {
-			var err error
-
-			foreign, err = secrets.AdvanceCARotation(foreign, secrets.CAStep{Request: "talosctl"}, clock.RealClock{})
-			c.Expect(err).NotTo(HaveOccurred())
-
-			for _, name := range c.all() {
-				c.applyCAPhase(foreign, name)
-			}
-		}
-
-		c.reports(controlplanev1.TalosCAMismatchReason, "talosctl rotate-ca", "Do not delete any Machine")
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = "" })
-		c.changes()
-	})
-	c.Step("put the new CA into the bundle", func() {
-		secret := &corev1.Secret{}
-		c.Patch(secret, foreign.Name, func() { secret.Data[secrets.BundleKey] = foreign.Data[secrets.BundleKey] })
-
-		c.upToDate()
-		c.eventually(c.reachesAllNodes)
-		c.Expect(c.changes()).To(BeEmpty())
-	})
 }

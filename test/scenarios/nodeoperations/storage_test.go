@@ -9,8 +9,6 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -126,42 +124,4 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 	c.Steady()
 	c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
 	c.upgraded("v1.14.2", "w1")
-}
-
-// In each step, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever, so the drain must skip that pod instead of
-// evicting it.
-func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
-	tier.OnlyLong(t) // CI has the story of the same name.
-
-	c := parallel(t, shape{workers: 2, full: true})
-	sim, controlPlane := c.installLonghorn(), c.controlPlanes[0]
-
-	c.Step("a skipped pod uses a volume", func() {
-		c.addVolume(sim, "skipped", "w1", controlPlane, "w1")
-
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "skipped"}}
-		c.Expect(c.kubernetes.Patch(c.Ctx, pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"skipped"}}}`)))).To(Succeed())
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Drain.SkipSelectors = []metav1.LabelSelector{{MatchLabels: pod.Labels}}
-		})
-		c.setTarget(nodeops.System{Version: talos114}, "w1")
-		c.upgraded(talos114, "w1")
-		c.intact(sim)
-
-		c.Expect(c.kubernetes.Delete(c.Ctx, pod)).To(Succeed())
-	})
-	c.Step("a detached volume has a replica on a deleted Node", func() {
-		c.addVolume(sim, "detached", "", controlPlane, "w1", "w2")
-
-		storage := scenario.LonghornStorage()
-		storage.Spec.MachineSelector = named("w2")
-		storage.Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
-		c.Create(builder.These{storage})
-		c.Delete(&clusterv1.Machine{}, "w2")
-
-		c.workers = []string{"w1"}
-		c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
-		c.upgraded("v1.14.2", "w1")
-		c.Expect(sim.Violations()).To(BeEmpty())
-	})
 }
