@@ -31,7 +31,7 @@ import (
 const (
 	controllerName = "evacuation"
 
-	// coalesce merges a burst of changes to Longhorn's objects into one reconcile.
+	// coalesce merges a burst of changes to Machines or Longhorn's objects into one reconcile.
 	coalesce = time.Second
 )
 
@@ -44,7 +44,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 
 	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
-		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
+		Watches(&clusterv1.Machine{}, machineEvents, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.evacuatingCluster)).
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
@@ -55,6 +55,25 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	}
 
 	return nil
+}
+
+type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+var machineEvents = handler.Funcs{
+	CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { enqueueCluster(ctx, e.Object, q) },
+	UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) { enqueueCluster(ctx, e.ObjectNew, q) },
+	DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { enqueueCluster(ctx, e.Object, q) },
+}
+
+// enqueueCluster merges the events of Machines, because each reconcile reads them all. A deletion may need a hook, and does not wait.
+func enqueueCluster(ctx context.Context, machine client.Object, q queue) {
+	for _, request := range objects.LabeledCluster(ctx, machine) {
+		if machine.GetDeletionTimestamp().IsZero() {
+			q.AddAfter(request, coalesce)
+		} else {
+			q.Add(request)
+		}
+	}
 }
 
 // evacuatingCluster returns the Cluster of a lease if it has pending deletions. Nothing else depends on the lease.
@@ -92,11 +111,11 @@ func withoutOperation(annotations map[string]string) map[string]string {
 }
 
 // watchLonghorn reconciles a Cluster with pending deletions when its storage changes. Without a cache, the poll interval applies.
-func (r *Reconciler) watchLonghorn(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+func (r *Reconciler) watchLonghorn(_ context.Context, q queue) error {
 	if clusters, hasCache := r.ClusterCache.(workload.Clusters); hasCache {
 		clusters.Longhorn.Subscribe(func(cluster client.ObjectKey) {
 			if _, found := r.evacuating.Load(cluster); found {
-				queue.AddAfter(reconcile.Request{NamespacedName: cluster}, coalesce)
+				q.AddAfter(reconcile.Request{NamespacedName: cluster}, coalesce)
 			}
 		})
 	}
