@@ -114,24 +114,56 @@ func (f file) parse(namespace string) (all []*Object, err error) {
 	return all, err
 }
 
-// parse returns a document's object, or the items of a List. namespace is the default for objects without one.
-func parse(document Document, namespace string) ([]*Object, error) {
-	node, err := document.parse()
+// decode returns the document's syntax tree and its JSON.
+func (d Document) decode() (*yaml.Node, []byte, error) {
+	node, err := d.parse()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	if node.Kind == yaml.DocumentNode && len(node.Content) == 1 {
 		node = node.Content[0]
 	}
 
-	if err := checkSeparated(document.Location, node); err != nil {
-		return nil, err
+	if err := checkSeparated(d.Location, node); err != nil {
+		return nil, nil, err
 	}
 
-	data, err := sigsyaml.YAMLToJSONStrict(document.Data)
+	data, err := sigsyaml.YAMLToJSONStrict(d.Data)
 	if err != nil {
-		return nil, unreadable("%s: not valid YAML or JSON: %w", document.Location, err)
+		return nil, nil, unreadable("%s: not valid YAML or JSON: %w", d.Location, err)
+	}
+
+	return node, data, nil
+}
+
+// decodeUnpadded has the result of decode. Scanning the padding of each document takes quadratic time, and only an error needs it.
+func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
+	padding := d.Line - 1
+
+	node, data, err := Document{Data: d.Data[padding:]}.decode()
+	if err != nil {
+		return d.decode()
+	}
+
+	moveDown(node, padding)
+
+	return node, data, nil
+}
+
+func moveDown(node *yaml.Node, lines int) {
+	node.Line += lines
+
+	for _, child := range node.Content {
+		moveDown(child, lines)
+	}
+}
+
+// parse returns a document's object, or the items of a List. namespace is the default for objects without one.
+func parse(document Document, namespace string) ([]*Object, error) {
+	node, data, err := document.decodeUnpadded()
+	if err != nil {
+		return nil, err
 	}
 
 	var content map[string]any
