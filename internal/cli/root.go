@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -78,8 +79,8 @@ func NewCommand(program, version string, streams genericiooptions.IOStreams) *co
 		Short: "Create, adopt, change and inspect Talos clusters",
 		Long: `Create, adopt, change and inspect Talos clusters.
 
-Start with init for new machines, or adopt for a running cluster. Both write a folder, which up applies. Only up, migrate, etcd restore,
-uninstall-hooks and these requests change a cluster: retry, abort, insist, enable-operations, reboot, replace, rotate-ca, delete-cluster.
+Start with validate for Cluster API manifests, init for new machines, or adopt for a running cluster. The last two write a folder, which up applies.
+Only up, migrate, etcd restore, uninstall-hooks and the commands that request an action change a cluster.
 The other commands read files, nodes or a management cluster. The long name of -f is --file or --filename.
 
 Exit status: 0 success, 1 problems found, 2 usage error, unreadable input or unreachable management cluster, 3 no verdict from storage check.
@@ -98,35 +99,41 @@ Secrets are never shown unless --show-secrets is given.`,
 		return fmt.Errorf("%w (see '%s --help')", err, command.CommandPath())
 	})
 
-	command.AddCommand(
-		newInitCommand(streams),
-		newUpCommand(version, streams),
+	withDir := func(each *cobra.Command) *cobra.Command { return withDirFlag(version, each) }
+
+	addGroup(command, "Check manifests and configs",
+		withDir(newValidateCommand(streams)),
+		withDir(newRenderCommand(streams)),
+		withDir(newExplainCommand(streams)),
+		withDir(newDiffCommand(streams)),
+		withDir(newImagesCommand(streams)),
+	)
+	addGroup(command, "Watch a cluster", withDir(newPlanCommand(streams)), withDir(newUICommand(streams)), newStorageCommand(streams))
+	addGroup(command, "Request an action", xslices.Map(remedyCommands, func(r remedyCommand) *cobra.Command { return withDir(r.command(streams)) })...)
+	addGroup(command, "Back up and restore", withDir(newEtcdCommand(streams)))
+	addGroup(command, "Move in or out",
 		newAdoptCommand(streams),
 		newMigrateCommand(streams),
-		withDirFlag(version, newExportCommand(streams)),
-		withDirFlag(version, newRenderCommand(streams)),
-		withDirFlag(version, newExplainCommand(streams)),
-		withDirFlag(version, newValidateCommand(streams)),
-		withDirFlag(version, newImagesCommand(streams)),
-		newPatchCommand(streams),
-		newConvertCommand(streams),
-		newModernizeCommand(streams),
-		newStorageCommand(streams),
+		withDir(newExportCommand(streams)),
 		newUninstallHooksCommand(streams),
-		withDirFlag(version, newPlanCommand(streams)),
-		withDirFlag(version, newDiffCommand(streams)),
-		withDirFlag(version, newEtcdCommand(streams)),
-		withDirFlag(version, newUICommand(streams)),
-		newVersionCommand(version, streams),
 	)
-
-	for _, each := range remedyCommands {
-		command.AddCommand(withDirFlag(version, each.command(streams)))
-	}
-
+	addGroup(command, "Rewrite patches", newConvertCommand(streams), newModernizeCommand(streams), newPatchCommand(streams))
+	addGroup(command, "Run a cluster from a folder", newInitCommand(streams), newUpCommand(version, streams))
+	addGroup(command, "Other", newVersionCommand(version, streams))
+	command.SetHelpCommandGroupID("Other")
+	command.SetCompletionCommandGroupID("Other")
 	command.SetGlobalNormalizationFunc(resolveFlagAlias)
 
 	return command
+}
+
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+
+	for _, command := range commands {
+		command.GroupID = title
+		root.AddCommand(command)
+	}
 }
 
 // resolveFlagAlias accepts kubectl's long name of -f wherever --file exists. Both names are released.

@@ -45,3 +45,7 @@ func TestHelpStatesWhatCannotBeUndone(t *testing.T) {
 	g.Expect(outputOf("replace", "--help")).To(ContainSubstring("erases the host"))
 	g.Expect(outputOf("rotate-ca", "--help")).To(ContainSubstring("cannot be canceled once it has started"))
 }
+
+func TestHelpListsEveryCommandInAGroup(t *testing.T) {
+	NewWithT(t).Expect(outputOf("--help")).NotTo(MatchRegexp("(Available|Additional) Commands:"))
+}
