@@ -91,7 +91,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"Interval between polls of control-plane nodes while waiting for a change. New nodes are polled more often.")
 	addTimingFlags(set, &o.OperationTiming)
 	set.BoolVar(&o.RunsOutside, "runs-outside", o.RunsOutside,
-		"Set if the manager runs outside all clusters that it manages. It then retries a control-plane change that Talos undid for lack of confirmation.")
+		"Set if the manager runs outside all clusters that it manages. It then retries a control-plane change that Talos reverted for lack of confirmation.")
 	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
 		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,

@@ -21,9 +21,9 @@ func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 	set.DurationVar(&timing.Grace, "operation-call-grace-period", timing.Grace,
 		"How long a call may take to reach a node before it is considered lost.")
 	set.DurationVar(&timing.TryTimeout, "operation-try-timeout", timing.TryTimeout,
-		"Timeout after which Talos undoes an unconfirmed Immediate change, or an unconfirmed Try change on a worker.")
+		"Timeout after which Talos reverts an unconfirmed Immediate change, or an unconfirmed Try change on a worker.")
 	set.DurationVar(&timing.RestartTimeout, "operation-restart-timeout", timing.RestartTimeout,
-		"Timeout after which Talos undoes an unconfirmed live change that may restart the kubelet or a control-plane component.")
+		"Timeout after which Talos reverts an unconfirmed live change that may restart the kubelet or a control-plane component.")
 	set.DurationVar(&timing.Backoff, "operation-retry-delay", timing.Backoff,
 		"Delay before a postponed node operation is retried.")
 	set.DurationVar(&timing.Watch, "operation-watch-period", timing.Watch,

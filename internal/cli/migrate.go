@@ -21,7 +21,7 @@ func newMigrateCommand(streams genericiooptions.IOStreams) *cobra.Command {
 No Machine is replaced, and no node is changed or rebooted. Suspend GitOps for the Cluster first.
 
 Without a mode, it prints the new objects and the steps, and changes nothing. --apply takes the steps, and resumes after an interruption.
---rollback undoes them. --finish deletes the old objects, which cannot be undone. Never delete the old control plane yourself:
+--rollback reverts them. --finish deletes the old objects permanently. Never delete the old control plane yourself:
 its controller deletes every control-plane Machine.`,
 		Example: "  clusterctl ichor migrate --cluster prod\n  clusterctl ichor migrate --cluster prod --apply",
 		Args:    cobra.NoArgs,
@@ -31,7 +31,7 @@ its controller deletes every control-plane Machine.`,
 	flags := command.Flags()
 	flags.StringVar(&o.Cluster, "cluster", "", "name of the Cluster")
 	flags.BoolVar(&o.Apply, "apply", false, "take or resume the steps")
-	flags.BoolVar(&o.Rollback, "rollback", false, "undo the steps")
+	flags.BoolVar(&o.Rollback, "rollback", false, "revert the steps")
 	flags.BoolVar(&o.Finish, "finish", false, "delete the old objects")
 	flags.DurationVar(&o.Timeout, "timeout", 15*time.Minute, "how long to wait for the command to finish")
 	command.MarkFlagsMutuallyExclusive("apply", "rollback", "finish")

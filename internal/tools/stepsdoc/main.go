@@ -55,8 +55,8 @@ var normalPaths = []path{
 }
 
 var waysBack = []path{
-	{"Undoing an unconfirmed config change", "Try Undo Recover"},
-	{"Undoing a drain", "Drain Restore AfterRebootHook"},
+	{"Reverting an unconfirmed config change", "Try Undo Recover"},
+	{"Canceling a drain", "Drain Restore AfterRebootHook"},
 	{"Rolling back an upgrade", "Verify Rollback Recover Restore AfterRebootHook Heal"},
 	{"Urgent revert", "Revert Recover SyncManifests"},
 	{"Urgent revert with a reboot, on a drained node", "Revert Reboot Recover SyncManifests Restore AfterRebootHook Heal"},

@@ -172,7 +172,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepUndo, run: (*Operation).undo,
-	Purpose:  "Put the previous config back, or wait until Talos has.",
+	Purpose:  "Revert to the previous config, or wait until Talos has.",
 	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
 	Next: []nodeops.Step{nodeops.StepRecover, nodeops.StepEnd},
 }, {
@@ -200,7 +200,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecover},
 }, {
 	Step: nodeops.StepRecover, run: (*Operation).recover,
-	Purpose:  "Restore the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
+	Purpose:  "Apply the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: afterBoot(recovery), Overdue: notRecovered,
 	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepRebootAgain, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
@@ -345,7 +345,7 @@ var (
 		return o.postponeFor(o.State, o.Timing.Grace, "%s", cause)
 	}}
 
-	drainUndone = Consequence{"The drain is undone, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
+	drainUndone = Consequence{"The drain is canceled, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
 		if o.unsafe() != "" {
 			return o.postpone("the drain was undone: %s", cause)
 		}
@@ -372,7 +372,7 @@ var (
 		return notBooted.apply(o, cause)
 	}}
 
-	undone = Consequence{"The change is undone. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}
+	undone = Consequence{"The change is reverted. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}
 
 	rolledBackOrStuck = Consequence{
 		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",
