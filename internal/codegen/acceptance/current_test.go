@@ -8,8 +8,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/codegen/emit"
+	"github.com/maesh-dev/ichor/internal/codegen/load"
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -46,4 +49,10 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	want, err := firstVersions(t).Source("version")
 	check.NoError(t, err)
 	isCurrent(want, "internal/core/version", "zz_generated.tables.go")
+}
+
+// Packages load and history read machinery independently. If a kind were missing, Ichor could send it to an older Talos, which would reject it.
+func TestKindsTableListsExactlyTheDocumentKindsOfTalosMachinery(t *testing.T) {
+	buildModel(t)
+	check.Equal(t, xslices.Map(cachedCatalog.Kinds, func(kind load.Kind) string { return kind.Name }), version.Kinds())
 }

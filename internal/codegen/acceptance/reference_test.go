@@ -69,7 +69,7 @@ func TestReferenceExamplesAreValid(t *testing.T) {
 			check.NoError(t, yaml.UnmarshalStrict([]byte(examples[kind]), &documents))
 
 			if len(documents) != 1 {
-				t.Fatalf("internal/codegen/reference/examples/%s.yaml has %d documents, want one", kind, len(documents))
+				t.Fatalf("internal/codegen/reference/examples/%s.yaml has %d documents, want one; see the examples in Talos' pkg/machinery/config/types", kind, len(documents))
 			}
 
 			check.NoError(t, server.validate(t, string(documents[0])).ToAggregate())

@@ -70,9 +70,6 @@ type Erasure struct {
 	Purpose string
 }
 
-// defaultKubernetes holds the default of the last known release of each Talos minor version.
-var defaultKubernetes = map[string]string{"v1.12": "v1.35.4", "v1.13": "v1.36.3", "v1.14": "v1.37.0"}
-
 // cluster holds the values of the templates.
 type cluster struct {
 	Options
@@ -223,7 +220,7 @@ func (c *cluster) chooseVersions(found []Host) error {
 
 	c.TalosVersion, c.Contract = target.String(), oldest.Contract()
 
-	kubernetes, err := version.ParseKubernetes(cmp.Or(c.KubernetesVersion, defaultKubernetes[c.Contract.String()]))
+	kubernetes, err := version.ParseKubernetes(cmp.Or(c.KubernetesVersion, version.DefaultKubernetes(oldest)))
 	if err == nil {
 		err = cmp.Or(version.CheckKubernetes(oldest, kubernetes), version.CheckKubernetes(target, kubernetes))
 	}

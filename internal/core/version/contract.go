@@ -29,7 +29,7 @@ var (
 	contractPattern = regexp.MustCompile(`^v([0-9]{1,3})\.(0|[1-9][0-9]{0,2})$`)
 
 	// newestMinor is the minor version of the linked machinery. After a machinery upgrade, tests fail until the new contract
-	// has golden files.
+	// has a row in minors and golden files.
 	newestMinor = machineryMinor(gendata.VersionTag)
 )
 
@@ -71,6 +71,9 @@ func Supported() []Contract {
 
 	return contracts
 }
+
+// Older returns Supported without Newest: the minors whose machinery is not linked.
+func Older() []Contract { return Supported()[:newestMinor-oldestNodeMinor] }
 
 // Newest returns the newest contract that machinery can generate.
 func Newest() Contract {

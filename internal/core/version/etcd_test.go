@@ -3,23 +3,14 @@
 package version_test
 
 import (
-	"strings"
 	"testing"
-
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A newer machinery may bring a newer etcd, whose flags need a review.
-func TestEtcdVersionOfTheNewestTalosMatchesMachinery(t *testing.T) {
+func TestDefaultEtcdVersionFollowsTheTalosMinor(t *testing.T) {
 	t.Parallel()
-
-	want := strings.TrimPrefix(constants.DefaultEtcdVersion, "v")
-	if got := version.EtcdOf(version.Newest().Talos()); got == "" || !strings.HasPrefix(want, got+".") {
-		t.Errorf("got etcd %q, and machinery says %s", got, want)
-	}
 
 	check.Equal(t, "3.6", version.EtcdOf(mustTalos(t, "v1.13.4")))
 	check.Equal(t, "", version.EtcdOf(version.Talos{}))
@@ -44,4 +35,13 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 	}
 
 	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))
+}
+
+func TestEtcdUpgradeIsRejectedOnlyFromATooOldPatchRelease(t *testing.T) {
+	t.Parallel()
+
+	for from, rejected := range map[string]bool{"v1.12.0": false, "v1.13.0-rc.0": true, "v1.13.0": true, "v1.13.1": false, "v1.13.99": false, "v1.14.0": false} {
+		check.EqualIn(t, from, rejected, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.14.1")) != nil)
+		check.NoError(t, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.13.9")))
+	}
 }

@@ -6,21 +6,22 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
-	"slices"
 )
 
-// brokenISCSI are the releases whose iscsi-tools extension has open-iscsi 2.1.12 without Sidero's compatibility patch. patchedISCSI is the
-// first stable one with it. Source: siderolabs/extensions, storage/iscsi-tools at each tag.
-var brokenISCSI = []string{"v1.13.8", "v1.14.0-beta.0", "v1.14.0-beta.1"}
+type defect int
 
 const (
-	patchedISCSI = "v1.13.9"
+	brokenISCSI defect = iota + 1 // The iscsi-tools extension has open-iscsi 2.1.12 without Sidero's compatibility patch.
+	brokenSchedulerPlugins
+	brokenSchedulerNumbers
+
+	patchedISCSI = "v1.13.9" // The first stable release with that patch.
 	iscsiSource  = "https://github.com/siderolabs/extensions/issues/1182"
 )
 
 // ISCSIProblem returns why a node that uses iSCSI should not be upgraded to a release, or "".
 func ISCSIProblem(talos Talos) string {
-	if !slices.Contains(brokenISCSI, talos.String()) {
+	if talos.facts().badReleases[talos.String()] != brokenISCSI {
 		return ""
 	}
 
@@ -50,10 +51,10 @@ func SchedulerProblem(talos Talos, kubernetes Kubernetes, configuration map[stri
 
 	encoded, _ := json.Marshal(configuration) // It was decoded from a valid config.
 
-	switch release := talos.String(); {
-	case release == "v1.13.2" && kubernetes.Minor() < placementMinor && bytes.Contains(encoded, []byte(`"plugins":{`)):
+	switch known := talos.facts().badReleases[talos.String()]; {
+	case known == brokenSchedulerPlugins && kubernetes.Minor() < placementMinor && bytes.Contains(encoded, []byte(`"plugins":{`)):
 		return "Talos v1.13.2 adds fields to the plugins of the scheduler configuration, with which this kube-scheduler does not start" + remedy + "13350)"
-	case release == "v1.13.3" && integerValue.Match(encoded):
+	case known == brokenSchedulerNumbers && integerValue.Match(encoded):
 		return "Talos v1.13.3 fails on a number in the scheduler configuration, and then starts no API server" + remedy + "13445)"
 	default:
 		return ""

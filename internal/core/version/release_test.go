@@ -4,7 +4,7 @@ package version_test
 
 import (
 	"cmp"
-	"slices"
+	"fmt"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -23,11 +23,13 @@ func mustKubernetes(t *testing.T, s string) version.Kubernetes {
 func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 	t.Parallel()
 
-	const (
-		full    = `: must be a full version: v<major>.<minor>.<patch>, with an optional pre-release, for example "v1.14.0"`
-		noV     = `: must be a full version with a leading v, for example "v1.14.0"`
+	var (
+		newest  = version.Newest().String()
+		next    = fmt.Sprintf("v1.%d.0", version.Newest().Talos().Minor()+1)
+		full    = `: must be a full version: v<major>.<minor>.<patch>, with an optional pre-release, for example "` + newest + `.0"`
+		noV     = `: must be a full version with a leading v, for example "` + newest + `.0"`
 		tooOld  = `: older than v1.12.0, the oldest supported version`
-		unknown = `: not known to this release, which knows Talos v1.12 to v1.14`
+		unknown = `: not known to this release, which knows Talos v1.12 to ` + newest
 	)
 
 	tests := map[string]struct {
@@ -41,7 +43,7 @@ func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 		"pre-release":           {in: "v1.14.0-rc.1", contract: "v1.14"},
 		"pre-release of oldest": {in: "v1.12.0-alpha.1", want: `talos version "v1.12.0-alpha.1"` + tooOld},
 		"too old":               {in: "v1.11.6", want: `talos version "v1.11.6"` + tooOld},
-		"next minor":            {in: "v1.15.0", want: `talos version "v1.15.0"` + unknown},
+		"next minor":            {in: next, want: `talos version "` + next + `"` + unknown},
 		"next major":            {in: "v2.0.0", want: `talos version "v2.0.0"` + unknown},
 		"far future":            {in: "v1.99.0", want: `talos version "v1.99.0"` + unknown},
 		"minor only":            {in: "v1.14", want: `talos version "v1.14"` + full},
@@ -161,13 +163,7 @@ func TestEverySupportedTalosSupportsAKubernetesVersion(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
-		talos := mustTalos(t, contract.String()+".0")
-		compatible := func(kubernetes string) bool {
-			return version.CheckKubernetes(talos, mustKubernetes(t, kubernetes)) == nil
-		}
-
-		if !slices.ContainsFunc([]string{"v1.35.0", "v1.36.0", "v1.37.0", "v1.38.0", "v1.39.0"}, compatible) {
-			t.Errorf("no Kubernetes version is compatible with Talos %s", talos)
-		}
+		_, err := version.NewestKubernetes(contract.Talos())
+		check.NoError(t, err)
 	}
 }

@@ -59,6 +59,9 @@ func (t Talos) String() string {
 	return "v" + t.version.String()
 }
 
+// Minor returns the minor version, such as 14 for v1.14.1.
+func (t Talos) Minor() uint64 { return t.version.Minor }
+
 // IsZero reports whether the release is unset.
 func (t Talos) IsZero() bool {
 	return t.version.Major == 0

@@ -4,6 +4,7 @@ package version
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/blang/semver/v4"
@@ -68,3 +69,29 @@ func EtcdReads(talos Talos, storageVersion string) bool {
 
 // DefaultsToNTS reports whether a Talos release queries its default time server with Network Time Security.
 func DefaultsToNTS(talos Talos) bool { return talos.Minor() >= 14 }
+
+// IntermediateTalos returns the release of a minor version that an upgrade passes through. An explicit one overrides the built-in one.
+func IntermediateTalos(minor uint64, explicit []string) (Talos, error) {
+	return firstOfMinor(minor, slices.Concat(explicit, minors[minor+1].viaTalos), ParseTalos)
+}
+
+// IntermediateKubernetes is IntermediateTalos for Kubernetes.
+func IntermediateKubernetes(minor uint64, explicit []string) (Kubernetes, error) {
+	candidates := slices.Clone(explicit)
+	for _, row := range minors {
+		candidates = append(candidates, row.viaKubernetes...)
+	}
+
+	return firstOfMinor(minor, candidates, ParseKubernetes)
+}
+
+func firstOfMinor[T interface{ Minor() uint64 }](minor uint64, candidates []string, parse func(string) (T, error)) (none T, _ error) {
+	for _, text := range candidates {
+		release, err := parse(text)
+		if err != nil || release.Minor() == minor {
+			return release, err
+		}
+	}
+
+	return none, fmt.Errorf("no release of v1.%d is known", minor)
+}

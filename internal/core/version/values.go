@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// valueRule records when Talos started accepting certain values of an existing field.
+// valueRule records when Talos started accepting certain values of an existing field. An older node rejects the whole config for one.
 type valueRule struct {
-	// field is a JSON Pointer.
-	field string
+	// field is a JSON Pointer into documents of the kind.
+	kind, field string
 
-	// since is the minor version of the first Talos release that accepts the values.
+	// since is the minor version of the first Talos release that accepts the values. valueRules sets it.
 	since int
 
 	// value describes the values for error messages.
@@ -25,35 +25,14 @@ type valueRule struct {
 	meant func(value string) bool
 }
 
-// valueRules lists values that are newer than their field, except for the enum constants in firstMinorOfValue. An older node
-// rejects the whole config if it contains one.
-//
-// Source: the decoders and validation of machinery 1.12.0, 1.13.0 and 1.14.1, compared.
-var valueRules = map[string][]valueRule{
-	"BondConfig": {
-		// Talos 1.12 expects a number, but newer machinery writes the name.
-		{field: "/failOverMac", since: 13, value: "a mode by its name", meant: func(string) bool { return true }},
-	},
-	"RawVolumeConfig":  {negativeSize},
-	"SwapVolumeConfig": {negativeSize},
-	"UserVolumeConfig": {negativeSize},
-	"VolumeConfig": {
-		negativeSize,
-		{field: "/name", since: 14, value: "a volume other than STATE, EPHEMERAL and IMAGECACHE", meant: oneOf("ETCD", "CRI", "KUBELET", "LOG")},
-	},
-}
-
-var negativeSize = valueRule{
-	field: "/provisioning/maxSize", since: 13, value: "a negative size",
-	meant: func(value string) bool { return strings.HasPrefix(value, "-") },
-}
+func isNegative(value string) bool { return strings.HasPrefix(value, "-") }
 
 func oneOf(values ...string) func(string) bool {
 	return func(value string) bool { return slices.Contains(values, value) }
 }
 
-// rulesOfConstants derives sorted rules from firstMinorOfValue. Talos parses constants case-insensitively.
-func rulesOfConstants(kind string) []valueRule {
+// valueRules returns sorted rules for the generated enum constants, which Talos parses case-insensitively, and then those of minors.
+func valueRules(kind string) []valueRule {
 	fields := firstMinorOfValue[kind]
 
 	var rules []valueRule
@@ -64,6 +43,15 @@ func rulesOfConstants(kind string) []valueRule {
 				field: field, since: fields[field][value], value: value,
 				meant: func(have string) bool { return strings.EqualFold(have, value) },
 			})
+		}
+	}
+
+	for _, contract := range Supported() {
+		for _, rule := range contract.Talos().facts().newValues {
+			if rule.kind == kind {
+				rule.since = contract.minor
+				rules = append(rules, rule)
+			}
 		}
 	}
 
@@ -85,7 +73,7 @@ func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string,
 
 	var errs []error
 
-	for _, rule := range slices.Concat(rulesOfConstants(kind), valueRules[kind]) {
+	for _, rule := range valueRules(kind) {
 		if _, included := backport(talos, kind, rule.field); included || talos.Contract().AtLeast(rule.since) {
 			continue
 		}

@@ -6,10 +6,8 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const controlPlane = `
@@ -39,11 +37,4 @@ func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
 	))
 	g.Expect(list.Images).NotTo(HaveKey(Or(ContainSubstring("kube-proxy"), Equal("other"), BeEmpty())))
 	g.Expect(list.Warnings.UnsortedList()).To(ConsistOf(ContainSubstring("those of v1.13.9 are listed"), ContainSubstring("downloads from URLs")))
-}
-
-func TestImageVersionsOfTheNewestTalosReleaseMatchMachineryDefaults(t *testing.T) {
-	r, _ := version.ImageTagsOf("")
-	NewWithT(t).Expect([]string{r.CoreDNS, r.Etcd, r.Flannel, r.NetworkPolicies}).To(Equal([]string{
-		constants.DefaultCoreDNSVersion, constants.DefaultEtcdVersion, constants.FlannelVersion, constants.KubeNetworkPoliciesVersion,
-	}), "add the new Talos release to internal/core/version/images.go")
 }
