@@ -18,6 +18,7 @@ import (
 
 	"github.com/onsi/gomega/gbytes"
 
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -123,6 +124,14 @@ func TestUnknownToolErrorListsTheValidNames(t *testing.T) {
 	_, err := Path(t.Context(), "kube-scheduler")
 	check.ErrorContains(t, err, `"kube-scheduler"`)
 	check.ErrorContains(t, err, Etcd)
+}
+
+func TestEveryOlderTalosMinorPinsItsFirstMachinery(t *testing.T) {
+	for _, minor := range version.Older() {
+		if got, err := Version(Validator(minor)); got != minor.Talos().String() {
+			t.Errorf("test/tools/machinery must pin Talos' pkg/machinery %s (docs/new-talos-minor.md): got %q, %v", minor.Talos(), got, err)
+		}
+	}
 }
 
 // The test compares the tool catalog with the go.mod files, and builds no tool.

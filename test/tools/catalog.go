@@ -2,6 +2,12 @@
 
 package tools
 
+import (
+	"cmp"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
 // Names of the available tools.
 const (
 	KubeAPIServer         = "kube-apiserver"
@@ -35,11 +41,6 @@ const (
 
 	// CAPDComponents is the YAML that a Cluster API release ships for CAPD.
 	CAPDComponents = "infrastructure-components-development.yaml"
-
-	// MachineryValidate112 and MachineryValidate113 load and validate machine configurations with the machinery of
-	// Talos 1.12 and 1.13.
-	MachineryValidate112 = "machinery-validate-1.12"
-	MachineryValidate113 = "machinery-validate-1.13"
 )
 
 // tool describes how to build one test tool.
@@ -66,15 +67,10 @@ type tool struct {
 	make func(job) error
 }
 
-func (t tool) goModFile() string {
-	if t.modfile != "" {
-		return t.modfile
-	}
-	return "go.mod"
-}
+func (t tool) goModFile() string { return cmp.Or(t.modfile, "go.mod") }
 
 // catalog lists the tools in build order: quick and widely needed ones first.
-var catalog = []tool{
+var catalog = append([]tool{
 	{
 		name: Etcd, module: "etcd",
 		versionOf:   "go.etcd.io/etcd/server/v3",
@@ -123,8 +119,6 @@ var catalog = []tool{
 		versionOf: "sigs.k8s.io/cluster-api",
 		make:      kustomizeModule("sigs.k8s.io/cluster-api", "config/default"),
 	},
-	machineryValidate(MachineryValidate112, "talos-1.12.mod"),
-	machineryValidate(MachineryValidate113, "go.mod"),
 	{
 		name: CAPD, module: "capd",
 		versionOf:       "sigs.k8s.io/cluster-api/test",
@@ -136,7 +130,7 @@ var catalog = []tool{
 		versionOf: "sigs.k8s.io/cluster-api/test",
 		make:      kustomizeModule("sigs.k8s.io/cluster-api/test", "infrastructure/docker/config/default"),
 	},
-}
+}, validators()...)
 
 func kubernetes(name string) tool {
 	return tool{
@@ -150,10 +144,17 @@ func kubernetes(name string) tool {
 	}
 }
 
-func machineryValidate(name, modfile string) tool {
-	return tool{
-		name: name, module: "machinery", modfile: modfile,
-		versionOf:   "github.com/siderolabs/talos/pkg/machinery",
-		mainPackage: ".",
+// Validator names the tool that loads and validates machine configs with the machinery of one of version.Older.
+func Validator(minor version.Contract) string { return "machinery-validate-" + minor.String()[1:] }
+
+func validators() (list []tool) {
+	for _, minor := range version.Older() {
+		list = append(list, tool{
+			name: Validator(minor), module: "machinery", modfile: "talos-" + minor.String()[1:] + ".mod",
+			versionOf:   "github.com/siderolabs/talos/pkg/machinery",
+			mainPackage: ".",
+		})
 	}
+	list[len(list)-1].modfile = "go.mod"
+	return list
 }

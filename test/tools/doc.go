@@ -7,5 +7,5 @@
 // Each binary is cached in a directory named after a hash of its inputs. A cached file is therefore always current, and finding it costs
 // only a few file reads.
 //
-// The package uses only the standard library. It is for packages under test/ and the command in build/.
+// The package is for packages under test/ and the command in build/.
 package tools

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/talos/pkg/machinery/gendata"
+
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 )
 
@@ -128,7 +130,7 @@ func (b *builder) document(kind load.Kind, row OfferedKind) *Document {
 }
 
 // referenceAddress is where Talos documents its kinds: <address><package>/<kind in lower case>.
-const referenceAddress = "https://docs.siderolabs.com/talos/v1.14/reference/configuration/"
+var referenceAddress = "https://docs.siderolabs.com/talos/v1." + strings.Split(gendata.VersionTag, ".")[1] + "/reference/configuration/"
 
 // isNamed reports whether machinery keys documents of a type by their name: it does if the type has the method Name() string.
 func isNamed(named *types.Named) bool {

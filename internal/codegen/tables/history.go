@@ -3,6 +3,8 @@
 package tables
 
 import (
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -11,15 +13,16 @@ import (
 
 // Releases locates the machinery source of each supported Talos minor, oldest first. The newest is pinned by the module in
 // dir, and the others by the validators in test/tools.
-func Releases(dir string) []history.Source {
+func Releases(dir string) (sources []history.Source) {
 	module := strings.TrimSuffix(machinery, "/")
 	nested := filepath.Join(dir, "test", "tools", "machinery")
 
-	return []history.Source{
-		{Dir: nested, Modfile: "talos-1.12.mod", Module: module},
-		{Dir: nested, Module: module},
-		{Dir: dir, Module: module},
+	modfiles, _ := fs.Glob(os.DirFS(nested), "talos-*.mod") // The pattern is valid.
+	for _, modfile := range append(modfiles, "go.mod") {
+		sources = append(sources, history.Source{Dir: nested, Modfile: modfile, Module: module})
 	}
+
+	return append(sources, history.Source{Dir: dir, Module: module})
 }
 
 // FormChanges lists the field format changes between minors.

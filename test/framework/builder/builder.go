@@ -3,6 +3,7 @@
 package builder
 
 import (
+	"github.com/siderolabs/talos/pkg/machinery/gendata"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -11,11 +12,11 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// The versions that builders use by default.
-const (
-	KubernetesVersion = "v1.36.1"
-	TalosVersion      = "v1.14.1"
-)
+// KubernetesVersion is the builders' default.
+const KubernetesVersion = "v1.36.1"
+
+// TalosVersion is the builders' default: that of the linked machinery.
+var TalosVersion = gendata.VersionTag
 
 // Builder builds one object or a related set. The objects have no namespace, and are ordered so that each follows those it
 // references.

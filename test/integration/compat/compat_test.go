@@ -14,31 +14,15 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// validators maps each older Talos minor to a binary that loads and validates a config with that minor's machinery. The newest minor needs
-// none, because Ichor links its machinery.
-var validators = map[string]string{
-	"v1.12": tools.MachineryValidate112,
-	"v1.13": tools.MachineryValidate113,
-}
-
 // The machinery of each older Talos minor strictly loads the golden configs of its config contract, and validates them as a node does.
 func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 	t.Parallel()
 
-	for _, contract := range version.Supported() {
-		if contract == version.Newest() {
-			continue
-		}
-
+	for _, contract := range version.Older() {
 		t.Run(contract.String(), func(t *testing.T) {
 			t.Parallel()
 
-			name, ok := validators[contract.String()]
-			if !ok {
-				t.Fatalf("no validator of contract %s: add a row to test/tools and to this test", contract)
-			}
-
-			validator, err := tools.Path(t.Context(), name)
+			validator, err := tools.Path(t.Context(), tools.Validator(contract))
 			check.NoError(t, err)
 
 			configs, err := filepath.Glob(filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", contract.String(), "*.yaml"))
@@ -68,8 +52,8 @@ func TestOlderMachineryRejectsNewerConfigs(t *testing.T) {
 
 	newer := filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", version.Newest().String(), "worker-plain.yaml")
 
-	for contract, name := range validators {
-		validator, err := tools.Path(t.Context(), name)
+	for _, contract := range version.Older() {
+		validator, err := tools.Path(t.Context(), tools.Validator(contract))
 		check.NoError(t, err)
 
 		out, err := exec.CommandContext(t.Context(), validator, "-mode", "metal", newer).CombinedOutput()

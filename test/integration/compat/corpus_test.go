@@ -59,27 +59,24 @@ var corpus = map[string]struct{ patch, since string }{
 func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 	t.Parallel()
 
-	for contract, name := range validators {
-		validator, err := tools.Path(t.Context(), name)
+	for _, contract := range version.Older() {
+		validator, err := tools.Path(t.Context(), tools.Validator(contract))
 		check.NoError(t, err)
 
-		talos, err := version.ParseTalos(contract + ".0")
-		check.NoError(t, err)
-
-		base, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", contract, "controlplane-plain.yaml"))
+		base, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "core", "machineconfig", "testdata", "golden", contract.String(), "controlplane-plain.yaml"))
 		check.NoError(t, err)
 
 		for title, each := range corpus {
-			t.Run(contract+" "+title, func(t *testing.T) {
+			t.Run(contract.String()+" "+title, func(t *testing.T) {
 				t.Parallel()
 
 				since, err := version.ParseContract(each.since)
 				check.NoError(t, err)
 
 				merged := mergeInto(t, base, each.patch)
-				takes := !talos.Contract().Less(since)
+				takes := !contract.Less(since)
 
-				if err := tooNew(t, talos, merged); (err == nil) != takes {
+				if err := tooNew(t, contract.Talos(), merged); (err == nil) != takes {
 					t.Errorf("the version tables say %v; want taken: %v", err, takes)
 				}
 

@@ -54,19 +54,16 @@ func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 
 	t.Logf("%d samples of %d kinds", len(samples), len(table.FirstKinds))
 
-	for contract, name := range validators {
-		t.Run(contract, func(t *testing.T) {
+	for _, contract := range version.Older() {
+		t.Run(contract.String(), func(t *testing.T) {
 			t.Parallel()
-
-			talos, err := version.ParseTalos(contract + ".0")
-			check.NoError(t, err)
 
 			known := 0
 
-			for i, reads := range readBy(t, name, samples) {
+			for i, reads := range readBy(t, tools.Validator(contract), samples) {
 				s := samples[i]
 
-				refused := tableRefuses(talos, s)
+				refused := tableRefuses(contract.Talos(), s)
 				if (refused == nil) != (reads == "") {
 					t.Errorf("%s: the version tables say %v, Talos %s says %q\n%s", s, refused, contract, reads, s.json)
 				}

@@ -162,10 +162,7 @@ func (c *nodeConfig) kubernetesVersion() string {
 
 // validateWithOlderMachinery validates a config with the machinery of an older Talos.
 func validateWithOlderMachinery(ctx context.Context, talos version.Talos, mode runtimeMode, raw []byte) ([]string, error) {
-	name := map[string]string{"v1.12": tools.MachineryValidate112, "v1.13": tools.MachineryValidate113}[talos.Contract().String()]
-	if name == "" {
-		return nil, fmt.Errorf("talos %s: no machinery of that version to validate a config with", talos)
-	}
+	name := tools.Validator(talos.Contract())
 	builder, err := tools.NewBuilder(io.Discard)
 	if err != nil {
 		return nil, err

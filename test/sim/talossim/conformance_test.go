@@ -79,7 +79,7 @@ type subject struct {
 const (
 	image112 = "ghcr.io/siderolabs/installer:v1.12.0"
 	image113 = "ghcr.io/siderolabs/installer:v1.13.0"
-	image114 = talossim.DefaultImage
+	image114 = "ghcr.io/siderolabs/installer:v1.14.1"
 	newer114 = "ghcr.io/siderolabs/installer:v1.14.2"
 	newest   = "ghcr.io/siderolabs/installer:v1.14.3"
 )

@@ -11,15 +11,14 @@ import (
 
 	"github.com/blang/semver/v4"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-)
 
-// defaultEtcdVersions are the etcd releases of Talos 1.12.11, 1.13.9 and 1.14. Source: Talos, pkg/machinery/constants.
-var defaultEtcdVersions = map[string]string{"v1.12": "v3.6.11", "v1.13": "v3.6.12", "v1.14": constants.DefaultEtcdVersion}
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
 
 // etcdImage returns the image of this boot's etcd.
 func (b *boot) etcdImage() string {
-	standard := constants.EtcdImage + ":" + defaultEtcdVersions[b.image.version.Contract().String()]
-	return cmp.Or(b.initial.RawV1Alpha1().ClusterConfig.EtcdConfig.ContainerImage, standard)
+	tags, _ := version.ImageTagsOf(b.image.version.Contract().String() + ".999") // An unknown patch has the newest tags of its minor.
+	return cmp.Or(b.initial.RawV1Alpha1().ClusterConfig.EtcdConfig.ContainerImage, constants.EtcdImage+":"+tags.Etcd)
 }
 
 // etcdRelease returns the version that the member reports in this boot; a real member's binary does not change. It fails if that version

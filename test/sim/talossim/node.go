@@ -22,10 +22,11 @@ import (
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/gendata"
 )
 
 // DefaultImage is what a node boots when its options name no image.
-const DefaultImage = "ghcr.io/siderolabs/installer:v1.14.1"
+var DefaultImage = "ghcr.io/siderolabs/installer:" + gendata.VersionTag
 
 // NodeOptions describe a simulated machine.
 type NodeOptions struct {
