@@ -180,8 +180,7 @@ func TestGeneratedLonghornAnnotationsAreValid(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range prepared {
-		preparation, err := storage.Prepare(object(spec), version.Newest())
-		check.NoError(t, err, name)
+		preparation := mustPrepare(t, spec, version.Newest())
 
 		check.NoError(t, storage.CheckDisksConfig(preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation]), name)
 
@@ -363,7 +362,9 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 			}
 		})
 	}
+}
 
+func TestStorageConfigNeedsAConfigContract(t *testing.T) {
 	if _, err := storage.Prepare(object(prepared["v1-default"]), version.Contract{}); err == nil {
 		t.Error("an unset contract is accepted")
 	}

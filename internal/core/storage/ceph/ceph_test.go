@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,12 +61,12 @@ type change func(*fixture)
 
 func without(names ...string) change   { return func(f *fixture) { f.Remove(names...) } }
 func disrupted(nodes ...string) change { return func(f *fixture) { f.request.Disrupted = nodes } }
-func accepted(osd string) change {
+func lossAccepted(osd string) change {
 	return func(f *fixture) { f.request.AcceptedLosses = []string{osd} }
 }
-func allowDowntime(f *fixture) { f.request.AllowDowntime = true }
-func drained(f *fixture)       { f.request.Drained = true }
-func at(unix int64) change     { return func(f *fixture) { f.now = time.Unix(unix, 0) } }
+func allowDowntime(f *fixture)    { f.request.AllowDowntime = true }
+func drained(f *fixture)          { f.request.Drained = true }
+func justAfter(unix int64) change { return func(f *fixture) { f.now = time.Unix(unix+5, 0) } }
 
 func answers(command string, output storage.Output) change {
 	return func(f *fixture) { f.answers[command] = output }
@@ -87,26 +88,30 @@ func portable(f *fixture) {
 
 type given []change
 
-// cases hold a recording, the number of the node, and a pattern for the result, the reasons and the message.
+const allowed, blocked, unknown = storage.ResultOK, storage.ResultBlocked, storage.ResultUnknown
+
 type cases map[string]struct {
-	recording string
-	node      int
-	given     given
-	want      string
+	recording, node string
+	given           given
+	want            storage.Result
+	reason          storage.Reason // the first one, if set
+	message         string         // a regular expression
 }
 
 func (c cases) run(t *testing.T, question func(storage.System, storage.Request) storage.Verdict) {
 	for name, test := range c {
 		f := replay(t, test.recording)
-		f.request.Node = fmt.Sprint("node-", test.node)
+		f.request.Node = test.node
 
 		for _, change := range test.given {
 			change(f)
 		}
 
 		verdict := question(storage.Systems{ceph.New(f, f.now)}, f.request)
-		if got := fmt.Sprintf("%s %s %s", verdict.Result, verdict.Reasons, verdict.Message()); !regexp.MustCompile("^" + test.want).MatchString(got) {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		wrongReason := test.reason != "" && slices.Index(verdict.Reasons, test.reason) != 0
+
+		if verdict.Result != test.want || wrongReason || !regexp.MustCompile(test.message).MatchString(verdict.Message()) {
+			t.Errorf("%s: got %s %s: %s\nwant %s %s: %s", name, verdict.Result, verdict.Reasons, verdict.Message(), test.want, test.reason, test.message)
 		}
 	}
 }
@@ -115,83 +120,87 @@ func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 	alone := without("rook-ceph-osd-1", "rook-ceph-osd-2", "rook-ceph-osd-3", "rook-ceph-mon-b", "rook-ceph-mon-c")
 
 	cases{
-		"healthy":                   {"healthy", 0, nil, "ok"},
-		"an unrelated warning":      {"noout", 0, nil, "ok"},
-		"rebalancing":               {"healthy", 0, given{statusWith("active+clean", "active+remapped+backfilling")}, "blocked .CephRecovering.*as Rook does"},
-		"remapped for good":         {"no-spare", 0, nil, "blocked .*add OSDs or mark them in"},
-		"scrubbing and trimming":    {"healthy", 0, given{statusWith("active+clean", "active+clean+scrubbing+deep+snaptrim")}, "ok"},
-		"a node without daemons":    {"osd-down", 4, given{without("operator")}, "ok"},
-		"another OSD is down":       {"osd-down", 0, nil, "blocked .CephDaemonDown.*osd.3 is down"},
-		"before Ceph notices":       {"healthy", 0, given{without("osd.3")}, "blocked .*osd.3 is down"},
-		"its own OSD is down":       {"osd-down", 3, nil, "ok"},
-		"an emptied OSD is down":    {"emptied", 0, given{without("osd.3")}, "ok"},
-		"a monitor is down":         {"monitor-down", 0, nil, "blocked .*mon.c is down"},
-		"a monitor was removed":     {"monitor-down", 0, given{without("rook-ceph-mon-c")}, "blocked .*no quorum without mon.a"},
-		"recovering":                {"moving", 0, nil, "blocked .CephRecovering.*degraded"},
-		"a pool has one copy":       {"one-copy", 0, given{allowDowntime}, "blocked .*inactive without osd.0"},
-		"the only node":             {"one-copy", 0, given{alone, allowDowntime}, "ok"},
-		"another node goes first":   {"healthy", 0, given{disrupted("node-3")}, "blocked .*operation on node node-3"},
-		"harmless disruptions":      {"healthy", 0, given{disrupted("node-0", "node-4")}, "ok"},
-		"drained with the operator": {"healthy", 0, given{drained, without("osd.0", "mon.a", "operator")}, "ok"},
-		"the drain skipped its OSD": {"osd-down", 0, given{drained}, "blocked"},
+		"healthy":              {recording: "healthy", node: "node-0", want: allowed},
+		"an unrelated warning": {recording: "noout", node: "node-0", want: allowed},
+		"rebalancing": {
+			recording: "healthy", node: "node-0", given: given{statusWith("active+clean", "active+remapped+backfilling")}, want: blocked, reason: storage.ReasonCephRecovering, message: "as Rook does",
+		},
+		"remapped for good":         {recording: "no-spare", node: "node-0", want: blocked, message: "add OSDs or mark them in"},
+		"scrubbing and trimming":    {recording: "healthy", node: "node-0", given: given{statusWith("active+clean", "active+clean+scrubbing+deep+snaptrim")}, want: allowed},
+		"a node without daemons":    {recording: "osd-down", node: "node-4", given: given{without("operator")}, want: allowed},
+		"another OSD is down":       {recording: "osd-down", node: "node-0", want: blocked, reason: storage.ReasonCephDaemonDown, message: "osd.3 is down"},
+		"before Ceph notices":       {recording: "healthy", node: "node-0", given: given{without("osd.3")}, want: blocked, message: "osd.3 is down"},
+		"its own OSD is down":       {recording: "osd-down", node: "node-3", want: allowed},
+		"an emptied OSD is down":    {recording: "emptied", node: "node-0", given: given{without("osd.3")}, want: allowed},
+		"a monitor is down":         {recording: "monitor-down", node: "node-0", want: blocked, message: "mon.c is down"},
+		"a monitor was removed":     {recording: "monitor-down", node: "node-0", given: given{without("rook-ceph-mon-c")}, want: blocked, message: "no quorum without mon.a"},
+		"recovering":                {recording: "moving", node: "node-0", want: blocked, reason: storage.ReasonCephRecovering, message: "degraded"},
+		"a pool has one copy":       {recording: "one-copy", node: "node-0", given: given{allowDowntime}, want: blocked, message: "inactive without osd.0"},
+		"the only node":             {recording: "one-copy", node: "node-0", given: given{alone, allowDowntime}, want: allowed},
+		"another node goes first":   {recording: "healthy", node: "node-0", given: given{disrupted("node-3")}, want: blocked, message: "operation on node node-3"},
+		"harmless disruptions":      {recording: "healthy", node: "node-0", given: given{disrupted("node-0", "node-4")}, want: allowed},
+		"drained with the operator": {recording: "healthy", node: "node-0", given: given{drained, without("osd.0", "mon.a", "operator")}, want: allowed},
+		"the drain skipped its OSD": {recording: "osd-down", node: "node-0", given: given{drained}, want: blocked},
 	}.run(t, storage.System.Reboot)
 }
 
 func TestStaleOrMissingAnswerIsUnknown(t *testing.T) {
 	cases{
-		"an OSD has just started": {"healthy", 0, given{at(1798823339 + 5)}, "unknown .*just changed"},
-		"the manager hangs":       {"no-manager", 0, nil, "unknown .*timed out, so check that a manager runs"},
-		"no manager":              {"healthy", 0, given{statusWith(`"available":true`, `"available":false`)}, "unknown .*no manager is active"},
-		"no operator":             {"healthy", 0, given{without("operator")}, "unknown .*no pod of rook-ceph-operator"},
-		"no API":                  {"healthy", 4, given{func(f *fixture) { f.Err = errors.New("forbidden") }}, "unknown .*forbidden"},
-		"truncated":               {"healthy", 0, given{statusWith("}}", "")}, "unknown .*JSON"},
-		"another format":          {"healthy", 0, given{answers("osd tree -f json", storage.Output{Stdout: "{}"})}, "unknown"},
-		"a closed connection":     {"healthy", 0, given{answers("osd ok-to-stop 0", storage.Output{})}, "unknown .*no answer"},
-		"an error":                {"healthy", 0, given{answers("status -f json", storage.Output{Status: 1, Stderr: "log\nno config\n"})}, "unknown .*1: no config$"},
+		"an OSD has just started": {recording: "healthy", node: "node-0", given: given{justAfter(1798823339)}, want: unknown, message: "just changed"},
+		"the manager hangs":       {recording: "no-manager", node: "node-0", want: unknown, message: "timed out, so check that a manager runs"},
+		"no manager":              {recording: "healthy", node: "node-0", given: given{statusWith(`"available":true`, `"available":false`)}, want: unknown, message: "no manager is active"},
+		"no operator":             {recording: "healthy", node: "node-0", given: given{without("operator")}, want: unknown, message: "no pod of rook-ceph-operator"},
+		"no API":                  {recording: "healthy", node: "node-4", given: given{func(f *fixture) { f.Err = errors.New("forbidden") }}, want: unknown, message: "forbidden"},
+		"truncated":               {recording: "healthy", node: "node-0", given: given{statusWith("}}", "")}, want: unknown, message: "JSON"},
+		"another format":          {recording: "healthy", node: "node-0", given: given{answers("osd tree -f json", storage.Output{Stdout: "{}"})}, want: unknown},
+		"a closed connection":     {recording: "healthy", node: "node-0", given: given{answers("osd ok-to-stop 0", storage.Output{})}, want: unknown, message: "no answer"},
+		"an error":                {recording: "healthy", node: "node-0", given: given{answers("status -f json", storage.Output{Status: 1, Stderr: "log\nno config\n"})}, want: unknown, message: "1: no config$"},
 	}.run(t, storage.System.Reboot)
 }
 
-func TestRepairProtectsOnlyWhatServes(t *testing.T) {
+func TestRepairIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 	cases{
-		"recovering":            {"moving", 0, nil, "ok"},
-		"its OSD is needed":     {"osd-down", 0, nil, "blocked .*inactive without osd.0"},
-		"its monitor is needed": {"monitor-down", 0, nil, "blocked .*no quorum"},
-		"nothing runs on it":    {"osd-down", 0, given{without("osd.0", "mon.a", "operator")}, "ok"},
+		"recovering":            {recording: "moving", node: "node-0", want: allowed},
+		"its OSD is needed":     {recording: "osd-down", node: "node-0", want: blocked, message: "inactive without osd.0"},
+		"its monitor is needed": {recording: "monitor-down", node: "node-0", want: blocked, message: "no quorum"},
+		"nothing runs on it":    {recording: "osd-down", node: "node-0", given: given{without("osd.0", "mon.a", "operator")}, want: allowed},
 	}.run(t, storage.System.Repair)
 }
 
 func TestNodeIsErasedOnlyOnceItsOSDsAreEmpty(t *testing.T) {
 	both := cases{
-		"in use":                     {"healthy", 3, nil, "blocked .OSDNotEmpty.*: kubectl -n rook-ceph exec deploy/rook-ceph-operator -- ceph --conf=.* osd out 3$"},
-		"its Node was deleted":       {"osd-down", 3, given{without("node-3", "osd.3")}, "blocked .OSDNotEmpty"},
-		"called safe too early":      {"moving", 3, nil, "blocked .CephRecovering.*waiting until the data of osd.3 has moved"},
-		"just marked out":            {"moving", 3, given{at(1798823844 + 5)}, "unknown .*just changed"},
-		"emptied":                    {"emptied", 3, nil, "ok"},
-		"no spare host":              {"no-spare", 2, nil, "blocked .NoNodeLeft.*adding osd.2 to the Machine annotation"},
-		"dead, and no spare host":    {"dead-without-spare", 2, nil, "blocked .NoNodeLeft"},
-		"given up":                   {"dead-without-spare", 2, given{accepted("osd.2")}, "ok"},
-		"out, and then given up":     {"no-spare", 2, given{accepted("osd.2")}, "ok"},
-		"another OSD is given up":    {"healthy", 3, given{accepted("osd.2")}, "blocked"},
-		"a portable OSD":             {"healthy", 3, given{portable}, "ok"},
-		"the last two monitors":      {"monitor-down", 0, given{accepted("osd.0")}, "blocked .*mon"},
-		"two monitors leave at once": {"healthy", 0, given{accepted("osd.0"), disrupted("node-1")}, "blocked"},
+		"in use":                     {recording: "healthy", node: "node-3", want: blocked, reason: storage.ReasonOSDNotEmpty, message: ": kubectl -n rook-ceph exec deploy/rook-ceph-operator -- ceph --conf=.* osd out 3$"},
+		"its Node was deleted":       {recording: "osd-down", node: "node-3", given: given{without("node-3", "osd.3")}, want: blocked, reason: storage.ReasonOSDNotEmpty},
+		"called safe too early":      {recording: "moving", node: "node-3", want: blocked, reason: storage.ReasonCephRecovering, message: "waiting until the data of osd.3 has moved"},
+		"just marked out":            {recording: "moving", node: "node-3", given: given{justAfter(1798823844)}, want: unknown, message: "just changed"},
+		"emptied":                    {recording: "emptied", node: "node-3", want: allowed},
+		"no spare host":              {recording: "no-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft, message: "adding osd.2 to the Machine annotation"},
+		"dead, and no spare host":    {recording: "dead-without-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft},
+		"given up":                   {recording: "dead-without-spare", node: "node-2", given: given{lossAccepted("osd.2")}, want: allowed},
+		"out, and then given up":     {recording: "no-spare", node: "node-2", given: given{lossAccepted("osd.2")}, want: allowed},
+		"another OSD is given up":    {recording: "healthy", node: "node-3", given: given{lossAccepted("osd.2")}, want: blocked},
+		"a portable OSD":             {recording: "healthy", node: "node-3", given: given{portable}, want: allowed},
+		"the last two monitors":      {recording: "monitor-down", node: "node-0", given: given{lossAccepted("osd.0")}, want: blocked, message: "mon"},
+		"two monitors leave at once": {recording: "healthy", node: "node-0", given: given{lossAccepted("osd.0"), disrupted("node-1")}, want: blocked},
 	}
 	both.run(t, storage.System.Delete)
 	both.run(t, storage.System.Erase)
 
-	cases{"given up, but still needed": {"osd-down", 0, given{accepted("osd.0")}, "blocked .*osd.3 is down"}}.run(t, storage.System.Delete)
-}
-
-func TestDestroyedMachineIsNotHeld(t *testing.T) {
-	gone := func(f *fixture) { f.request.Gone = true }
-
 	cases{
-		"its OSD is still in": {"osd-down", 3, given{gone, without("node-3", "osd.3")}, "ok"},
-		"no spare host":       {"dead-without-spare", 2, given{gone, without("node-2", "osd.2", "mon.c")}, "ok"},
+		"given up, but still needed": {recording: "osd-down", node: "node-0", given: given{lossAccepted("osd.0")}, want: blocked, message: "osd.3 is down"},
 	}.run(t, storage.System.Delete)
 }
 
-func TestOneDecisionWaitsForAtMostOneTimeout(t *testing.T) {
+func TestCephDoesNotBlockTheDeletionOfADestroyedMachine(t *testing.T) {
+	gone := func(f *fixture) { f.request.Gone = true }
+
+	cases{
+		"its OSD is still in": {recording: "osd-down", node: "node-3", given: given{gone, without("node-3", "osd.3")}, want: allowed},
+		"no spare host":       {recording: "dead-without-spare", node: "node-2", given: given{gone, without("node-2", "osd.2", "mon.c")}, want: allowed},
+	}.run(t, storage.System.Delete)
+}
+
+func TestCephIsNotQueriedAgainAfterATimeout(t *testing.T) {
 	f := replay(t, "no-manager")
 	system := ceph.New(f, f.now)
 
@@ -199,7 +208,7 @@ func TestOneDecisionWaitsForAtMostOneTimeout(t *testing.T) {
 		check.Equal(t, storage.ResultUnknown, system.Reboot(storage.Request{Node: fmt.Sprint("node-", i)}).Result)
 	}
 
-	check.Equal(t, 3, f.commands)
+	check.EqualIn(t, "commands: none follows the one that timed out", 3, f.commands)
 }
 
 func TestWarningNamesTheClaimsOnCeph(t *testing.T) {
@@ -211,5 +220,5 @@ func TestWarningNamesTheClaimsOnCeph(t *testing.T) {
 	message, err := ceph.New(f, f.now).AtStake()
 	check.NoError(t, err)
 	check.Contains(t, message, "namespace rook-ceph (claims: default/db)")
-	check.Equal(t, 0, f.commands)
+	check.EqualIn(t, "commands", 0, f.commands)
 }

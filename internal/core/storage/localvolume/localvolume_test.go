@@ -119,7 +119,7 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
 	}
 }
 
-func TestRemedyFitsTheVolume(t *testing.T) {
+func TestBlockedErasureNamesTheRemedyForItsKindOfVolume(t *testing.T) {
 	for want, change := range map[string]func(*fixture){
 		"move the data and delete the claim":         func(*fixture) {},
 		"delete the PersistentVolume":                (*fixture).released,

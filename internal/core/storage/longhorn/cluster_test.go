@@ -9,16 +9,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const (
-	gib = 1 << 30
+	gib            = 1 << 30
+	rebuildPercent = 47
 
 	earlier = "2026-01-01T00:00:00Z"
 	later   = "2026-01-02T00:00:00Z"
@@ -57,43 +60,60 @@ func all(changes ...change) change {
 	}
 }
 
-// verdictCase is a test case for a storage check. want lists the expected result, reasons and eviction feasibility, omitting the last if no
-// eviction is needed. text must occur in the verdict's message or in a warning.
-type verdictCase struct {
-	given      given
-	want, text string
+// outcome is the expected verdict of a storage check.
+type outcome struct {
+	result   storage.Result
+	reasons  []storage.Reason
+	eviction storage.Eviction
+	text     string
 }
 
-func checkVerdicts(t *testing.T, decide func(*longhorn.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
+func outcomeWith(result storage.Result) func(...storage.Reason) outcome {
+	return func(reasons ...storage.Reason) outcome {
+		return outcome{result: result, reasons: reasons, eviction: storage.EvictionNotNeeded}
+	}
+}
+
+var allowed, blocked, unknown = outcomeWith(storage.ResultOK), outcomeWith(storage.ResultBlocked), outcomeWith(storage.ResultUnknown)
+
+func (o outcome) evictable() outcome {
+	return outcome{o.result, o.reasons, storage.EvictionFeasible, o.text}
+}
+
+func (o outcome) notEvictable() outcome {
+	return outcome{o.result, o.reasons, storage.EvictionInfeasible, o.text}
+}
+
+// reporting expects a text in the message or in a warning. Without it, no warning is expected.
+func (o outcome) reporting(text string) outcome {
+	return outcome{o.result, o.reasons, o.eviction, text}
+}
+
+type verdictCase struct {
+	given given
+	want  outcome
+}
+
+func checkNodeA(t *testing.T, decide func(*longhorn.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
 	t.Helper()
 
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := test.given.build()
-			test.expect(t, decide(c.state(), c.request))
+			checkVerdict(t, test.want, decide(c.state(), c.request))
 		})
 	}
 }
 
-func (test verdictCase) expect(t *testing.T, verdict storage.Verdict) {
+func checkVerdict(t *testing.T, want outcome, verdict storage.Verdict) {
 	t.Helper()
 
-	words := []string{string(verdict.Result)}
-	for _, reason := range verdict.Reasons {
-		words = append(words, string(reason))
-	}
+	check.Equal(t, want.result, verdict.Result)
+	check.Equal(t, want.reasons, verdict.Reasons, cmpopts.EquateEmpty())
+	check.Equal(t, want.eviction, verdict.Eviction)
+	check.Contains(t, strings.Join(append([]string{verdict.Message()}, verdict.Warnings...), "\n")+"\n", want.text)
 
-	if verdict.Eviction != storage.EvictionNotNeeded {
-		words = append(words, string(verdict.Eviction))
-	}
-
-	got, text := strings.Join(words, " "), strings.Join(append([]string{verdict.Message()}, verdict.Warnings...), "\n")+"\n"
-
-	if got != test.want || !strings.Contains(text, test.text) {
-		t.Errorf("got %s: %swant %s: %s", got, text, test.want, test.text)
-	}
-
-	if test.text == "" && len(verdict.Warnings) > 0 {
+	if want.text == "" && len(verdict.Warnings) > 0 {
 		t.Errorf("unexpected warnings: %q", verdict.Warnings)
 	}
 }
@@ -269,8 +289,8 @@ func diskDisabled(on string) change {
 
 // The following helpers modify volumes.
 
-// data adds a detached volume named "data", with a healthy replica on each of the given nodes.
-func data(on string) change { return volume("data", on) }
+// volumeOn adds a detached volume named "data", with a healthy replica on each of the given nodes.
+func volumeOn(on string) change { return volume("data", on) }
 
 // volume adds a detached volume of 10 GiB, of which 1 GiB is used.
 func volume(name, on string) change {
@@ -310,8 +330,8 @@ func replica(on string, edit func(*longhorn.Replica)) change {
 	return func(c *cluster) { edit(c.replica(on)) }
 }
 
-// attached attaches the volume, with an engine that reads from all replicas.
-func attached(to string) change {
+// attachedTo attaches the volume, with an engine that reads from all replicas.
+func attachedTo(to string) change {
 	return func(c *cluster) {
 		v, e := c.volume(), longhorn.Engine{}
 		v.Status.State, v.Status.CurrentNodeID = "attached", to
@@ -326,7 +346,7 @@ func attached(to string) change {
 	}
 }
 
-func wants(replicas int) change {
+func wantsReplicas(replicas int) change {
 	return edit(func(v *longhorn.Volume) { v.Spec.NumberOfReplicas = replicas })
 }
 
@@ -334,27 +354,29 @@ func robustness(value string) change {
 	return edit(func(v *longhorn.Volume) { v.Status.Robustness = value })
 }
 
-func failed(on string) change {
+func failedOn(on string) change {
 	return replica(on, func(r *longhorn.Replica) { r.Spec.FailedAt = later })
 }
 
-func empty(on string) change { return replica(on, func(r *longhorn.Replica) { r.Spec.HealthyAt = "" }) }
+func emptyOn(on string) change {
+	return replica(on, func(r *longhorn.Replica) { r.Spec.HealthyAt = "" })
+}
 
 func mode(on, value string) change {
 	return func(c *cluster) { c.engine().Status.ReplicaModeMap[c.replica(on).Name] = value }
 }
 
-// rebuilding makes a replica of an attached volume 47% rebuilt.
+// rebuilding makes a replica of an attached volume partly rebuilt.
 func rebuilding(on string) change {
-	return all(empty(on), mode(on, "WO"), engine(func(e *longhorn.Engine) {
-		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": 47}, "old": {"progress": 100}}`)
+	return all(emptyOn(on), mode(on, "WO"), engine(func(e *longhorn.Engine) {
+		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": %d}, "old": {"progress": 100}}`, rebuildPercent)
 	}))
 }
 
 // unscheduled adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
 // it to be on.
 func unscheduled(affinity string) change {
-	return all(addReplica(""), empty(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
+	return all(addReplica(""), emptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
 }
 
 var (
@@ -363,14 +385,17 @@ var (
 	faulted     = robustness("faulted")
 )
 
+// parity is how many shards a volume can lose.
+type parity int
+
 // sharded adds the erasure-coded volume "data", with one shard on each node.
-func sharded(on string, parity int) change {
-	return all(data(""), func(c *cluster) {
+func sharded(on string, spare parity) change {
+	return all(volumeOn(""), func(c *cluster) {
 		c.volume().Spec.DataLayout.Type = "sharded"
 
 		group := longhorn.ShardGroup{Metadata: longhorn.Metadata{Name: "group"}}
 		group.Spec.VolumeName, group.Status.State = "data", "healthy"
-		group.Spec.DataChunks, group.Spec.ParityChunks = len(strings.Fields(on))-parity, parity
+		group.Spec.DataChunks, group.Spec.ParityChunks = len(strings.Fields(on))-int(spare), int(spare)
 		c.ShardGroups = append(c.ShardGroups, group)
 
 		for node := range strings.FieldsSeq(on) {

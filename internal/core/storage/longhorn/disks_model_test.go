@@ -194,7 +194,7 @@ func (m *disks) replicasOf(volume string) (replicas []*longhorn.Replica) {
 
 func (m *disks) addVolume() {
 	name := m.next("volume-")
-	all(volume(name, ""), wants(1+m.random.IntN(2)))(m.cluster)
+	all(volume(name, ""), wantsReplicas(1+m.random.IntN(2)))(m.cluster)
 	m.versions[name] = 1
 
 	if m.rebuild(m.volume(), ""); len(m.replicasOf(name)) == 0 {

@@ -360,6 +360,8 @@ func (q *sequence) step() {
 	q.sync()
 }
 
+// A user wipes, swaps and pulls disks and deletes Machines at random. No deletion or reset that Ichor performs, permits or advises may
+// destroy the last current copy of a volume.
 func TestRandomDiskChangesNeverCostALastCopy(t *testing.T) {
 	counts := map[string]int{}
 

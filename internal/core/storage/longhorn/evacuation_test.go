@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -14,25 +15,30 @@ import (
 
 type holders = map[string]storage.Holder
 
-func describeStep(step storage.Step) string {
-	text := string(step.Action) + " " + step.Reason
-
-	if step.Acquire {
-		text += " +lease"
-	}
-
-	if step.SkipInstanceManagers {
-		text += " +skip"
-	}
-
-	return text
+// decisionOf keeps the fields of a step that the tests compare.
+func decisionOf(step storage.Step) storage.Step {
+	return storage.Step{Action: step.Action, Reason: step.Reason, Acquire: step.Acquire, SkipInstanceManagers: step.SkipInstanceManagers}
 }
 
+var (
+	terminate      = storage.Step{Action: storage.StepAllowTermination, Reason: controlplanev1.StorageEvacuatedReason}
+	waitUntilKnown = storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageUnknownReason}
+)
+
 func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
-	const (
-		evict, drain, terminate = "Evict Evacuating +lease", "AllowDrain Evacuated", "AllowTermination Evacuated"
-		queued, blocked         = "Wait WaitingForDisruptionLease", "Wait EvacuationBlocked"
-	)
+	type steps = []storage.Step
+
+	evict := storage.Step{Action: storage.StepEvict, Reason: controlplanev1.StorageEvacuatingReason, Acquire: true}
+	queued := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
+	blocked := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageEvacuationBlockedReason}
+	yield := storage.Step{Action: storage.StepYield, Reason: controlplanev1.StorageEvacuationBlockedReason}
+	drain := storage.Step{Action: storage.StepAllowDrain, Reason: controlplanev1.StorageEvacuatedReason}
+	drainWithLease := storage.Step{Action: drain.Action, Reason: drain.Reason, Acquire: true}
+	skippingInstanceManagers := func(step storage.Step) storage.Step {
+		step.SkipInstanceManagers = true
+
+		return step
+	}
 
 	// Nodes a and b share a volume, c has the only replica of another, and "idle" and "spare" hold nothing.
 	base := all(addNodes("idle spare"), volume("ab", "a b"), volume("c", "c"))
@@ -42,50 +48,50 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	terminating := func(d *storage.Deletion) { d.Terminating = true }
 	upgrading := func(node string) holders { return holders{node: {Node: node}} }
 	evacuating := func(node string) holders { return holders{node: {Node: node, Evacuating: true}} }
-	copyingToB := all(volume("copy", "c b"), attached("c"), rebuilding("b"), evicting("c"))
+	copyingToB := all(volume("copy", "c b"), attachedTo("c"), rebuilding("b"), evicting("c"))
 
 	for name, test := range map[string]struct {
-		given   given
-		nodes   string
-		change  func(*storage.Deletion)
-		holders holders
-		want    []string
+		given    given
+		deleting string
+		change   func(*storage.Deletion)
+		holders  holders
+		want     steps
 	}{
-		"one at a time":                   {nil, "a b c", nil, nil, []string{evict, queued, queued}},
-		"budget of two":                   {given{budgetOfTwo}, "a c b", nil, nil, []string{evict, evict, queued}},
-		"a blocked deletion is passed":    {given{immovable}, "a c", nil, nil, []string{blocked, evict}},
-		"a blocked holder yields":         {given{immovable}, "a", nil, evacuating("a"), []string{"Yield EvacuationBlocked"}},
-		"a drained holder does not":       {given{immovable, drained}, "a", nil, evacuating("a"), []string{blocked}},
-		"blocked despite an evacuation":   {given{immovable}, "a", nil, evacuating("c"), []string{blocked}},
-		"an upgrade uses the budget":      {nil, "a", nil, upgrading("c"), []string{queued}},
-		"an upgrade without data":         {nil, "a", nil, upgrading("idle"), []string{evict}},
-		"its own upgrade is replaced":     {nil, "a", nil, upgrading("a"), []string{evict}},
-		"an evacuated holder counts":      {nil, "a", nil, evacuating("idle"), []string{queued}},
-		"it keeps its entry":              {nil, "idle", nil, evacuating("idle"), []string{drain + " +lease"}},
-		"an empty worker does not queue":  {nil, "a idle", nil, nil, []string{evict, drain}},
-		"a node that is down does not":    {given{down("a")}, "c a", nil, nil, []string{evict, drain + " +skip"}},
-		"pre-terminate evicts too":        {nil, "a idle", terminating, nil, []string{evict, terminate}},
-		"no Node":                         {nil, "a", func(d *storage.Deletion) { d.Request.Node = "" }, nil, []string{terminate}},
-		"strategy None":                   {given{strategy("None")}, "c", nil, nil, []string{terminate}},
-		"no spare node":                   {given{volume("all", "a b c idle spare")}, "a", nil, nil, []string{"Wait WaitingForCapacity"}},
-		"missing objects":                 {given{noVolumes}, "a", nil, nil, []string{"Wait StorageUnknown"}},
-		"loss accepted":                   {given{strictLocal, acceptLoss("c")}, "c", nil, nil, []string{drain + " +lease +skip"}},
-		"replica on a deleted Node":       {given{waitHealthy, volume("old", "a b spare"), deleted("spare"), minHealthy(1)}, "a", nil, nil, []string{drain + " +lease +skip"}},
-		"WaitHealthy keeps one copy":      {given{waitHealthy, budgetOfTwo}, "a b", nil, nil, []string{drain + " +lease", queued}},
-		"target of a manual eviction":     {given{copyingToB}, "b", nil, upgrading("idle"), []string{blocked}},
-		"target of another evacuation":    {given{copyingToB}, "b", nil, evacuating("c"), []string{queued}},
-		"its own entry is not the cause":  {given{copyingToB}, "b", nil, evacuating("b"), []string{"Yield EvacuationBlocked"}},
-		"one control-plane entry":         {nil, "idle", controlPlane, holders{"spare": {Node: "spare", ControlPlane: true}}, []string{queued}},
-		"a worker ignores that entry":     {nil, "a", nil, holders{"spare": {Node: "spare", ControlPlane: true}}, []string{evict}},
-		"an empty control plane proceeds": {nil, "idle", controlPlane, evacuating("a"), []string{drain + " +lease"}},
-		"one with data needs the budget":  {nil, "c", controlPlane, evacuating("a"), []string{queued}},
+		"one at a time":                   {deleting: "a b c", want: steps{evict, queued, queued}},
+		"budget of two":                   {given: given{budgetOfTwo}, deleting: "a c b", want: steps{evict, evict, queued}},
+		"a blocked deletion is passed":    {given: given{immovable}, deleting: "a c", want: steps{blocked, evict}},
+		"a blocked holder yields":         {given: given{immovable}, deleting: "a", holders: evacuating("a"), want: steps{yield}},
+		"a drained holder does not":       {given: given{immovable, drained}, deleting: "a", holders: evacuating("a"), want: steps{blocked}},
+		"blocked despite an evacuation":   {given: given{immovable}, deleting: "a", holders: evacuating("c"), want: steps{blocked}},
+		"an upgrade uses the budget":      {deleting: "a", holders: upgrading("c"), want: steps{queued}},
+		"an upgrade without data":         {deleting: "a", holders: upgrading("idle"), want: steps{evict}},
+		"its own upgrade is replaced":     {deleting: "a", holders: upgrading("a"), want: steps{evict}},
+		"an evacuated holder counts":      {deleting: "a", holders: evacuating("idle"), want: steps{queued}},
+		"it keeps its entry":              {deleting: "idle", holders: evacuating("idle"), want: steps{drainWithLease}},
+		"an empty worker does not queue":  {deleting: "a idle", want: steps{evict, drain}},
+		"a node that is down does not":    {given: given{down("a")}, deleting: "c a", want: steps{evict, skippingInstanceManagers(drain)}},
+		"pre-terminate evicts too":        {deleting: "a idle", change: terminating, want: steps{evict, terminate}},
+		"no Node":                         {deleting: "a", change: func(d *storage.Deletion) { d.Request.Node = "" }, want: steps{terminate}},
+		"strategy None":                   {given: given{strategy("None")}, deleting: "c", want: steps{terminate}},
+		"no spare node":                   {given: given{volume("all", "a b c idle spare")}, deleting: "a", want: steps{{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason}}},
+		"missing objects":                 {given: given{noVolumes}, deleting: "a", want: steps{waitUntilKnown}},
+		"loss accepted":                   {given: given{strictLocal, acceptLoss("c")}, deleting: "c", want: steps{skippingInstanceManagers(drainWithLease)}},
+		"replica on a deleted Node":       {given: given{waitHealthy, volume("old", "a b spare"), deleted("spare"), minHealthy(1)}, deleting: "a", want: steps{skippingInstanceManagers(drainWithLease)}},
+		"WaitHealthy keeps one copy":      {given: given{waitHealthy, budgetOfTwo}, deleting: "a b", want: steps{drainWithLease, queued}},
+		"target of a manual eviction":     {given: given{copyingToB}, deleting: "b", holders: upgrading("idle"), want: steps{blocked}},
+		"target of another evacuation":    {given: given{copyingToB}, deleting: "b", holders: evacuating("c"), want: steps{queued}},
+		"its own entry is not the cause":  {given: given{copyingToB}, deleting: "b", holders: evacuating("b"), want: steps{yield}},
+		"one control-plane entry":         {deleting: "idle", change: controlPlane, holders: holders{"spare": {Node: "spare", ControlPlane: true}}, want: steps{queued}},
+		"a worker ignores that entry":     {deleting: "a", holders: holders{"spare": {Node: "spare", ControlPlane: true}}, want: steps{evict}},
+		"an empty control plane proceeds": {deleting: "idle", change: controlPlane, holders: evacuating("a"), want: steps{drainWithLease}},
+		"one with data needs the budget":  {deleting: "c", change: controlPlane, holders: evacuating("a"), want: steps{queued}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := given{base, all(test.given...)}.build()
 
 			var deletions []storage.Deletion
 
-			for node := range strings.FieldsSeq(test.nodes) {
+			for node := range strings.FieldsSeq(test.deleting) {
 				d := storage.Deletion{Machine: node, Request: c.request}
 				if d.Request.Node = node; test.change != nil {
 					test.change(&d)
@@ -94,9 +100,9 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 				deletions = append(deletions, d)
 			}
 
-			var got []string
+			var got steps
 			for _, step := range c.state().Cluster().PlanDeletions(deletions, test.holders) {
-				got = append(got, describeStep(step))
+				got = append(got, decisionOf(step))
 			}
 
 			check.Equal(t, test.want, got)
@@ -105,33 +111,32 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 }
 
 func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T) {
-	cached := func(c *cluster) { c.Cached = true }
 	own := holders{"a": {Node: "a", Evacuating: true}}
 
 	for name, test := range map[string]struct {
-		given       given
-		holders     holders
-		terminating bool
-		want        bool
+		given           given
+		holders         holders
+		terminating     bool
+		needsFreshState bool
 	}{
-		"blocked":                    {given{cached, data("a b c")}, nil, false, false},
-		"the evacuation starts":      {given{cached, data("a b")}, nil, false, true},
-		"the evacuation runs":        {given{cached, data("a b")}, own, false, false},
-		"the evacuation is undone":   {given{cached, data("a b c")}, own, false, true},
-		"the drain starts":           {given{cached}, own, false, true},
-		"the drain runs":             {given{cached, drained}, own, false, false},
-		"the Machine is terminated":  {given{cached, drained}, own, true, true},
-		"the state is already fresh": {given{drained}, own, true, false},
+		"blocked":                    {given: given{cached, volumeOn("a b c")}, needsFreshState: false},
+		"the evacuation starts":      {given: given{cached, volumeOn("a b")}, needsFreshState: true},
+		"the evacuation runs":        {given: given{cached, volumeOn("a b")}, holders: own, needsFreshState: false},
+		"the evacuation is undone":   {given: given{cached, volumeOn("a b c")}, holders: own, needsFreshState: true},
+		"the drain starts":           {given: given{cached}, holders: own, needsFreshState: true},
+		"the drain runs":             {given: given{cached, drained}, holders: own, needsFreshState: false},
+		"the Machine is terminated":  {given: given{cached, drained}, holders: own, terminating: true, needsFreshState: true},
+		"the state is already fresh": {given: given{drained}, holders: own, terminating: true, needsFreshState: false},
 	} {
 		c := test.given.build()
 		step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
 
-		check.EqualIn(t, name, test.want, step.NeedsFreshState)
+		check.EqualIn(t, name, test.needsFreshState, step.NeedsFreshState)
 	}
 }
 
 func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
-	c := given{data("a b")}.build()
+	c := given{volumeOn("a b")}.build()
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}
 	steps := c.state().Cluster().PlanDeletions(deletions, holders{"other": {Evacuating: true}})
 
@@ -144,13 +149,13 @@ func TestStorageIsCheckedWhenDeletingAMachineWithoutANodeRef(t *testing.T) {
 	for name, test := range map[string]struct {
 		state       *longhorn.State
 		mayHaveNode bool
-		want        string
+		want        storage.Step
 	}{
-		"unreadable":        {unreadable, true, "Wait StorageUnknown"},
-		"never provisioned": {unreadable, false, "AllowTermination Evacuated"},
-		"no matching Node":  {given{}.build().state(), true, "AllowTermination Evacuated"},
-		"not installed":     {longhorn.NotInstalled(), true, "AllowTermination Evacuated"},
+		"unreadable":        {state: unreadable, mayHaveNode: true, want: waitUntilKnown},
+		"never provisioned": {state: unreadable, want: terminate},
+		"no matching Node":  {state: given{}.build().state(), mayHaveNode: true, want: terminate},
+		"not installed":     {state: longhorn.NotInstalled(), mayHaveNode: true, want: terminate},
 	} {
-		check.EqualIn(t, name, test.want, describeStep(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
+		check.EqualIn(t, name, test.want, decisionOf(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -30,81 +31,81 @@ func justRebooted(on string) change {
 }
 
 func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
-	returned := all(reinstalled("a"), wiped("a"))
+	reinstalledEmpty := all(reinstalled("a"), wiped("a"))
 	onB := replica("a", func(r *longhorn.Replica) { r.Spec.NodeID = "b" })
 
 	for name, test := range map[string]struct {
 		given given
-		want  string
+		want  recovery
 	}{
-		"under a later name":     {given{data("a"), returned, addedAgain("a", "old")}, "forget a/disk, pending"},
-		"under an earlier name":  {given{data("a"), returned, addedAgain("a", "aaa")}, "forget a/disk, pending"},
-		"the other is deleted":   {given{data("a b"), deleted("b"), returned, addedAgain("a", "old")}, "forget a/disk, pending"},
-		"to another node":        {given{data("a"), returned, addedAgain("b", "old"), onB}, "forget a/disk, pending"},
-		"to a node that is down": {given{data("a"), returned, addedAgain("b", "old"), onB, down("b")}, "pending"},
-		"the record is cleared":  {given{data("a"), reinstalled("a"), newDisk("a"), addedAgain("a", "old")}, "annotate a=, pending"},
+		"under a later name":     {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"under an earlier name":  {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "aaa")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"the other is deleted":   {given{volumeOn("a b"), deleted("b"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"to another node":        {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB, down("b")}, recovery{Pending: true}},
+		"the record is cleared":  {given{volumeOn("a"), reinstalled("a"), newDisk("a"), addedAgain("a", "old")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 	} {
-		check.EqualIn(t, name, test.want, describeRecovery(test.given.build().state().PlanRecovery()))
+		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
 	}
 }
 
-func TestDiskThatWasNotSampledSinceARebootProvesNothing(t *testing.T) {
+func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 	for name, given := range map[string]given{
-		"it is no survivor": {data("a b"), reinstalled("a"), justRebooted("a")},
-		"it is no copy":     {data("a b"), reinstalled("a"), wiped("a"), justRebooted("b")},
+		"a reinstalled disk does not count as intact": {volumeOn("a b"), reinstalled("a"), justRebooted("a")},
+		"a replica on it does not count as a copy":    {volumeOn("a b"), reinstalled("a"), wiped("a"), justRebooted("b")},
 	} {
-		check.EqualIn(t, name, "pending", describeRecovery(given.build().state().PlanRecovery()))
+		check.EqualIn(t, name, recovery{Pending: true}, plannedRecovery(given))
 	}
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"deletion": {given{data("a b"), waitHealthy, justRebooted("b")}, outdated + " Infeasible", "instance manager has run for a minute on node b"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"deletion": {given{volumeOn("a b"), waitHealthy, justRebooted("b")}, statusOutdated.notEvictable().reporting("instance manager has run for a minute on node b")},
 	})
 }
 
-func TestDeletionOfReplicasIsAdvisedOnlyFromALiveStateThatPassesTheGuard(t *testing.T) {
-	lost := all(data("a b"), wiped("a"))
+func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *testing.T) {
+	lost := all(volumeOn("a b"), wiped("a"))
 
 	for name, test := range map[string]struct {
-		given   given
-		want    string
-		deletes bool
+		given           given
+		advice          string
+		advisesDeletion bool
 	}{
-		"live":            {given{lost}, "longhorndiskuuid=a/disk", true},
-		"cached":          {given{lost, func(c *cluster) { c.Cached = true }}, "storage check --node a --for delete", false},
-		"dump":            {given{lost, func(c *cluster) { c.Dump = true }}, "storage check --node a --for delete", false},
-		"frozen status":   {given{lost, attached("c"), managerDown("c")}, "not running on node c", false},
-		"unsampled copy":  {given{lost, justRebooted("b")}, "keep its replicas for now", false},
-		"a last replica":  {given{lost, volume("only", "a")}, "last replica on it: only", false},
-		"moved, not lost": {given{lost, addedAgain("a", "aaa")}, "has moved to /var/mnt/old on node a", false},
+		"live":            {given: given{lost}, advice: "longhorndiskuuid=a/disk", advisesDeletion: true},
+		"cached":          {given: given{lost, cached}, advice: "storage check --node a --for delete"},
+		"dump":            {given: given{lost, dump}, advice: "storage check --node a --for delete"},
+		"frozen status":   {given: given{lost, attachedTo("c"), managerDown("c")}, advice: "not running on node c"},
+		"unsampled copy":  {given: given{lost, justRebooted("b")}, advice: "keep its replicas for now"},
+		"a last replica":  {given: given{lost, volume("only", "a")}, advice: "last replica on it: only"},
+		"moved, not lost": {given: given{lost, addedAgain("a", "aaa")}, advice: "has moved to /var/mnt/old on node a"},
 	} {
 		advice := strings.Join(test.given.build().state().ChangedDisks("a"), "\n")
-		if !strings.Contains(advice, test.want) || strings.Contains(advice, "delete replicas") != test.deletes {
+		if !strings.Contains(advice, test.advice) || strings.Contains(advice, "delete replicas") != test.advisesDeletion {
 			t.Errorf("%s: got %q", name, advice)
 		}
 	}
 }
 
 func TestEraseNeedsOneCopyOnAnotherNode(t *testing.T) {
-	const last = "blocked NoHealthyReplicaElsewhere"
+	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
-	swapped := all(data("b"), wiped("a"), wiped("b"))
+	swapped := all(volumeOn("b"), wiped("a"), wiped("b"))
 
-	checkVerdicts(t, (*longhorn.State).Erase, map[string]verdictCase{
-		"one is enough":        {given{data("a b c"), failed("b")}, "ok", ""},
-		"only replica":         {given{data("a")}, last, "no complete replica on another ready disk"},
-		"both on the node":     {given{data("a a")}, last, "data"},
-		"the other goes too":   {given{data("a b"), disrupted("b")}, last, "data"},
-		"the other is wiped":   {given{data("a b"), wiped("b")}, last, "data"},
-		"never attached":       {given{data("a"), empty("a")}, "ok", ""},
-		"loss accepted":        {given{data("a"), acceptLoss("data")}, "ok", "was accepted"},
-		"sharded":              {given{sharded("a b c", 1), down("b")}, "blocked ShardGroupNotTolerant", "would lose 2 shards"},
-		"may have moved here":  {given{swapped}, "blocked DiskChanged", "accept-data-loss"},
-		"is not on this node":  {given{data("b"), wiped("b")}, "ok", ""},
-		"is on a known disk":   {given{data("b"), failed("b"), wiped("a")}, "ok", ""},
-		"moved, loss accepted": {given{swapped, acceptLoss("data")}, "ok", "was accepted"},
+	checkNodeA(t, (*longhorn.State).Erase, map[string]verdictCase{
+		"one is enough":        {given{volumeOn("a b c"), failedOn("b")}, allowed()},
+		"only replica":         {given{volumeOn("a")}, lastReplica.reporting("no complete replica on another ready disk")},
+		"both on the node":     {given{volumeOn("a a")}, lastReplica.reporting("data")},
+		"the other goes too":   {given{volumeOn("a b"), disrupted("b")}, lastReplica.reporting("data")},
+		"the other is wiped":   {given{volumeOn("a b"), wiped("b")}, lastReplica.reporting("data")},
+		"never attached":       {given{volumeOn("a"), emptyOn("a")}, allowed()},
+		"loss accepted":        {given{volumeOn("a"), acceptLoss("data")}, allowed().reporting("was accepted")},
+		"sharded":              {given{sharded("a b c", parity(1)), down("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
+		"may have moved here":  {given{swapped}, blocked(storage.ReasonDiskChanged).reporting("accept-data-loss")},
+		"is not on this node":  {given{volumeOn("b"), wiped("b")}, allowed()},
+		"is on a known disk":   {given{volumeOn("b"), failedOn("b"), wiped("a")}, allowed()},
+		"moved, loss accepted": {given{swapped, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"deletion": {given{swapped}, "blocked DiskChanged Infeasible", "has not identified"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"deletion": {given{swapped}, blocked(storage.ReasonDiskChanged).notEvictable().reporting("has not identified")},
 	})
 }
 
@@ -114,17 +115,18 @@ func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
 			merge(r, `{"spec": {"lastHealthyAt": %q, "lastFailedAt": %q}}`, healthy, failed)
 		})
 	}
+	failedLast, servedLast := history(earlier, later), history(later, earlier)
 
 	for name, test := range map[string]struct {
-		replica change
-		counts  bool
+		replica      change
+		countsAsCopy bool
 	}{
-		"salvaged":            {history(earlier, later), false},
-		"it has served since": {history(later, earlier), true},
-		"an engine uses it":   {all(history(earlier, later), attached("c")), true},
+		"salvaged":            {replica: failedLast, countsAsCopy: false},
+		"it has served since": {replica: servedLast, countsAsCopy: true},
+		"an engine uses it":   {replica: all(failedLast, attachedTo("c")), countsAsCopy: true},
 	} {
-		c := given{data("a b"), test.replica, failed("a"), down("a")}.build()
-		check.EqualIn(t, name, test.counts, c.state().Delete(c.request).OK())
-		check.EqualIn(t, name, test.counts, c.state().Erase(c.request).OK())
+		c := given{volumeOn("a b"), test.replica, failedOn("a"), down("a")}.build()
+		check.EqualIn(t, name, test.countsAsCopy, c.state().Delete(c.request).OK())
+		check.EqualIn(t, name, test.countsAsCopy, c.state().Erase(c.request).OK())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -13,7 +14,7 @@ import (
 func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	state := given{
 		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregistered("d", ""),
-		data("a b"), failed("b"), replica("a", func(r *longhorn.Replica) { r.Spec.FailedAt = earlier }),
+		volumeOn("a b"), failedOn("b"), replica("a", func(r *longhorn.Replica) { r.Spec.FailedAt = earlier }),
 	}.build().state()
 
 	for node, want := range map[string]longhorn.Baseline{
@@ -25,9 +26,9 @@ func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 }
 
 func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
-	const (
-		starting   = "blocked StorageNotReady"
-		rebuilds   = "blocked WaitingForRebuild"
+	var (
+		starting   = blocked(storage.ReasonStorageNotReady)
+		rebuilds   = blocked(storage.ReasonWaitingForRebuild)
 		degraded   = "stays degraded"
 		notWaiting = "Not waiting for the replicas of node a"
 	)
@@ -41,62 +42,62 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	}
 	uncordoned := kubeNode("a", func(n *longhorn.KubernetesNode) { n.Spec.Unschedulable = false })
 	uuid := func(value string) change { return diskStatus("a", func(d *longhorn.DiskStatus) { d.UUID = value }) }
-	inUse, lost := given{data("a b"), attached("b")}, all(restarted, failed("a"))
+	inUse, lost := given{volumeOn("a b"), attachedTo("b")}, all(restarted, failedOn("a"))
 
 	// In each case, before sets up the cluster as it was before the reboot, and after lists the changes since then.
 	for name, test := range map[string]struct {
 		before, after given
-		want, text    string
+		want          outcome
 	}{
-		"recovered":                {inUse, given{restarted, process("running")}, "ok", ""},
-		"objects are still stale":  {inUse, given{process("running")}, starting, "has not restarted"},
-		"new pod is not ready":     {nil, given{restarted, pod(func(p *longhorn.Pod) { p.Status.Conditions = nil })}, starting, "has not restarted"},
-		"new pod of another name":  {nil, given{restarted, pod(func(p *longhorn.Pod) { p.Name = "other" })}, starting, "has not restarted"},
-		"instance manager stopped": {nil, given{restarted, noInstanceManager("a")}, starting, "has not restarted"},
-		"there was no pod":         {given{func(c *cluster) { c.InstanceManagerPods = nil }}, nil, "ok", ""},
-		"cordoned meanwhile":       {nil, given{restarted, cordoned("a")}, starting, "uncordon it"},
-		"manager does not start":   {nil, given{restarted, longhornNotReady("a", "ManagerPodDown")}, starting, "system extensions"},
-		"not schedulable yet":      {nil, given{restarted, node("a", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, starting, "not ready"},
+		"recovered":                {before: inUse, after: given{restarted, process("running")}, want: allowed()},
+		"objects are still stale":  {before: inUse, after: given{process("running")}, want: starting.reporting("has not restarted")},
+		"new pod is not ready":     {after: given{restarted, pod(func(p *longhorn.Pod) { p.Status.Conditions = nil })}, want: starting.reporting("has not restarted")},
+		"new pod of another name":  {after: given{restarted, pod(func(p *longhorn.Pod) { p.Name = "other" })}, want: starting.reporting("has not restarted")},
+		"instance manager stopped": {after: given{restarted, noInstanceManager("a")}, want: starting.reporting("has not restarted")},
+		"there was no pod":         {before: given{func(c *cluster) { c.InstanceManagerPods = nil }}, want: allowed()},
+		"cordoned meanwhile":       {after: given{restarted, cordoned("a")}, want: starting.reporting("uncordon it")},
+		"manager does not start":   {after: given{restarted, longhornNotReady("a", "ManagerPodDown")}, want: starting.reporting("system extensions")},
+		"not schedulable yet":      {after: given{restarted, node("a", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, want: starting.reporting("not ready")},
 
-		"disk not ready":          {nil, given{restarted, diskConditions("a", notReady(""))}, starting, "check that /var/mnt/longhorn is mounted"},
-		"disk was not ready":      {given{diskConditions("a", notReady("DiskFilesystemChanged"))}, given{restarted}, "ok", ""},
-		"disk has no UUID yet":    {nil, given{restarted, uuid("")}, "ok", ""},
-		"disk has another UUID":   {nil, given{uuid("other")}, "blocked DiskChanged", "wiped or replaced"},
-		"disk reported as wiped":  {nil, given{diskConditions("a", notReady("DiskFilesystemChanged"))}, "blocked DiskChanged", ""},
-		"no Longhorn on the node": {given{withoutLonghornNode("a")}, nil, "ok", ""},
-		"node was not ready":      {given{down("a")}, nil, "ok", notWaiting},
-		"node stays cordoned":     {given{cordoned("a")}, nil, "ok", notWaiting},
-		"node was uncordoned":     {given{cordoned("a")}, given{uncordoned}, starting, "has not restarted"},
+		"disk not ready":          {after: given{restarted, diskConditions("a", notReady(""))}, want: starting.reporting("check that /var/mnt/longhorn is mounted")},
+		"disk was not ready":      {before: given{diskConditions("a", notReady("DiskFilesystemChanged"))}, after: given{restarted}, want: allowed()},
+		"disk has no UUID yet":    {after: given{restarted, uuid("")}, want: allowed()},
+		"disk has another UUID":   {after: given{uuid("other")}, want: blocked(storage.ReasonDiskChanged).reporting("wiped or replaced")},
+		"disk reported as wiped":  {after: given{diskConditions("a", notReady("DiskFilesystemChanged"))}, want: blocked(storage.ReasonDiskChanged)},
+		"no Longhorn on the node": {before: given{withoutLonghornNode("a")}, want: allowed()},
+		"node was not ready":      {before: given{down("a")}, want: allowed().reporting(notWaiting)},
+		"node stays cordoned":     {before: given{cordoned("a")}, want: allowed().reporting(notWaiting)},
+		"node was uncordoned":     {before: given{cordoned("a")}, after: given{uncordoned}, want: starting.reporting("has not restarted")},
 
-		"replica has not started":   {inUse, given{restarted, process("starting")}, rebuilds, ""},
-		"detached replica":          {given{data("a b")}, given{restarted}, "ok", ""},
-		"replica failed":            {inUse, given{lost}, rebuilds, ""},
-		"replica is being rebuilt":  {inUse, given{restarted, rebuilding("a")}, rebuilds, "(40% copied)"},
-		"rebuilt on another node":   {inUse, given{lost, addReplica("c"), mode("c", "RW")}, "ok", ""},
-		"rebuilding on another":     {inUse, given{lost, diskDisabled("a"), addReplica("c"), rebuilding("c")}, rebuilds, ""},
-		"inactive replica":          {inUse, given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.Active = false })}, "ok", ""},
-		"another node's replica":    {inUse, given{restarted, process("running"), failed("b")}, "ok", ""},
-		"failed while detached":     {given{data("a b")}, given{lost}, "ok", degraded},
-		"failed before the reboot":  {given{all(inUse...), failed("a")}, given{restarted}, "ok", degraded},
-		"rebuilds are disabled":     {inUse, given{lost, rebuildsDisabled}, "ok", degraded},
-		"retries are used up":       {inUse, given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.RebuildRetryCount = 5 })}, "ok", degraded},
-		"healthy without it":        {inUse, given{lost, robustness("healthy")}, "ok", degraded},
-		"its disk is disabled":      {inUse, given{lost, diskDisabled("a")}, "ok", degraded},
-		"its disk is full":          {inUse, given{lost, diskConditions("a", unschedulable())}, "ok", degraded},
-		"shard group degraded":      {given{sharded("a b c", 1), attached("b")}, given{restarted, groupDegraded}, rebuilds, ""},
-		"shard group healthy":       {given{sharded("a b c", 1), attached("b")}, given{restarted}, "ok", ""},
-		"detached group is ignored": {given{sharded("a b c", 1)}, given{restarted, groupDegraded}, "ok", ""},
+		"replica has not started":   {before: inUse, after: given{restarted, process("starting")}, want: rebuilds},
+		"detached replica":          {before: given{volumeOn("a b")}, after: given{restarted}, want: allowed()},
+		"replica failed":            {before: inUse, after: given{lost}, want: rebuilds},
+		"replica is being rebuilt":  {before: inUse, after: given{restarted, rebuilding("a")}, want: rebuilds.reporting("(40% copied)")},
+		"rebuilt on another node":   {before: inUse, after: given{lost, addReplica("c"), mode("c", "RW")}, want: allowed()},
+		"rebuilding on another":     {before: inUse, after: given{lost, diskDisabled("a"), addReplica("c"), rebuilding("c")}, want: rebuilds},
+		"inactive replica":          {before: inUse, after: given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.Active = false })}, want: allowed()},
+		"another node's replica":    {before: inUse, after: given{restarted, process("running"), failedOn("b")}, want: allowed()},
+		"failed while detached":     {before: given{volumeOn("a b")}, after: given{lost}, want: allowed().reporting(degraded)},
+		"failed before the reboot":  {before: given{all(inUse...), failedOn("a")}, after: given{restarted}, want: allowed().reporting(degraded)},
+		"rebuilds are disabled":     {before: inUse, after: given{lost, rebuildsDisabled}, want: allowed().reporting(degraded)},
+		"retries are used up":       {before: inUse, after: given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.RebuildRetryCount = 5 })}, want: allowed().reporting(degraded)},
+		"healthy without it":        {before: inUse, after: given{lost, robustness("healthy")}, want: allowed().reporting(degraded)},
+		"its disk is disabled":      {before: inUse, after: given{lost, diskDisabled("a")}, want: allowed().reporting(degraded)},
+		"its disk is full":          {before: inUse, after: given{lost, diskConditions("a", unschedulable())}, want: allowed().reporting(degraded)},
+		"shard group degraded":      {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{restarted, groupDegraded}, want: rebuilds},
+		"shard group healthy":       {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{restarted}, want: allowed()},
+		"detached group is ignored": {before: given{sharded("a b c", parity(1))}, after: given{restarted, groupDegraded}, want: allowed()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			baseline := test.before.build().state().Baseline("a")
 			after := given{all(test.before...), all(test.after...)}.build().state()
 
-			verdictCase{want: test.want, text: test.text}.expect(t, after.Healed("a", baseline))
+			checkVerdict(t, test.want, after.Healed("a", baseline))
 		})
 	}
 }
 
 func TestStorageRecoveryIsUnknownWhileLonghornIsUnreadable(t *testing.T) {
 	verdict := longhorn.Unreadable(errors.New("timeout")).Healed("a", longhorn.Baseline{Ready: true})
-	verdictCase{want: "unknown LonghornUnreadable", text: "timeout"}.expect(t, verdict)
+	checkVerdict(t, unknown(storage.ReasonUnreadable).reporting("timeout"), verdict)
 }

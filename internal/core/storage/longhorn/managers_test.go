@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-const outdated = "unknown LonghornManagerDown"
+var statusOutdated = unknown(storage.ReasonManagerDown)
 
 var allManagersDown = managerDown("a b c")
 
@@ -38,53 +38,52 @@ func managerReadyFor(node string, age time.Duration) change {
 }
 
 func TestRebootNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
-	used := all(data("a b"), attached("c"), ownedBy("c"))
+	used := all(volumeOn("a b"), attachedTo("c"), ownedBy("c"))
 	unready := managerPod("c", func(p *longhorn.ManagerPod) { p.Status.Conditions[0].Status = "False" })
 	terminating := managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later })
 	crashed := replica("b", func(r *longhorn.Replica) { r.Status.CurrentState = "error" })
-	dump := func(c *cluster) { c.Dump = true }
 	noPods := func(c *cluster) { c.ManagerPods, c.InstanceManagerPods = nil, nil }
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"all run":                 {given{used}, "ok", ""},
-		"all down":                {given{used, allManagersDown}, outdated, "may be outdated, so check why longhorn-manager is not running on node c"},
-		"all down, detached":      {given{data("a b"), allManagersDown}, outdated, "0 of 1 required healthy replicas on other nodes, so check why longhorn-manager"},
-		"all down, no volume":     {given{data("b c"), allManagersDown}, "ok", ""},
-		"the owner's is unready":  {given{used, unready}, outdated, "node c"},
-		"the owner's terminates":  {given{used, terminating}, outdated, "node c"},
-		"the owner is down":       {given{used, down("c")}, outdated, "node c"},
-		"taken over from it":      {given{used, down("c"), ownedBy("b")}, "ok", ""},
-		"its engine may run on":   {given{used, managerDown("c"), ownedBy("b")}, outdated, "node c"},
-		"a replica crashed since": {given{used, down("c"), ownedBy("b"), crashed}, "blocked VolumeDegraded", "crashed replica on node b"},
-		"detached, owner's down":  {given{data("a b"), ownedBy("c"), managerDown("c")}, "ok", ""},
-		"the node's own is down":  {given{used, managerDown("a")}, "ok", ""},
-		"a needed replica's":      {given{used, managerDown("b")}, outdated, "node b"},
-		"a spare replica's":       {given{data("a b c"), minHealthy(1), managerDown("b")}, "ok", ""},
-		"reported by another":     {given{used, managerDown("b"), longhornNotReady("b", "ManagerPodMissing")}, "blocked ReplicaNodeNotReady", "repair node b"},
-		"sharded":                 {given{sharded("a b c", 1), managerDown("b")}, "blocked ShardGroupNotTolerant", "would lose 2 shards"},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"all run":                 {given{used}, allowed()},
+		"all down":                {given{used, allManagersDown}, statusOutdated.reporting("may be outdated, so check why longhorn-manager is not running on node c")},
+		"all down, detached":      {given{volumeOn("a b"), allManagersDown}, statusOutdated.reporting("0 of 1 required healthy replicas on other nodes, so check why longhorn-manager")},
+		"all down, no volume":     {given{volumeOn("b c"), allManagersDown}, allowed()},
+		"the owner's is unready":  {given{used, unready}, statusOutdated.reporting("node c")},
+		"the owner's terminates":  {given{used, terminating}, statusOutdated.reporting("node c")},
+		"the owner is down":       {given{used, down("c")}, statusOutdated.reporting("node c")},
+		"taken over from it":      {given{used, down("c"), ownedBy("b")}, allowed()},
+		"its engine may run on":   {given{used, managerDown("c"), ownedBy("b")}, statusOutdated.reporting("node c")},
+		"a replica crashed since": {given{used, down("c"), ownedBy("b"), crashed}, blocked(storage.ReasonVolumeDegraded).reporting("crashed replica on node b")},
+		"detached, owner's down":  {given{volumeOn("a b"), ownedBy("c"), managerDown("c")}, allowed()},
+		"the node's own is down":  {given{used, managerDown("a")}, allowed()},
+		"a needed replica's":      {given{used, managerDown("b")}, statusOutdated.reporting("node b")},
+		"a spare replica's":       {given{volumeOn("a b c"), minHealthy(1), managerDown("b")}, allowed()},
+		"reported by another":     {given{used, managerDown("b"), longhornNotReady("b", "ManagerPodMissing")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
+		"sharded":                 {given{sharded("a b c", parity(1)), managerDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
 
-		"just started":      {given{used, managerReadyFor("c", 59*time.Second)}, outdated, "has run for a minute on node c"},
-		"ready long enough": {given{used, managerReadyFor("c", time.Minute)}, "ok", ""},
+		"just started":      {given{used, managerReadyFor("c", 59*time.Second)}, statusOutdated.reporting("has run for a minute on node c")},
+		"ready long enough": {given{used, managerReadyFor("c", time.Minute)}, allowed()},
 
-		"dump with pods":    {given{used, dump, allManagersDown}, outdated, "node c"},
-		"dump without pods": {given{used, dump, noPods}, "ok", "The dump has none of Longhorn's pods"},
-		"live without pods": {given{used, noPods}, outdated, "node c"},
+		"dump with pods":    {given{used, dump, allManagersDown}, statusOutdated.reporting("node c")},
+		"dump without pods": {given{used, dump, noPods}, allowed().reporting("The dump has none of Longhorn's pods")},
+		"live without pods": {given{used, noPods}, statusOutdated.reporting("node c")},
 	})
 }
 
 func TestDeletionNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
-	const held = outdated + " Infeasible"
+	held := statusOutdated.notEvictable()
 
-	used := all(data("a b"), attached("a"), ownedBy("a"))
+	used := all(volumeOn("a b"), attachedTo("a"), ownedBy("a"))
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"Evict":                   {given{used, allManagersDown}, held, "not running on node a"},
-		"WaitHealthy":             {given{used, waitHealthy, allManagersDown}, held, "not running on node a"},
-		"detached":                {given{data("a b"), allManagersDown}, held, "must move to another node, so check why"},
-		"detached, owner's down":  {given{data("a"), ownedBy("c"), managerDown("c")}, held, "only by the manager of its owner node"},
-		"unreachable":             {given{used, down("a"), allManagersDown}, held, "accept-data-loss"},
-		"unreachable, taken over": {given{used, down("a"), ownedBy("b")}, "ok", ""},
-		"loss accepted":           {given{used, down("a"), allManagersDown, acceptLoss("data")}, "ok", "was accepted"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"Evict":                   {given{used, allManagersDown}, held.reporting("not running on node a")},
+		"WaitHealthy":             {given{used, waitHealthy, allManagersDown}, held.reporting("not running on node a")},
+		"detached":                {given{volumeOn("a b"), allManagersDown}, held.reporting("must move to another node, so check why")},
+		"detached, owner's down":  {given{volumeOn("a"), ownedBy("c"), managerDown("c")}, held.reporting("only by the manager of its owner node")},
+		"unreachable":             {given{used, down("a"), allManagersDown}, held.reporting("accept-data-loss")},
+		"unreachable, taken over": {given{used, down("a"), ownedBy("b")}, allowed()},
+		"loss accepted":           {given{used, down("a"), allManagersDown, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})
 }
 
@@ -94,41 +93,42 @@ func TestManagersDoNotCountWhileAnOldPodBlocksTheirUpgrade(t *testing.T) {
 			p.Spec.Containers = []longhorn.Container{{Name: "longhorn-manager", Image: version}, {Name: "sidecar", Image: node}}
 		})
 	}
-	upgraded := all(data("a b"), attached("b"), ownedBy("b"), runs("a", "new"), runs("b", "new"), runs("c", "new"), down("c"))
+	upgraded := all(volumeOn("a b"), attachedTo("b"), ownedBy("b"), runs("a", "new"), runs("b", "new"), runs("c", "new"), down("c"))
 	stuck := all(runs("c", "old"), managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later }))
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"one image":          {given{upgraded}, "ok", ""},
-		"old on a dead node": {given{upgraded, stuck}, outdated, "delete it with --force"},
-		"old pod is deleted": {given{upgraded, stuck, managerDown("c")}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"one image":          {given{upgraded}, allowed()},
+		"old on a dead node": {given{upgraded, stuck}, statusOutdated.reporting("delete it with --force")},
+		"old pod is deleted": {given{upgraded, stuck, managerDown("c")}, allowed()},
 	})
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"deletion": {given{upgraded, stuck, waitHealthy, minHealthy(1)}, outdated + " Infeasible", "Longhorn's upgrade"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"deletion": {given{upgraded, stuck, waitHealthy, minHealthy(1)}, statusOutdated.notEvictable().reporting("Longhorn's upgrade")},
 	})
 }
 
 func TestRepairDoesNotWaitForManagersThatTheChangeMayHaveStopped(t *testing.T) {
-	checkVerdicts(t, (*longhorn.State).Repair, map[string]verdictCase{
-		"another replica":  {given{data("a b"), attached("c"), ownedBy("c"), allManagersDown}, "ok", ""},
-		"the last replica": {given{data("a"), attached("c"), ownedBy("c"), allManagersDown}, "blocked NoHealthyReplicaElsewhere", "last healthy replica"},
+	checkNodeA(t, (*longhorn.State).Repair, map[string]verdictCase{
+		"another replica":  {given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}, allowed()},
+		"the last replica": {given{volumeOn("a"), attachedTo("c"), ownedBy("c"), allManagersDown}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("last healthy replica")},
 	})
 }
 
 func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
+	onlyMemberDown := nodeopstest.Etcd("-")
 	unreadable := longhorn.Unreadable(errors.New("connection refused"))
 
 	for name, test := range map[string]struct {
 		state                 *longhorn.State
 		controlPlane, blocked bool
 	}{
-		"another replica":                  {given{data("a b"), attached("c")}.build().state(), false, false},
-		"the last replica":                 {given{data("a"), attached("c")}.build().state(), false, true},
-		"the last, on the control plane":   {given{data("a"), attached("c")}.build().state(), true, true},
-		"unreadable":                       {unreadable, false, true},
-		"unreadable, on the control plane": {unreadable, true, false},
+		"another replica":                  {state: given{volumeOn("a b"), attachedTo("c")}.build().state(), blocked: false},
+		"the last replica":                 {state: given{volumeOn("a"), attachedTo("c")}.build().state(), blocked: true},
+		"the last, on the control plane":   {state: given{volumeOn("a"), attachedTo("c")}.build().state(), controlPlane: true, blocked: true},
+		"unreadable":                       {state: unreadable, blocked: true},
+		"unreadable, on the control plane": {state: unreadable, controlPlane: true, blocked: false},
 	} {
 		disruption := safety.Disruption{
-			Machine: "cp0", ControlPlane: test.controlPlane, Etcd: nodeopstest.Etcd("-"),
+			Machine: "cp0", ControlPlane: test.controlPlane, Etcd: onlyMemberDown,
 			Work:     &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
 			Longhorn: test.state, Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
 		}
@@ -140,7 +140,7 @@ func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
 }
 
 func TestOverviewShowsNothingAsHealthyWithoutManagers(t *testing.T) {
-	overview := given{data("a b"), attached("c"), ownedBy("c"), allManagersDown}.build().state().Overview()
+	overview := given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}.build().state().Overview()
 
 	if volume := overview.Volumes[0]; volume.Health != longhorn.HealthUnknown || volume.Healthy != 0 || overview.Nodes[0].Ready {
 		t.Errorf("got %+v", overview)
@@ -148,14 +148,14 @@ func TestOverviewShowsNothingAsHealthyWithoutManagers(t *testing.T) {
 }
 
 func TestAttachmentInProgressDelaysButDoesNotFailACheck(t *testing.T) {
-	attaching := all(attached("b"), engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil }))
+	attaching := all(attachedTo("b"), engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil }))
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"only replica":   {given{data("a"), attaching}, "blocked VolumeBusy Feasible", "waiting for its attachment"},
-		"never attached": {given{data("a"), empty("a"), attaching}, moves, "must move"},
-		"without room":   {given{data("a b c"), attaching}, "blocked NoNodeLeft Infeasible", "add a storage node"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"only replica":   {given{volumeOn("a"), attaching}, blocked(storage.ReasonVolumeBusy).evictable().reporting("waiting for its attachment")},
+		"never attached": {given{volumeOn("a"), emptyOn("a"), attaching}, waitsForEviction.reporting("must move")},
+		"without room":   {given{volumeOn("a b c"), attaching}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("add a storage node")},
 	})
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"reboot": {given{data("a b"), attaching}, "blocked VolumeBusy", "waiting for its attachment"},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"reboot": {given{volumeOn("a b"), attaching}, blocked(storage.ReasonVolumeBusy).reporting("waiting for its attachment")},
 	})
 }

@@ -3,7 +3,6 @@
 package longhorn_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
@@ -12,25 +11,34 @@ import (
 
 func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 	for name, test := range map[string]struct {
-		given given
-		want  string
+		given           given
+		health          longhorn.Health
+		healthy, wanted int
+		replicas        []longhorn.Health // on nodes a, b and c
 	}{
-		"healthy":      {given{data("a b c"), attached("a")}, "Healthy 3/3 [{a Healthy} {b Healthy} {c Healthy}]"},
-		"failed":       {given{data("a b"), failed("b")}, "Degraded 1/2 [{a Healthy} {b Failed}]"},
-		"rebuilding":   {given{data("a b"), attached("a"), rebuilding("b")}, "Degraded 1/2 [{a Healthy} {b Rebuilding}]"},
-		"node down":    {given{data("a b"), down("b")}, "Degraded 1/2 [{a Healthy} {b Unavailable}]"},
-		"too few":      {given{data("a"), wants(2)}, "Degraded 1/2 [{a Healthy}]"},
-		"faulted":      {given{data("a"), failed("a"), robustness("faulted")}, "Faulted 0/1 [{a Failed}]"},
-		"never used":   {given{data("a"), empty("a")}, "Empty 0/1 [{a Empty}]"},
-		"failed shard": {given{sharded("a b c", 1), shardFailed("c")}, "Degraded 2/3 [{a Healthy} {b Healthy} {c Failed}]"},
+		"healthy":      {given: given{volumeOn("a b c"), attachedTo("a")}, health: longhorn.HealthHealthy, healthy: 3, wanted: 3, replicas: []longhorn.Health{"Healthy", "Healthy", "Healthy"}},
+		"failed":       {given: given{volumeOn("a b"), failedOn("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Failed"}},
+		"rebuilding":   {given: given{volumeOn("a b"), attachedTo("a"), rebuilding("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Rebuilding"}},
+		"node down":    {given: given{volumeOn("a b"), down("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Unavailable"}},
+		"too few":      {given: given{volumeOn("a"), wantsReplicas(2)}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy"}},
+		"faulted":      {given: given{volumeOn("a"), failedOn("a"), robustness("faulted")}, health: longhorn.HealthFaulted, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Failed"}},
+		"never used":   {given: given{volumeOn("a"), emptyOn("a")}, health: longhorn.HealthEmpty, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Empty"}},
+		"failed shard": {given: given{sharded("a b c", parity(1)), shardFailed("c")}, health: longhorn.HealthDegraded, healthy: 2, wanted: 3, replicas: []longhorn.Health{"Healthy", "Healthy", "Failed"}},
 	} {
 		v := test.given.build().state().Overview().Volumes[0]
-		check.EqualIn(t, name, test.want, fmt.Sprintf("%s %d/%d %v", v.Health, v.Healthy, v.Wanted, v.Replicas))
+		check.EqualIn(t, name, test.health, v.Health)
+		check.EqualIn(t, name, test.healthy, v.Healthy)
+		check.EqualIn(t, name, test.wanted, v.Wanted)
+		check.EqualIn(t, name, len(test.replicas), len(v.Replicas))
+
+		for i, node := range []string{"a", "b", "c"}[:len(test.replicas)] {
+			check.EqualIn(t, name, longhorn.ReplicaOverview{Node: node, Health: test.replicas[i]}, v.Replicas[i])
+		}
 	}
 }
 
 func TestOverviewReportsTheStateAndReplicasOfEachNode(t *testing.T) {
-	got := given{data("a b"), cordoned("a"), down("b"), evicting("c")}.build().state().Overview().Nodes
+	got := given{volumeOn("a b"), cordoned("a"), down("b"), evicting("c")}.build().state().Overview().Nodes
 	want := []longhorn.NodeOverview{{Name: "a", Ready: true, Cordoned: true, Replicas: 1}, {Name: "b", Replicas: 1}, {Name: "c", Ready: true, Evicting: true}}
 
 	check.Equal(t, want, got)

@@ -31,49 +31,49 @@ func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 	labeledOnly, samePath := setting("create-default-disk-labeled-nodes", "true"), setting("default-data-path", "/var/mnt/longhorn/")
 
 	for name, test := range map[string]struct {
-		given given
-		spec  spec
-		want  string
+		given   given
+		spec    spec
+		problem string
 	}{
-		"labeled nodes only":       {given{labeledOnly}, spec{}, ""},
-		"Longhorn's defaults":      {nil, spec{}, ignored},
-		"equivalent default disk":  {given{samePath}, spec{}, ""},
-		"default disk lacks tags":  {given{samePath}, spec{DiskTags: []string{"ssd"}}, ignored},
-		"reservation differs":      {given{samePath}, spec{StorageReserved: new(resource.MustParse("1"))}, ignored},
-		"zero reserves by default": {given{samePath}, spec{StorageReserved: new(resource.MustParse("0"))}, ""},
-		"wrong namespace":          {given{labeledOnly}, spec{Namespace: "other"}, "correct spec.namespace"},
-		"V2 engine disabled":       {given{labeledOnly}, spec{Preset: bootstrapv1.StoragePresetLonghornV2}, "v2-data-engine"},
-		"V2 engine enabled":        {given{labeledOnly, setting("v2-data-engine", "true")}, spec{Preset: bootstrapv1.StoragePresetLonghornV2}, ""},
+		"labeled nodes only":       {given: given{labeledOnly}},
+		"Longhorn's defaults":      {problem: ignored},
+		"equivalent default disk":  {given: given{samePath}},
+		"default disk lacks tags":  {given: given{samePath}, spec: spec{DiskTags: []string{"ssd"}}, problem: ignored},
+		"reservation differs":      {given: given{samePath}, spec: spec{StorageReserved: new(resource.MustParse("1"))}, problem: ignored},
+		"zero reserves by default": {given: given{samePath}, spec: spec{StorageReserved: new(resource.MustParse("0"))}},
+		"wrong namespace":          {given: given{labeledOnly}, spec: spec{Namespace: "other"}, problem: "correct spec.namespace"},
+		"V2 engine disabled":       {given: given{labeledOnly}, spec: spec{Preset: bootstrapv1.StoragePresetLonghornV2}, problem: "v2-data-engine"},
+		"V2 engine enabled":        {given: given{labeledOnly, setting("v2-data-engine", "true")}, spec: spec{Preset: bootstrapv1.StoragePresetLonghornV2}},
 	} {
 		problems := test.given.build().state().SettingsProblems(&bootstrapv1.TalosStorage{Spec: test.spec})
-		checkProblem(t, name, strings.Join(problems, "; "), test.want)
+		checkProblem(t, name, strings.Join(problems, "; "), test.problem)
 	}
 }
 
 func TestUnusableDiskIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
-		given     given
-		volume    bootstrapv1.StorageVolumeType
-		ephemeral string
-		want      string
+		given         given
+		volume        bootstrapv1.StorageVolumeType
+		ephemeralSize string
+		problem       string
 	}{
-		"ready":                  {nil, bootstrapv1.StorageVolumePartition, "20Gi", ""},
-		"not registered":         {given{withoutLonghornNode("a")}, "", "20Gi", "has not registered"},
-		"another path":           {given{diskSpec("a", func(d *longhorn.DiskSpec) { d.Path = "/other" })}, "", "20Gi", "no disk at /var/mnt/longhorn"},
-		"not ready":              {given{diskConditions("a", notReady("NoDiskInfo"))}, "", "20Gi", "not ready (NoDiskInfo)"},
-		"not checked yet":        {given{diskConditions("a", nil)}, "", "20Gi", "has yet to check the new disk"},
-		"manager is down":        {given{managerDown("a")}, "", "20Gi", "longhorn-manager is not running"},
-		"wiped":                  {given{wiped("a")}, bootstrapv1.StorageVolumeExisting, "20Gi", "patch nodes.longhorn.io a"},
-		"a replica is stranded":  {given{data("a b"), newDisk("a")}, "", "20Gi", "delete replicas.longhorn.io"},
-		"a failed one is not":    {given{data("a b"), failed("a"), newDisk("a")}, "", "20Gi", ""},
-		"partition is hidden":    {nil, bootstrapv1.StorageVolumePartition, "100Gi", "size of EPHEMERAL"},
-		"disk is hidden":         {nil, bootstrapv1.StorageVolumeDisk, "100Gi", "size of EPHEMERAL"},
-		"directory on EPHEMERAL": {nil, bootstrapv1.StorageVolumeDirectory, "100Gi", ""},
+		"ready":                  {volume: bootstrapv1.StorageVolumePartition, ephemeralSize: "20Gi"},
+		"not registered":         {given: given{withoutLonghornNode("a")}, ephemeralSize: "20Gi", problem: "has not registered"},
+		"another path":           {given: given{diskSpec("a", func(d *longhorn.DiskSpec) { d.Path = "/other" })}, ephemeralSize: "20Gi", problem: "no disk at /var/mnt/longhorn"},
+		"not ready":              {given: given{diskConditions("a", notReady("NoDiskInfo"))}, ephemeralSize: "20Gi", problem: "not ready (NoDiskInfo)"},
+		"not checked yet":        {given: given{diskConditions("a", nil)}, ephemeralSize: "20Gi", problem: "has yet to check the new disk"},
+		"manager is down":        {given: given{managerDown("a")}, ephemeralSize: "20Gi", problem: "longhorn-manager is not running"},
+		"wiped":                  {given: given{wiped("a")}, volume: bootstrapv1.StorageVolumeExisting, ephemeralSize: "20Gi", problem: "patch nodes.longhorn.io a"},
+		"a replica is stranded":  {given: given{volumeOn("a b"), newDisk("a")}, ephemeralSize: "20Gi", problem: "delete replicas.longhorn.io"},
+		"a failed one is not":    {given: given{volumeOn("a b"), failedOn("a"), newDisk("a")}, ephemeralSize: "20Gi"},
+		"partition is hidden":    {volume: bootstrapv1.StorageVolumePartition, ephemeralSize: "100Gi", problem: "size of EPHEMERAL"},
+		"disk is hidden":         {volume: bootstrapv1.StorageVolumeDisk, ephemeralSize: "100Gi", problem: "size of EPHEMERAL"},
+		"directory on EPHEMERAL": {volume: bootstrapv1.StorageVolumeDirectory, ephemeralSize: "100Gi"},
 	} {
 		spec := &bootstrapv1.TalosStorageSpec{Volume: bootstrapv1.StorageVolume{Type: test.volume}}
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
-		node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(test.ephemeral)}
+		node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(test.ephemeralSize)}
 
-		checkProblem(t, name, test.given.build().state().DiskProblem(spec, node), test.want)
+		checkProblem(t, name, test.given.build().state().DiskProblem(spec, node), test.problem)
 	}
 }

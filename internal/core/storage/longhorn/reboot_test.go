@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -23,87 +24,87 @@ func acknowledge(names string) change {
 }
 
 func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
-	three, two := all(data("a b c"), attached("b")), all(data("a b"), attached("b"))
+	threeReplicas, twoReplicas := all(volumeOn("a b c"), attachedTo("b")), all(volumeOn("a b"), attachedTo("b"))
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"all replicas healthy":    {given{three}, "ok", ""},
-		"own replica failed":      {given{three, failed("a")}, "ok", ""},
-		"own node down":           {given{three, down("a")}, "ok", ""},
-		"own node holds lease":    {given{three, disrupted("a")}, "ok", ""},
-		"rebuilding here":         {given{three, rebuilding("a")}, "ok", "will be interrupted"},
-		"unscheduled replica":     {given{two, wants(3), unscheduled("")}, "blocked VolumeDegraded", "check why it cannot"},
-		"rebuilding elsewhere":    {given{three, rebuilding("c")}, "blocked RebuildInProgress", "rebuild to finish (40% copied)"},
-		"one other failed":        {given{three, failed("c")}, "blocked VolumeDegraded", "has 1 of 2 required healthy replicas"},
-		"the only other failed":   {given{two, failed("b")}, "blocked NoHealthyReplicaElsewhere", "wait for Longhorn to rebuild it"},
-		"detached and degraded":   {given{data("a b c"), failed("c")}, "blocked VolumeDegraded", "let Longhorn rebuild it"},
-		"detached, empty replica": {given{data("a b c"), empty("c")}, "blocked VolumeDegraded", "attach it"},
-		"two share another node":  {given{data("a b b")}, "blocked ColocatedReplicas", "spread the replicas"},
-		"two share this node":     {given{data("a a b")}, "blocked ColocatedReplicas", "spread the replicas"},
-		"never attached":          {given{data("a"), empty("a")}, "ok", ""},
-		"first attachment":        {given{data("a b"), attached("b"), empty("a"), empty("b")}, "blocked NoHealthyReplicaElsewhere", ""},
-		"only an empty replica":   {given{data("a b"), empty("a"), down("b")}, "ok", ""},
-		"volume is being deleted": {given{data("a"), edit(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, "ok", ""},
-		"faulted":                 {given{two, faulted}, "blocked VolumeFaulted", "salvage"},
-		"strategy None":           {given{data("a"), strategy("None")}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"all replicas healthy":    {given{threeReplicas}, allowed()},
+		"own replica failed":      {given{threeReplicas, failedOn("a")}, allowed()},
+		"own node down":           {given{threeReplicas, down("a")}, allowed()},
+		"own node holds lease":    {given{threeReplicas, disrupted("a")}, allowed()},
+		"rebuilding here":         {given{threeReplicas, rebuilding("a")}, allowed().reporting("will be interrupted")},
+		"unscheduled replica":     {given{twoReplicas, wantsReplicas(3), unscheduled("")}, blocked(storage.ReasonVolumeDegraded).reporting("check why it cannot")},
+		"rebuilding elsewhere":    {given{threeReplicas, rebuilding("c")}, blocked(storage.ReasonRebuildInProgress).reporting("rebuild to finish (40% copied)")},
+		"one other failed":        {given{threeReplicas, failedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("has 1 of 2 required healthy replicas")},
+		"the only other failed":   {given{twoReplicas, failedOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("wait for Longhorn to rebuild it")},
+		"detached and degraded":   {given{volumeOn("a b c"), failedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
+		"detached, empty replica": {given{volumeOn("a b c"), emptyOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("attach it")},
+		"two share another node":  {given{volumeOn("a b b")}, blocked(storage.ReasonColocatedReplicas).reporting("spread the replicas")},
+		"two share this node":     {given{volumeOn("a a b")}, blocked(storage.ReasonColocatedReplicas).reporting("spread the replicas")},
+		"never attached":          {given{volumeOn("a"), emptyOn("a")}, allowed()},
+		"first attachment":        {given{volumeOn("a b"), attachedTo("b"), emptyOn("a"), emptyOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"only an empty replica":   {given{volumeOn("a b"), emptyOn("a"), down("b")}, allowed()},
+		"volume is being deleted": {given{volumeOn("a"), edit(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, allowed()},
+		"faulted":                 {given{twoReplicas, faulted}, blocked(storage.ReasonVolumeFaulted).reporting("salvage")},
+		"strategy None":           {given{volumeOn("a"), strategy("None")}, allowed()},
 
-		"only the engine is here":           {given{data("b c"), attached("a")}, "ok", ""},
-		"only the engine is here, degraded": {given{data("b c"), attached("a"), failed("b"), failed("c")}, "blocked NoHealthyReplicaElsewhere", ""},
-		"only the engine is here, faulted":  {given{data("b c"), attached("a"), faulted}, "ok", ""},
-		"only the engine is here, minimum":  {given{data("b"), attached("a"), minHealthy(2)}, "ok", ""},
+		"only the engine is here":           {given{volumeOn("b c"), attachedTo("a")}, allowed()},
+		"only the engine is here, degraded": {given{volumeOn("b c"), attachedTo("a"), failedOn("b"), failedOn("c")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"only the engine is here, faulted":  {given{volumeOn("b c"), attachedTo("a"), faulted}, allowed()},
+		"only the engine is here, minimum":  {given{volumeOn("b"), attachedTo("a"), minHealthy(2)}, allowed()},
 	})
 }
 
 func TestNodeRepairIsBlockedByTheLastHealthyReplicaOfAnAttachedVolume(t *testing.T) {
-	const last = "blocked NoHealthyReplicaElsewhere"
+	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
-	two := all(data("a b"), attached("c"))
+	twoReplicas := all(volumeOn("a b"), attachedTo("c"))
 
-	checkVerdicts(t, (*longhorn.State).Repair, map[string]verdictCase{
-		"degraded volume":             {given{data("a b c"), attached("b"), failed("c")}, "ok", ""},
-		"last replica":                {given{two, failed("b")}, last, "stop the workload"},
-		"other node is disrupted":     {given{two, disrupted("b")}, last, ""},
-		"other node runs no replica":  {given{two, noInstanceManager("b")}, last, ""},
-		"own node runs no replica":    {given{two, failed("b"), noInstanceManager("a")}, "ok", ""},
-		"last replica, but detached":  {given{data("a b"), failed("b")}, "ok", ""},
-		"last replica, strategy None": {given{two, failed("b"), strategy("None")}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Repair, map[string]verdictCase{
+		"degraded volume":             {given{volumeOn("a b c"), attachedTo("b"), failedOn("c")}, allowed()},
+		"last replica":                {given{twoReplicas, failedOn("b")}, lastReplica.reporting("stop the workload")},
+		"other node is disrupted":     {given{twoReplicas, disrupted("b")}, lastReplica},
+		"other node runs no replica":  {given{twoReplicas, noInstanceManager("b")}, lastReplica},
+		"own node runs no replica":    {given{twoReplicas, failedOn("b"), noInstanceManager("a")}, allowed()},
+		"last replica, but detached":  {given{volumeOn("a b"), failedOn("b")}, allowed()},
+		"last replica, strategy None": {given{twoReplicas, failedOn("b"), strategy("None")}, allowed()},
 	})
 }
 
 func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
-	const lost = "blocked NoHealthyReplicaElsewhere"
+	lost := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
-	two := all(data("a b"), attached("c"))
+	twoReplicas := all(volumeOn("a b"), attachedTo("c"))
 	stopped := engine(func(e *longhorn.Engine) { e.Status.CurrentState = "stopped" })
 	noModes := engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil })
 	inState := func(state string) change { return edit(func(v *longhorn.Volume) { v.Status.State = state }) }
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"node disrupted":      {given{two, disrupted("b")}, "blocked ReplicaNodeDisrupted", "operation on node b"},
-		"node down":           {given{two, down("b")}, "blocked ReplicaNodeNotReady", "repair node b"},
-		"Longhorn not ready":  {given{two, longhornNotReady("b", "")}, "blocked ReplicaNodeNotReady", "repair node b"},
-		"node cordoned":       {given{two, cordoned("b")}, "blocked ReplicaNodeUnschedulable", "uncordon node b"},
-		"disk not ready":      {given{two, diskConditions("b", notReady(""))}, "blocked ReplicaNodeNotReady", "disk of node b"},
-		"disk removed":        {given{two, diskless("b")}, "blocked DiskChanged", "disk of node b"},
-		"no instance manager": {given{two, noInstanceManager("b")}, "blocked ReplicaNodeNotReady", "instance manager of node b"},
-		"node evicting":       {given{two, evicting("b")}, "blocked ReplicaEvicting", "eviction from node b"},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"node disrupted":      {given{twoReplicas, disrupted("b")}, blocked(storage.ReasonReplicaNodeDisrupted).reporting("operation on node b")},
+		"node down":           {given{twoReplicas, down("b")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
+		"Longhorn not ready":  {given{twoReplicas, longhornNotReady("b", "")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
+		"node cordoned":       {given{twoReplicas, cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).reporting("uncordon node b")},
+		"disk not ready":      {given{twoReplicas, diskConditions("b", notReady(""))}, blocked(storage.ReasonReplicaNodeNotReady).reporting("disk of node b")},
+		"disk removed":        {given{twoReplicas, diskless("b")}, blocked(storage.ReasonDiskChanged).reporting("disk of node b")},
+		"no instance manager": {given{twoReplicas, noInstanceManager("b")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("instance manager of node b")},
+		"node evicting":       {given{twoReplicas, evicting("b")}, blocked(storage.ReasonReplicaEvicting).reporting("eviction from node b")},
 
 		"Node being deleted": {
-			given{two, kubeNode("b", func(n *longhorn.KubernetesNode) { n.DeletionTimestamp = later })}, "blocked ReplicaNodeNotReady", "",
+			given{twoReplicas, kubeNode("b", func(n *longhorn.KubernetesNode) { n.DeletionTimestamp = later })}, blocked(storage.ReasonReplicaNodeNotReady),
 		},
 		"instance manager of the other data engine": {
-			given{two, edit(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" })}, "blocked ReplicaNodeNotReady", "instance manager",
+			given{twoReplicas, edit(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" })}, blocked(storage.ReasonReplicaNodeNotReady).reporting("instance manager"),
 		},
-		"disk evicting":    {given{two, diskSpec("b", func(d *longhorn.DiskSpec) { d.EvictionRequested = true })}, "blocked ReplicaEvicting", ""},
-		"replica evicting": {given{two, replica("b", func(r *longhorn.Replica) { r.Spec.EvictionRequested = true })}, "blocked ReplicaEvicting", ""},
-		"replica inactive": {given{two, replica("b", func(r *longhorn.Replica) { r.Spec.Active = false })}, lost, ""},
-		"replica deleted":  {given{two, replica("b", func(r *longhorn.Replica) { r.DeletionTimestamp = later })}, lost, ""},
+		"disk evicting":    {given{twoReplicas, diskSpec("b", func(d *longhorn.DiskSpec) { d.EvictionRequested = true })}, blocked(storage.ReasonReplicaEvicting)},
+		"replica evicting": {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.Spec.EvictionRequested = true })}, blocked(storage.ReasonReplicaEvicting)},
+		"replica inactive": {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.Spec.Active = false })}, lost},
+		"replica deleted":  {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.DeletionTimestamp = later })}, lost},
 
-		"the engine reports an error":     {given{two, mode("b", "ERR")}, lost, ""},
-		"a running engine has no modes":   {given{two, noModes}, "blocked VolumeBusy", "attachment"},
-		"a stopped engine has no modes":   {given{two, stopped, noModes}, "ok", ""},
-		"a stopped engine saw an error":   {given{two, stopped, mode("b", "ERR")}, lost, ""},
-		"a detached volume ignores modes": {given{two, mode("b", "ERR"), inState("detached")}, "ok", ""},
-		"attaching without an engine":     {given{data("a b"), inState("attaching")}, "ok", ""},
+		"the engine reports an error":     {given{twoReplicas, mode("b", "ERR")}, lost},
+		"a running engine has no modes":   {given{twoReplicas, noModes}, blocked(storage.ReasonVolumeBusy).reporting("attachment")},
+		"a stopped engine has no modes":   {given{twoReplicas, stopped, noModes}, allowed()},
+		"a stopped engine saw an error":   {given{twoReplicas, stopped, mode("b", "ERR")}, lost},
+		"a detached volume ignores modes": {given{twoReplicas, mode("b", "ERR"), inState("detached")}, allowed()},
+		"attaching without an engine":     {given{volumeOn("a b"), inState("attaching")}, allowed()},
 	})
 }
 
@@ -111,130 +112,129 @@ func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *test
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
 	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one such replica.
-	degraded := all(data("a b"), wants(3))
-	replaced := all(data("a b c"), deleted("c"))
+	degraded := all(volumeOn("a b"), wantsReplicas(3))
+	replaced := all(volumeOn("a b c"), deleted("c"))
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"three storage nodes":            {given{degraded}, "blocked VolumeDegraded", oneOfTwo},
-		"the third is down":              {given{degraded, down("c")}, "blocked VolumeDegraded", oneOfTwo},
-		"the third was deleted":          {given{degraded, deleted("c")}, "ok", ""},
-		"the third has no disk":          {given{degraded, diskless("c")}, "ok", ""},
-		"the third's disk is disabled":   {given{degraded, labeled("c"), diskDisabled("c")}, "ok", ""},
-		"the third is disabled":          {given{degraded, schedulingDisabled("c")}, "ok", ""},
-		"a disabled third has a replica": {given{data("a b c"), failed("c"), schedulingDisabled("c")}, "blocked VolumeDegraded", oneOfTwo},
-		"this node is disabled":          {given{degraded, schedulingDisabled("a")}, "blocked VolumeDegraded", oneOfTwo},
-		"this and the third disabled":    {given{degraded, schedulingDisabled("a"), schedulingDisabled("c")}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"three storage nodes":            {given{degraded}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"the third is down":              {given{degraded, down("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"the third was deleted":          {given{degraded, deleted("c")}, allowed()},
+		"the third has no disk":          {given{degraded, diskless("c")}, allowed()},
+		"the third's disk is disabled":   {given{degraded, labeled("c"), diskDisabled("c")}, allowed()},
+		"the third is disabled":          {given{degraded, schedulingDisabled("c")}, allowed()},
+		"a disabled third has a replica": {given{volumeOn("a b c"), failedOn("c"), schedulingDisabled("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"this node is disabled":          {given{degraded, schedulingDisabled("a")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"this and the third disabled":    {given{degraded, schedulingDisabled("a"), schedulingDisabled("c")}, allowed()},
 
-		"at most two":        {given{addNodes("d"), data("a b c d"), failed("d")}, "ok", ""},
-		"explicit minimum":   {given{degraded, minHealthy(1)}, "ok", ""},
-		"unreachable target": {given{data("a b"), minHealthy(2)}, "blocked VolumeDegraded", "raise its numberOfReplicas"},
+		"at most two":        {given{addNodes("d"), volumeOn("a b c d"), failedOn("d")}, allowed()},
+		"explicit minimum":   {given{degraded, minHealthy(1)}, allowed()},
+		"unreachable target": {given{volumeOn("a b"), minHealthy(2)}, blocked(storage.ReasonVolumeDegraded).reporting("raise its numberOfReplicas")},
 
-		"the replacement is not registered": {given{replaced, unregistered("d", "config")}, "blocked VolumeDegraded", "add a disk on d"},
-		"labeled for the default disk":      {given{replaced, unregistered("d", "True")}, "blocked VolumeDegraded", "add a disk on d"},
-		"the replacement has no disk yet":   {given{replaced, addNodes("d"), labeled("d"), diskless("d")}, "blocked VolumeDegraded", "add a disk on d"},
-		"the diskless one is disabled":      {given{replaced, addNodes("d"), labeled("d"), diskless("d"), schedulingDisabled("d")}, "ok", ""},
-		"an unlabeled Node is no storage":   {given{replaced, unregistered("d", "")}, "ok", ""},
-		"a joining node is not the cause":   {given{degraded, unregistered("d", "config")}, "blocked VolumeDegraded", "let Longhorn rebuild it"},
+		"the replacement is not registered": {given{replaced, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"labeled for the default disk":      {given{replaced, unregistered("d", "True")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"the replacement has no disk yet":   {given{replaced, addNodes("d"), labeled("d"), diskless("d")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"the diskless one is disabled":      {given{replaced, addNodes("d"), labeled("d"), diskless("d"), schedulingDisabled("d")}, allowed()},
+		"an unlabeled Node is no storage":   {given{replaced, unregistered("d", "")}, allowed()},
+		"a joining node is not the cause":   {given{degraded, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
 
 		"replica on a deleted Node": {
 			given{replaced, addNodes("d")},
-			"blocked VolumeDegraded",
-			"attach it or enable offline replica rebuilding to let Longhorn replace its replica on deleted node c",
+			blocked(storage.ReasonVolumeDegraded).reporting("attach it or enable offline replica rebuilding to let Longhorn replace its replica on deleted node c"),
 		},
-		"replica on a deleted Node, attached": {given{replaced, addNodes("d"), attached("a")}, "blocked VolumeDegraded", "wait for Longhorn"},
+		"replica on a deleted Node, attached": {given{replaced, addNodes("d"), attachedTo("a")}, blocked(storage.ReasonVolumeDegraded).reporting("wait for Longhorn")},
 	})
 }
 
 func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
-	const (
-		onlyReplica = "blocked OnlyReplicaOnNode"
-		local       = "blocked StrictLocal"
+	var (
+		onlyReplica = blocked(storage.ReasonOnlyReplicaOnNode)
+		local       = blocked(storage.ReasonStrictLocal)
 		offline     = "data: will be unavailable until the node is back"
 	)
 
 	acknowledged := all(allowStrictLocal, acknowledge("other, data"))
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"no consent":                     {given{data("a")}, onlyReplica, "spec.reboot.singleReplica"},
-		"no consent, attached":           {given{data("a"), attached("a")}, onlyReplica, "spec.reboot.singleReplica"},
-		"minimum 0 is no consent":        {given{data("a"), minHealthy(0)}, onlyReplica, "spec.reboot.singleReplica"},
-		"acknowledgement is no consent":  {given{data("a"), acknowledged}, onlyReplica, "spec.reboot.singleReplica"},
-		"accepted loss is no consent":    {given{data("a"), acceptLoss("data")}, onlyReplica, "spec.reboot.singleReplica"},
-		"allowDowntime with other nodes": {given{data("a"), allowDowntime}, onlyReplica, "spec.reboot.singleReplica"},
-		"a second copy needs no consent": {given{data("a b"), wants(1)}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"no consent":                     {given{volumeOn("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"no consent, attached":           {given{volumeOn("a"), attachedTo("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"minimum 0 is no consent":        {given{volumeOn("a"), minHealthy(0)}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"acknowledgement is no consent":  {given{volumeOn("a"), acknowledged}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"accepted loss is no consent":    {given{volumeOn("a"), acceptLoss("data")}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"allowDowntime with other nodes": {given{volumeOn("a"), allowDowntime}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"a second copy needs no consent": {given{volumeOn("a b"), wantsReplicas(1)}, allowed()},
 
-		"AllowStopped, detached":              {given{data("a"), allowStopped}, "ok", offline},
-		"AllowStopped, detached by the drain": {given{data("a"), allowStopped, drained}, "ok", offline},
-		"AllowStopped, the drain will detach": {given{data("a"), attached("a"), allowStopped}, "ok", offline},
-		"AllowStopped, attached after drain":  {given{data("a"), attached("a"), allowStopped, drained}, onlyReplica, "stop the workload"},
-		"AllowStopped, used on another node":  {given{data("a"), attached("b"), allowStopped}, onlyReplica, "stop the workload"},
-		"AllowStopped, last of two replicas":  {given{data("a b"), failed("b"), allowStopped}, "blocked NoHealthyReplicaElsewhere", ""},
+		"AllowStopped, detached":              {given{volumeOn("a"), allowStopped}, allowed().reporting(offline)},
+		"AllowStopped, detached by the drain": {given{volumeOn("a"), allowStopped, drained}, allowed().reporting(offline)},
+		"AllowStopped, the drain will detach": {given{volumeOn("a"), attachedTo("a"), allowStopped}, allowed().reporting(offline)},
+		"AllowStopped, attached after drain":  {given{volumeOn("a"), attachedTo("a"), allowStopped, drained}, onlyReplica.reporting("stop the workload")},
+		"AllowStopped, used on another node":  {given{volumeOn("a"), attachedTo("b"), allowStopped}, onlyReplica.reporting("stop the workload")},
+		"AllowStopped, last of two replicas":  {given{volumeOn("a b"), failedOn("b"), allowStopped}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
 
-		"strict-local":                          {given{data("a"), strictLocal}, local, "spec.reboot.strictLocal"},
-		"strict-local, AllowStopped":            {given{data("a"), strictLocal, allowStopped}, local, "spec.reboot.strictLocal"},
-		"strict-local, only acknowledged":       {given{data("a"), strictLocal, acknowledge("data")}, local, "spec.reboot.strictLocal"},
-		"strict-local, another is acknowledged": {given{data("a"), strictLocal, allowStrictLocal, acknowledge("other")}, local, "adding data to"},
-		"strict-local, acknowledged":            {given{data("a"), strictLocal, attached("a"), acknowledged}, "ok", offline},
-		"strict-local, attached after drain":    {given{data("a"), strictLocal, attached("a"), acknowledged, drained}, local, "stop the workload"},
+		"strict-local":                          {given{volumeOn("a"), strictLocal}, local.reporting("spec.reboot.strictLocal")},
+		"strict-local, AllowStopped":            {given{volumeOn("a"), strictLocal, allowStopped}, local.reporting("spec.reboot.strictLocal")},
+		"strict-local, only acknowledged":       {given{volumeOn("a"), strictLocal, acknowledge("data")}, local.reporting("spec.reboot.strictLocal")},
+		"strict-local, another is acknowledged": {given{volumeOn("a"), strictLocal, allowStrictLocal, acknowledge("other")}, local.reporting("adding data to")},
+		"strict-local, acknowledged":            {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged}, allowed().reporting(offline)},
+		"strict-local, attached after drain":    {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged, drained}, local.reporting("stop the workload")},
 
-		"only node":                       {given{onlyNodes("a"), data("a")}, onlyReplica, "spec.reboot.singleReplica"},
-		"only node, two replicas":         {given{onlyNodes("a"), data("a a")}, "blocked NoHealthyReplicaElsewhere", "allowDowntime"},
-		"only node, allowDowntime":        {given{onlyNodes("a"), data("a a"), allowDowntime}, "ok", offline},
-		"only node, attached after drain": {given{onlyNodes("a"), data("a"), attached("a"), allowDowntime, drained}, onlyReplica, "stop the workload"},
+		"only node":                       {given{onlyNodes("a"), volumeOn("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
+		"only node, two replicas":         {given{onlyNodes("a"), volumeOn("a a")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("allowDowntime")},
+		"only node, allowDowntime":        {given{onlyNodes("a"), volumeOn("a a"), allowDowntime}, allowed().reporting(offline)},
+		"only node, attached after drain": {given{onlyNodes("a"), volumeOn("a"), attachedTo("a"), allowDowntime, drained}, onlyReplica.reporting("stop the workload")},
 	})
 }
 
 func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T) {
-	const migrating, busy = "blocked VolumeMigrating", "blocked VolumeBusy"
+	migrating, busy := blocked(storage.ReasonVolumeMigrating), blocked(storage.ReasonVolumeBusy)
 
-	three := all(data("a b c"), attached("b"))
+	threeReplicas := all(volumeOn("a b c"), attachedTo("b"))
 	restoreRequired := edit(func(v *longhorn.Volume) { v.Status.RestoreRequired = true })
 	standby := edit(func(v *longhorn.Volume) { v.Spec.Standby = true })
 	restoring := engine(func(e *longhorn.Engine) { merge(&e.Status.RestoreStatus, `{"replica": {"isRestoring": true}}`) })
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"migration requested": {given{data("b c"), attached("b"), edit(func(v *longhorn.Volume) { v.Spec.MigrationNodeID = "a" })}, migrating, ""},
-		"migration running":   {given{three, edit(func(v *longhorn.Volume) { v.Status.CurrentMigrationNodeID = "c" })}, migrating, ""},
-		"two active engines":  {given{three, attached("c")}, migrating, ""},
-		"an inactive engine":  {given{three, attached("c"), engine(func(e *longhorn.Engine) { e.Spec.Active = false })}, "ok", ""},
-		"a deleted engine":    {given{three, attached("c"), engine(func(e *longhorn.Engine) { e.DeletionTimestamp = later })}, "ok", ""},
-		"restore":             {given{three, restoreRequired}, busy, "restore"},
-		"idle standby":        {given{three, restoreRequired, standby}, "ok", ""},
-		"restoring standby":   {given{three, restoreRequired, standby, restoring}, busy, "restore"},
-		"clone":               {given{three, edit(func(v *longhorn.Volume) { v.Status.CloneStatus.State = "initiated" })}, busy, "clone"},
-		"expansion":           {given{three, expanding}, busy, "expansion"},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"migration requested": {given{volumeOn("b c"), attachedTo("b"), edit(func(v *longhorn.Volume) { v.Spec.MigrationNodeID = "a" })}, migrating},
+		"migration running":   {given{threeReplicas, edit(func(v *longhorn.Volume) { v.Status.CurrentMigrationNodeID = "c" })}, migrating},
+		"two active engines":  {given{threeReplicas, attachedTo("c")}, migrating},
+		"an inactive engine":  {given{threeReplicas, attachedTo("c"), engine(func(e *longhorn.Engine) { e.Spec.Active = false })}, allowed()},
+		"a deleted engine":    {given{threeReplicas, attachedTo("c"), engine(func(e *longhorn.Engine) { e.DeletionTimestamp = later })}, allowed()},
+		"restore":             {given{threeReplicas, restoreRequired}, busy.reporting("restore")},
+		"idle standby":        {given{threeReplicas, restoreRequired, standby}, allowed()},
+		"restoring standby":   {given{threeReplicas, restoreRequired, standby, restoring}, busy.reporting("restore")},
+		"clone":               {given{threeReplicas, edit(func(v *longhorn.Volume) { v.Status.CloneStatus.State = "initiated" })}, busy.reporting("clone")},
+		"expansion":           {given{threeReplicas, expanding}, busy.reporting("expansion")},
 	})
 }
 
 func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.T) {
-	const intolerant = "blocked ShardGroupNotTolerant"
+	intolerant := blocked(storage.ReasonShardGroupNotTolerant)
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"healthy":                {given{sharded("a b c", 1)}, "ok", ""},
-		"own shard failed":       {given{sharded("a b c", 1), shardFailed("a")}, "ok", ""},
-		"another shard failed":   {given{sharded("a b c", 1), shardFailed("b")}, intolerant, "would lose 2 shards"},
-		"another node down":      {given{sharded("a b c", 1), down("b")}, intolerant, "would lose 2 shards"},
-		"another node cordoned":  {given{sharded("a b c", 1), cordoned("b")}, intolerant, "would lose 2 shards"},
-		"another node disrupted": {given{sharded("a b c", 1), disrupted("b")}, intolerant, "would lose 2 shards"},
-		"enough parity":          {given{sharded("a b c", 2), disrupted("b")}, "ok", ""},
-		"degraded elsewhere":     {given{sharded("a b c", 2), shardFailed("b")}, intolerant, "to become healthy"},
-		"rebuilding":             {given{sharded("a b c", 1), func(c *cluster) { c.ShardGroups[0].Status.RebuildInProgress = true }}, intolerant, ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"healthy":                {given{sharded("a b c", parity(1))}, allowed()},
+		"own shard failed":       {given{sharded("a b c", parity(1)), shardFailed("a")}, allowed()},
+		"another shard failed":   {given{sharded("a b c", parity(1)), shardFailed("b")}, intolerant.reporting("would lose 2 shards")},
+		"another node down":      {given{sharded("a b c", parity(1)), down("b")}, intolerant.reporting("would lose 2 shards")},
+		"another node cordoned":  {given{sharded("a b c", parity(1)), cordoned("b")}, intolerant.reporting("would lose 2 shards")},
+		"another node disrupted": {given{sharded("a b c", parity(1)), disrupted("b")}, intolerant.reporting("would lose 2 shards")},
+		"enough parity":          {given{sharded("a b c", parity(2)), disrupted("b")}, allowed()},
+		"degraded elsewhere":     {given{sharded("a b c", parity(2)), shardFailed("b")}, intolerant.reporting("to become healthy")},
+		"rebuilding":             {given{sharded("a b c", parity(1)), func(c *cluster) { c.ShardGroups[0].Status.RebuildInProgress = true }}, intolerant},
 	})
 }
 
 func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	evict := strategy(bootstrapv1.StorageStrategyEvict)
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"a replica must move":     {given{data("a b"), evict}, "blocked ReplicaOnNode Feasible", ""},
-		"the only replica moves":  {given{data("a"), evict}, "blocked ReplicaOnNode Feasible", ""},
-		"no spare node":           {given{data("a b c"), evict}, "blocked NoNodeLeft Infeasible", "spec.reboot.strategy: WaitHealthy"},
-		"losses are not accepted": {given{data("a"), strictLocal, acceptLoss("data"), evict}, "blocked StrictLocal Infeasible", ""},
-		"empty replicas stay":     {given{data("a"), empty("a"), evict}, "ok", ""},
-		"evacuated":               {given{data("b c"), attached("a"), evict}, "ok", ""},
-		"evacuated but degraded":  {given{data("b c"), attached("a"), failed("b"), failed("c"), evict}, "blocked NoHealthyReplicaElsewhere", ""},
-		"down, enough elsewhere":  {given{data("a b c"), down("a"), evict}, "ok", ""},
-		"down, too few elsewhere": {given{data("a b c"), down("a"), failed("c"), evict}, "blocked VolumeDegraded", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"a replica must move":     {given{volumeOn("a b"), evict}, blocked(storage.ReasonReplicaOnNode).evictable()},
+		"the only replica moves":  {given{volumeOn("a"), evict}, blocked(storage.ReasonReplicaOnNode).evictable()},
+		"no spare node":           {given{volumeOn("a b c"), evict}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("spec.reboot.strategy: WaitHealthy")},
+		"losses are not accepted": {given{volumeOn("a"), strictLocal, acceptLoss("data"), evict}, blocked(storage.ReasonStrictLocal).notEvictable()},
+		"empty replicas stay":     {given{volumeOn("a"), emptyOn("a"), evict}, allowed()},
+		"evacuated":               {given{volumeOn("b c"), attachedTo("a"), evict}, allowed()},
+		"evacuated but degraded":  {given{volumeOn("b c"), attachedTo("a"), failedOn("b"), failedOn("c"), evict}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"down, enough elsewhere":  {given{volumeOn("a b c"), down("a"), evict}, allowed()},
+		"down, too few elsewhere": {given{volumeOn("a b c"), down("a"), failedOn("c"), evict}, blocked(storage.ReasonVolumeDegraded)},
 	})
 }
 
@@ -243,19 +243,19 @@ func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testi
 
 	for name, test := range map[string]struct {
 		given given
-		want  bool
+		skips bool
 	}{
-		"replicas elsewhere":                  {given{data("a b c")}, false},
-		"by policy":                           {given{data("a b c"), skip}, true},
-		"last replica with consent":           {given{data("a"), allowStopped}, true},
-		"last replica without consent":        {given{data("a")}, false},
-		"replica on a deleted Node":           {given{data("a b c"), deleted("c")}, true},
-		"the same with an empty replica here": {given{data("a b c"), empty("a"), deleted("c")}, true},
-		"the same with only the engine here":  {given{data("b c"), attached("a"), deleted("c")}, false},
-		"failed replica on a deleted Node":    {given{data("a b c"), failed("c"), deleted("c")}, false},
-		"empty replica on a deleted Node":     {given{data("a b c"), empty("c"), deleted("c")}, false},
+		"replicas elsewhere":                  {given: given{volumeOn("a b c")}, skips: false},
+		"by policy":                           {given: given{volumeOn("a b c"), skip}, skips: true},
+		"last replica with consent":           {given: given{volumeOn("a"), allowStopped}, skips: true},
+		"last replica without consent":        {given: given{volumeOn("a")}, skips: false},
+		"replica on a deleted Node":           {given: given{volumeOn("a b c"), deleted("c")}, skips: true},
+		"the same with an empty replica here": {given: given{volumeOn("a b c"), emptyOn("a"), deleted("c")}, skips: true},
+		"the same with only the engine here":  {given: given{volumeOn("b c"), attachedTo("a"), deleted("c")}, skips: false},
+		"failed replica on a deleted Node":    {given: given{volumeOn("a b c"), failedOn("c"), deleted("c")}, skips: false},
+		"empty replica on a deleted Node":     {given: given{volumeOn("a b c"), emptyOn("c"), deleted("c")}, skips: false},
 	} {
 		c := test.given.build()
-		check.EqualIn(t, name, test.want, c.state().SkipsInstanceManagers(c.request))
+		check.EqualIn(t, name, test.skips, c.state().SkipsInstanceManagers(c.request))
 	}
 }

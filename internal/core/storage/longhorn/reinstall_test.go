@@ -3,11 +3,10 @@
 package longhorn_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -27,100 +26,105 @@ func offlineRebuilding(value string) change {
 	return edit(func(v *longhorn.Volume) { v.Spec.OfflineRebuilding = value })
 }
 
-func describeRecovery(recovery longhorn.Recovery) string {
-	var words []string
-
-	for _, v := range recovery.Rebuild {
-		words = append(words, "rebuild "+v.Name)
-	}
-
-	for _, v := range recovery.Rebuilt {
-		words = append(words, "rebuilt "+v.Name)
-	}
-
-	for _, r := range recovery.Replicas {
-		words = append(words, "delete "+r.Name)
-	}
-
-	for _, d := range recovery.Disks {
-		words = append(words, "forget "+d.Node+"/"+d.Disk)
-	}
-
-	for node, uuids := range recovery.PreviousDisks {
-		words = append(words, fmt.Sprintf("annotate %s=%s", node, uuids))
-	}
-
-	if recovery.Pending {
-		words = append(words, "pending")
-	}
-
-	return strings.Join(words, ", ")
+// recovery names the objects that a longhorn.Recovery changes.
+type recovery struct {
+	StartsRebuildOf, EndsRebuildOf, DeletesReplica, ForgetsDisk, ClearsPreviousDisksOf string
+	Pending                                                                            bool
 }
 
-func TestRecoveryRemovesOnlyDispensableRecordsOfAKnownPreviousDisk(t *testing.T) {
-	three := all(data("a b c"), offlineRebuilding("ignored"))
-	returned := all(reinstalled("a"), wiped("a"))
-	marked := edit(func(v *longhorn.Volume) { v.Annotations.Rebuild = "true" })
+func plannedRecovery(g given) recovery {
+	plan := g.build().state().PlanRecovery()
+	got := recovery{Pending: plan.Pending}
+
+	for _, v := range plan.Rebuild {
+		got.StartsRebuildOf += v.Name
+	}
+
+	for _, v := range plan.Rebuilt {
+		got.EndsRebuildOf += v.Name
+	}
+
+	for _, r := range plan.Replicas {
+		got.DeletesReplica += r.Name
+	}
+
+	for _, d := range plan.Disks {
+		got.ForgetsDisk += d.Node + "/" + d.Disk
+	}
+
+	for node, remaining := range plan.PreviousDisks {
+		got.ClearsPreviousDisksOf += node + remaining
+	}
+
+	return got
+}
+
+func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t *testing.T) {
+	threeReplicas := all(volumeOn("a b c"), offlineRebuilding("ignored"))
+	reinstalledEmpty := all(reinstalled("a"), wiped("a"))
+	rebuildStartedByIchor := edit(func(v *longhorn.Volume) { v.Annotations.Rebuild = "true" })
 	unidentified := diskStatus("a", func(d *longhorn.DiskStatus) { *d = longhorn.DiskStatus{} })
 
 	for name, test := range map[string]struct {
 		given given
-		want  string
+		want  recovery
 	}{
-		"empty disk":           {given{three, returned}, "delete replica-0, forget a/disk, pending"},
-		"attached":             {given{three, attached("b"), failed("a"), returned}, "delete replica-0, forget a/disk, pending"},
-		"never attached":       {given{data("a b"), empty("a"), empty("b"), returned}, "delete replica-0, forget a/disk, pending"},
-		"added again by hand":  {given{three, reinstalled("a"), newDisk("a")}, "delete replica-0, pending"},
-		"records are removed":  {given{data("b c"), reinstalled("a"), newDisk("a")}, "annotate a=, pending"},
-		"a replica is missing": {given{data("b c"), wants(3), offlineRebuilding("ignored"), reinstalled("a"), newDisk("a")}, "rebuild data, annotate a=, pending"},
-		"disk kept its data":   {given{three, reinstalled("a")}, "annotate a=, pending"},
-		"but missed writes":    {given{three, failed("a"), reinstalled("a")}, "rebuild data, annotate a=, pending"},
-		"disk is not readable": {given{data("a b"), reinstalled("a"), diskConditions("a", notReady("NoDiskInfo"))}, "pending"},
-		"disk is unidentified": {given{data("a b"), reinstalled("a"), unidentified}, "pending"},
+		"empty disk":          {given{threeReplicas, reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
+		"attached":            {given{threeReplicas, attachedTo("b"), failedOn("a"), reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
+		"never attached":      {given{volumeOn("a b"), emptyOn("a"), emptyOn("b"), reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
+		"added again by hand": {given{threeReplicas, reinstalled("a"), newDisk("a")}, recovery{DeletesReplica: "replica-0", Pending: true}},
+		"records are removed": {given{volumeOn("b c"), reinstalled("a"), newDisk("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"a replica is missing": {
+			given{volumeOn("b c"), wantsReplicas(3), offlineRebuilding("ignored"), reinstalled("a"), newDisk("a")}, recovery{StartsRebuildOf: "data", ClearsPreviousDisksOf: "a", Pending: true},
+		},
+		"disk kept its data":   {given{threeReplicas, reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"but missed writes":    {given{threeReplicas, failedOn("a"), reinstalled("a")}, recovery{StartsRebuildOf: "data", ClearsPreviousDisksOf: "a", Pending: true}},
+		"disk is not readable": {given{volumeOn("a b"), reinstalled("a"), diskConditions("a", notReady("NoDiskInfo"))}, recovery{Pending: true}},
+		"disk is unidentified": {given{volumeOn("a b"), reinstalled("a"), unidentified}, recovery{Pending: true}},
 
-		"not reinstalled":       {given{three, wiped("a")}, ""},
-		"another disk was":      {given{data("a b"), wiped("a"), node("a", func(n *longhorn.Node) { n.Annotations.PreviousDisks = "other" })}, "annotate a=, pending"},
-		"the Node is gone":      {given{three, returned, deleted("a")}, ""},
-		"the node is not ready": {given{three, returned, down("a")}, "pending"},
-		"its manager is new":    {given{three, returned, managerReadyFor("a", time.Second)}, "pending"},
+		"not reinstalled":       {given{threeReplicas, wiped("a")}, recovery{}},
+		"another disk was":      {given{volumeOn("a b"), wiped("a"), node("a", func(n *longhorn.Node) { n.Annotations.PreviousDisks = "other" })}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"the Node is gone":      {given{threeReplicas, reinstalledEmpty, deleted("a")}, recovery{}},
+		"the node is not ready": {given{threeReplicas, reinstalledEmpty, down("a")}, recovery{Pending: true}},
+		"its manager is new":    {given{threeReplicas, reinstalledEmpty, managerReadyFor("a", time.Second)}, recovery{Pending: true}},
 
-		"only replica":          {given{data("a"), returned}, "pending"},
-		"only replica, failed":  {given{data("a"), failed("a"), returned}, "pending"},
-		"only replica, empty":   {given{data("a"), empty("a"), returned}, "pending"},
-		"only replica, later":   {given{data("a"), reinstalled("a"), newDisk("a")}, "pending"},
-		"the other has failed":  {given{data("a b"), failed("b"), returned}, "pending"},
-		"the other is wiped":    {given{data("a b"), wiped("b"), returned}, "pending"},
-		"the other is down":     {given{data("a b"), down("b"), returned}, "pending"},
-		"the status is too old": {given{data("a b"), attached("c"), managerDown("c"), returned}, "pending"},
+		"only replica":          {given{volumeOn("a"), reinstalledEmpty}, recovery{Pending: true}},
+		"only replica, failed":  {given{volumeOn("a"), failedOn("a"), reinstalledEmpty}, recovery{Pending: true}},
+		"only replica, empty":   {given{volumeOn("a"), emptyOn("a"), reinstalledEmpty}, recovery{Pending: true}},
+		"only replica, later":   {given{volumeOn("a"), reinstalled("a"), newDisk("a")}, recovery{Pending: true}},
+		"the other has failed":  {given{volumeOn("a b"), failedOn("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the other is wiped":    {given{volumeOn("a b"), wiped("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the other is down":     {given{volumeOn("a b"), down("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the status is too old": {given{volumeOn("a b"), attachedTo("c"), managerDown("c"), reinstalledEmpty}, recovery{Pending: true}},
 
-		"volume opts out": {given{three, offlineRebuilding("disabled"), failed("a"), reinstalled("a")}, "annotate a=, pending"},
-		"setting is on":   {given{three, setting("offline-replica-rebuilding", "true"), failed("a"), reinstalled("a")}, "annotate a=, pending"},
-		"rebuilding":      {given{data("b c"), wants(3), marked}, "pending"},
-		"too few nodes":   {given{three, wants(20), marked}, "rebuilt data"},
-		"rebuilt":         {given{three, marked}, "rebuilt data"},
+		"volume opts out": {given{threeReplicas, offlineRebuilding("disabled"), failedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"setting is on":   {given{threeReplicas, setting("offline-replica-rebuilding", "true"), failedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"rebuilding":      {given{volumeOn("b c"), wantsReplicas(3), rebuildStartedByIchor}, recovery{Pending: true}},
+		"too few nodes":   {given{threeReplicas, wantsReplicas(20), rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
+		"rebuilt":         {given{threeReplicas, rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
 	} {
-		check.EqualIn(t, name, test.want, describeRecovery(test.given.build().state().PlanRecovery()))
+		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
 	}
 }
 
 func TestLostDiskBlocksWithItsRemedy(t *testing.T) {
-	const (
-		changed        = "blocked DiskChanged"
+	var (
+		changed        = blocked(storage.ReasonDiskChanged)
 		deleteReplicas = "kubectl -n longhorn-system delete replicas.longhorn.io -l longhorndiskuuid=b/disk"
 		forgetDisk     = ` && kubectl -n longhorn-system patch nodes.longhorn.io b --subresource=status --type=merge -p '{"status":{"diskStatus":{"disk":{"diskUUID":""}}}}'`
 	)
 
-	checkVerdicts(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"wiped":            {given{data("a b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
-		"wiped, failed":    {given{data("a b"), attached("a"), failed("b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
-		"added again":      {given{data("a b"), newDisk("b")}, changed, deleteReplicas + "\n"},
-		"Ichor recovers":   {given{data("a b"), wiped("b"), reinstalled("b")}, changed, "wait for Ichor to remove"},
-		"a last replica":   {given{data("a b"), volume("only", "b"), wiped("b")}, changed, "last replica on it: only\n"},
-		"other is deleted": {given{data("b c"), volume("own", "a b"), wiped("b"), deleted("c")}, changed, "last replica on it: data\n"},
-		"on the own node":  {given{data("a"), newDisk("a")}, changed, "last replica on it: data\n"},
-		"not needed":       {given{data("a b"), wiped("a")}, "ok", ""},
+	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"wiped":            {given{volumeOn("a b"), wiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
+		"wiped, failed":    {given{volumeOn("a b"), attachedTo("a"), failedOn("b"), wiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
+		"added again":      {given{volumeOn("a b"), newDisk("b")}, changed.reporting(deleteReplicas + "\n")},
+		"Ichor recovers":   {given{volumeOn("a b"), wiped("b"), reinstalled("b")}, changed.reporting("wait for Ichor to remove")},
+		"a last replica":   {given{volumeOn("a b"), volume("only", "b"), wiped("b")}, changed.reporting("last replica on it: only\n")},
+		"other is deleted": {given{volumeOn("b c"), volume("own", "a b"), wiped("b"), deleted("c")}, changed.reporting("last replica on it: data\n")},
+		"on the own node":  {given{volumeOn("a"), newDisk("a")}, changed.reporting("last replica on it: data\n")},
+		"not needed":       {given{volumeOn("a b"), wiped("a")}, allowed()},
 	})
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"Longhorn evicts nothing from it": {given{data("a b"), newDisk("a")}, changed + " Infeasible", "longhorndiskuuid=a/disk"},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"Longhorn evicts nothing from it": {given{volumeOn("a b"), newDisk("a")}, changed.notEvictable().reporting("longhorndiskuuid=a/disk")},
 	})
 }

@@ -18,20 +18,20 @@ func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 		snapshot, current given
 		lost              string
 	}{
-		"only on the control plane":     {snapshot: given{data("a b")}, lost: "data"},
-		"one replica on a worker":       {snapshot: given{data("a b c")}},
-		"only a failed one on a worker": {snapshot: given{data("a b c"), failed("c")}, lost: "data"},
-		"never written":                 {snapshot: given{data("a"), empty("a")}},
-		"more shards than parity":       {snapshot: given{sharded("a b c", 1)}, lost: "data"},
-		"as many shards as parity":      {snapshot: given{sharded("a b c", 2)}},
-		"unchanged":                     {snapshot: given{data("a c")}, current: given{data("a c")}},
-		"moved to a worker since":       {snapshot: given{data("a b")}, current: given{data("c")}, lost: "data"},
-		"moved between workers since":   {snapshot: given{data("c")}, current: given{addNodes("d"), data("d")}, lost: "data"},
-		"the worker is down":            {snapshot: given{data("a c")}, current: given{data("a c"), down("c")}, lost: "data"},
-		"being rebuilt":                 {snapshot: given{data("a c")}, current: given{data("a c"), empty("c")}, lost: "data"},
-		"shard moved since":             {snapshot: given{sharded("a b c", 2)}, current: given{addNodes("d"), sharded("a b d", 2)}, lost: "data"},
-		"deleted since":                 {snapshot: given{data("a b")}, current: given{}},
-		"created since":                 {snapshot: given{}, current: given{data("c")}, lost: "data"},
+		"only on the control plane":     {snapshot: given{volumeOn("a b")}, lost: "data"},
+		"one replica on a worker":       {snapshot: given{volumeOn("a b c")}},
+		"only a failed one on a worker": {snapshot: given{volumeOn("a b c"), failedOn("c")}, lost: "data"},
+		"never written":                 {snapshot: given{volumeOn("a"), emptyOn("a")}},
+		"more shards than parity":       {snapshot: given{sharded("a b c", parity(1))}, lost: "data"},
+		"as many shards as parity":      {snapshot: given{sharded("a b c", parity(2))}},
+		"unchanged":                     {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c")}},
+		"moved to a worker since":       {snapshot: given{volumeOn("a b")}, current: given{volumeOn("c")}, lost: "data"},
+		"moved between workers since":   {snapshot: given{volumeOn("c")}, current: given{addNodes("d"), volumeOn("d")}, lost: "data"},
+		"the worker is down":            {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), down("c")}, lost: "data"},
+		"being rebuilt":                 {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), emptyOn("c")}, lost: "data"},
+		"shard moved since":             {snapshot: given{sharded("a b c", parity(2))}, current: given{addNodes("d"), sharded("a b d", parity(2))}, lost: "data"},
+		"deleted since":                 {snapshot: given{volumeOn("a b")}, current: given{}},
+		"created since":                 {snapshot: given{}, current: given{volumeOn("c")}, lost: "data"},
 	} {
 		current := longhorn.Unreadable(errors.New("no quorum"))
 		if test.current != nil {

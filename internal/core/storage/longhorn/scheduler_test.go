@@ -5,13 +5,14 @@ package longhorn_test
 import (
 	"testing"
 
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 // The tests in this file evict a Longhorn replica from node a. Node c is its only possible destination, unless a case adds another node.
 
 func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
-	two := data("a b")
+	twoReplicas := volumeOn("a b")
 	shareNodes, separateDisks := setting("replica-soft-anti-affinity", "true"), setting("replica-disk-soft-anti-affinity", "false")
 	nodeAffinity := func(value string) change {
 		return edit(func(v *longhorn.Volume) { v.Spec.ReplicaSoftAntiAffinity = value })
@@ -21,45 +22,45 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 		manager("c", func(m *longhorn.InstanceManager) { m.Spec.DataEngine = "v2" }))
 	blockDisk := diskSpec("c", func(d *longhorn.DiskSpec) { d.Type = "block" })
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"all nodes have a replica": {given{data("a b c")}, noNode, "add a storage node, lower its numberOfReplicas, or set"},
-		"no other node":            {given{onlyNodes("a"), data("a")}, noNode, "add a storage node\n"},
-		"down":                     {given{two, down("c")}, noNode, ""},
-		"cordoned":                 {given{two, cordoned("c")}, noNode, ""},
-		"disrupted":                {given{two, disrupted("c")}, noNode, ""},
-		"scheduling disabled":      {given{two, schedulingDisabled("c")}, noNode, ""},
-		"evicting":                 {given{two, evicting("c")}, noNode, ""},
-		"unschedulable":            {given{two, node("c", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, noNode, ""},
-		"disk disabled":            {given{two, diskDisabled("c")}, noNode, ""},
-		"disk not ready":           {given{two, diskConditions("c", notReady(""))}, noNode, ""},
-		"no instance manager":      {given{two, noInstanceManager("c")}, noNode, ""},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"all nodes have a replica": {given{volumeOn("a b c")}, noNodeLeft.reporting("add a storage node, lower its numberOfReplicas, or set")},
+		"no other node":            {given{onlyNodes("a"), volumeOn("a")}, noNodeLeft.reporting("add a storage node\n")},
+		"down":                     {given{twoReplicas, down("c")}, noNodeLeft},
+		"cordoned":                 {given{twoReplicas, cordoned("c")}, noNodeLeft},
+		"disrupted":                {given{twoReplicas, disrupted("c")}, noNodeLeft},
+		"scheduling disabled":      {given{twoReplicas, schedulingDisabled("c")}, noNodeLeft},
+		"evicting":                 {given{twoReplicas, evicting("c")}, noNodeLeft},
+		"unschedulable":            {given{twoReplicas, node("c", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, noNodeLeft},
+		"disk disabled":            {given{twoReplicas, diskDisabled("c")}, noNodeLeft},
+		"disk not ready":           {given{twoReplicas, diskConditions("c", notReady(""))}, noNodeLeft},
+		"no instance manager":      {given{twoReplicas, noInstanceManager("c")}, noNodeLeft},
 
-		"V1 volume, block disk":         {given{two, blockDisk}, noNode, ""},
-		"V2 volume, file system":        {given{two, v2}, noNode, ""},
-		"V2 volume, block disk":         {given{two, v2, blockDisk}, moves, ""},
-		"V2 volume, V1 rebuilds off":    {given{two, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v1":"0"}`)}, moves, ""},
-		"V2 volume, V2 rebuilds off":    {given{two, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v2":"0"}`)}, "blocked RebuildLimitZero Infeasible", ""},
-		"a failed replica needs a disk": {given{addNodes("d"), data("a b c"), failed("b"), diskDisabled("b")}, noNode, ""},
-		"an evicted replica needs one":  {given{addNodes("d"), data("a b c"), evicting("b")}, noNode, ""},
-		"a lost replica needs one":      {given{addNodes("d"), data("a b c"), down("b")}, noNode, ""},
+		"V1 volume, block disk":         {given{twoReplicas, blockDisk}, noNodeLeft},
+		"V2 volume, file system":        {given{twoReplicas, v2}, noNodeLeft},
+		"V2 volume, block disk":         {given{twoReplicas, v2, blockDisk}, waitsForEviction},
+		"V2 volume, V1 rebuilds off":    {given{twoReplicas, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v1":"0"}`)}, waitsForEviction},
+		"V2 volume, V2 rebuilds off":    {given{twoReplicas, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v2":"0"}`)}, blocked(storage.ReasonRebuildLimitZero).notEvictable()},
+		"a failed replica needs a disk": {given{addNodes("d"), volumeOn("a b c"), failedOn("b"), diskDisabled("b")}, noNodeLeft},
+		"an evicted replica needs one":  {given{addNodes("d"), volumeOn("a b c"), evicting("b")}, noNodeLeft},
+		"a lost replica needs one":      {given{addNodes("d"), volumeOn("a b c"), down("b")}, noNodeLeft},
 
-		"replicas may share a node":     {given{data("a b c"), shareNodes}, moves, ""},
-		"the volume allows it":          {given{data("a b c"), nodeAffinity("enabled")}, moves, ""},
-		"the volume forbids it":         {given{data("a b c"), shareNodes, nodeAffinity("disabled")}, noNode, ""},
-		"they may not share a disk":     {given{data("a b c"), shareNodes, separateDisks}, noNode, ""},
-		"the node has a second disk":    {given{data("a b c"), shareNodes, separateDisks, addDisk("c", "second")}, moves, ""},
-		"shards never share a node":     {given{sharded("a b c", 1), shareNodes}, noNode, ""},
-		"a shard moves to a spare node": {given{addNodes("d"), sharded("a b c", 1)}, moves, ""},
+		"replicas may share a node":     {given{volumeOn("a b c"), shareNodes}, waitsForEviction},
+		"the volume allows it":          {given{volumeOn("a b c"), nodeAffinity("enabled")}, waitsForEviction},
+		"the volume forbids it":         {given{volumeOn("a b c"), shareNodes, nodeAffinity("disabled")}, noNodeLeft},
+		"they may not share a disk":     {given{volumeOn("a b c"), shareNodes, separateDisks}, noNodeLeft},
+		"the node has a second disk":    {given{volumeOn("a b c"), shareNodes, separateDisks, addDisk("c", "second")}, waitsForEviction},
+		"shards never share a node":     {given{sharded("a b c", parity(1)), shareNodes}, noNodeLeft},
+		"a shard moves to a spare node": {given{addNodes("d"), sharded("a b c", parity(1))}, waitsForEviction},
 	})
 }
 
 func TestEvictionRespectsTagsAndTopology(t *testing.T) {
-	const (
-		tags     = "blocked TagMismatch Infeasible"
-		topology = "blocked TopologyMismatch Infeasible"
+	var (
+		tags     = blocked(storage.ReasonTagMismatch).notEvictable()
+		topology = blocked(storage.ReasonTopologyMismatch).notEvictable()
 	)
 
-	two := all(data("a b"), inZone("b", "east", "one"), inZone("c", "east", "two"))
+	twoReplicas := all(volumeOn("a b"), inZone("b", "east", "one"), inZone("c", "east", "two"))
 	wantsNode := edit(func(v *longhorn.Volume) { v.Spec.NodeSelector = []string{"fast"} })
 	wantsDisk := edit(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd", "nvme"} })
 	taggedNode := node("c", func(n *longhorn.Node) { n.Spec.Tags = []string{"fast"} })
@@ -72,29 +73,29 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	separateZones := setting("replica-zone-soft-anti-affinity", "false")
 	reserveTagged := setting("allow-empty-node-selector-volume", "false")
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"node tag missing":          {given{two, wantsNode}, tags, ""},
-		"one disk tag missing":      {given{two, wantsDisk, taggedDisk("ssd")}, tags, ""},
-		"all tags match":            {given{two, wantsNode, wantsDisk, taggedNode, taggedDisk("nvme", "ssd")}, moves, ""},
-		"no selector, tagged node":  {given{two, taggedNode}, moves, ""},
-		"tagged nodes are reserved": {given{two, taggedNode, reserveTagged}, tags, ""},
-		"untagged nodes are not":    {given{two, reserveTagged}, moves, ""},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"node tag missing":          {given{twoReplicas, wantsNode}, tags},
+		"one disk tag missing":      {given{twoReplicas, wantsDisk, taggedDisk("ssd")}, tags},
+		"all tags match":            {given{twoReplicas, wantsNode, wantsDisk, taggedNode, taggedDisk("nvme", "ssd")}, waitsForEviction},
+		"no selector, tagged node":  {given{twoReplicas, taggedNode}, waitsForEviction},
+		"tagged nodes are reserved": {given{twoReplicas, taggedNode, reserveTagged}, tags},
+		"untagged nodes are not":    {given{twoReplicas, reserveTagged}, waitsForEviction},
 
-		"required zone":      {given{two, requires("", "two")}, moves, ""},
-		"required region":    {given{two, requires("east", "")}, moves, ""},
-		"wrong zone":         {given{two, requires("east", "one")}, topology, ""},
-		"wrong region":       {given{two, requires("west", "two")}, topology, ""},
-		"an unused zone":     {given{two, separateZones}, moves, ""},
-		"all zones are used": {given{two, separateZones, inZone("c", "east", "one")}, "blocked ZoneAntiAffinity Infeasible", ""},
+		"required zone":      {given{twoReplicas, requires("", "two")}, waitsForEviction},
+		"required region":    {given{twoReplicas, requires("east", "")}, waitsForEviction},
+		"wrong zone":         {given{twoReplicas, requires("east", "one")}, topology},
+		"wrong region":       {given{twoReplicas, requires("west", "two")}, topology},
+		"an unused zone":     {given{twoReplicas, separateZones}, waitsForEviction},
+		"all zones are used": {given{twoReplicas, separateZones, inZone("c", "east", "one")}, blocked(storage.ReasonZoneAntiAffinity).notEvictable()},
 	})
 }
 
 // A replica can be evicted only if another node has room for it. In every case the volume's size is 10 GiB, of which 1 GiB is used, and by
 // default 25 GiB of each disk must stay free.
 func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
-	const noSpace = "blocked NoSpace Infeasible"
+	noSpace := blocked(storage.ReasonNoSpace).notEvictable()
 
-	two := data("a b")
+	twoReplicas := volumeOn("a b")
 	reserved := func(on string, size int64) change {
 		return diskSpec(on, func(d *longhorn.DiskSpec) { d.StorageReserved = size * gib })
 	}
@@ -103,20 +104,20 @@ func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	}
 	needsSSD := edit(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd"} })
 
-	checkVerdicts(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"fits exactly":         {given{two, reserved("c", 90)}, moves, ""},
-		"too much reserved":    {given{two, reserved("c", 91)}, noSpace, "add capacity"},
-		"over-provisioning":    {given{two, reserved("c", 95), setting("storage-over-provisioning-percentage", "200")}, moves, ""},
-		"enough stays free":    {given{two, available(27)}, moves, ""},
-		"too little stays":     {given{two, available(26)}, noSpace, ""},
-		"disk under pressure":  {given{two, diskConditions("c", unschedulable())}, noSpace, ""},
-		"scheduled space adds": {given{two, volume("second", "a b"), reserved("c", 85)}, "blocked NoSpace ReplicaOnNode Infeasible", "second: does not fit"},
-		"used space adds":      {given{two, volume("second", "a b"), available(27)}, "blocked NoSpace ReplicaOnNode Infeasible", "second: does not fit"},
-		"a shard is smaller":   {given{addNodes("d"), sharded("a b c", 1), reserved("d", 95)}, moves, ""},
+	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"fits exactly":         {given{twoReplicas, reserved("c", 90)}, waitsForEviction},
+		"too much reserved":    {given{twoReplicas, reserved("c", 91)}, noSpace.reporting("add capacity")},
+		"over-provisioning":    {given{twoReplicas, reserved("c", 95), setting("storage-over-provisioning-percentage", "200")}, waitsForEviction},
+		"enough stays free":    {given{twoReplicas, available(27)}, waitsForEviction},
+		"too little stays":     {given{twoReplicas, available(26)}, noSpace},
+		"disk under pressure":  {given{twoReplicas, diskConditions("c", unschedulable())}, noSpace},
+		"scheduled space adds": {given{twoReplicas, volume("second", "a b"), reserved("c", 85)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
+		"used space adds":      {given{twoReplicas, volume("second", "a b"), available(27)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
+		"a shard is smaller":   {given{addNodes("d"), sharded("a b c", parity(1)), reserved("d", 95)}, waitsForEviction},
 
 		"the emptiest disk is used first": {
-			given{addNodes("d"), reserved("c", 85), diskSpec("c", func(d *longhorn.DiskSpec) { d.Tags = []string{"ssd"} }), two, volume("second", "a b"), needsSSD},
-			moves, "",
+			given{addNodes("d"), reserved("c", 85), diskSpec("c", func(d *longhorn.DiskSpec) { d.Tags = []string{"ssd"} }), twoReplicas, volume("second", "a b"), needsSSD},
+			waitsForEviction,
 		},
 	})
 }

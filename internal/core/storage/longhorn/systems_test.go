@@ -18,23 +18,23 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	const local = "claim default/db (volume pv-db): exists only on this node. Cordon the node"
 
 	for name, test := range map[string]struct {
-		given   given
-		err     error
-		action  storage.StepAction
-		message string
+		given           given
+		localVolumesErr error
+		action          storage.StepAction
+		message         string
 	}{
-		"Longhorn agrees":               {given{data("b c")}, nil, storage.StepWait, local},
-		"an eviction would not help":    {given{data("a b")}, nil, storage.StepWait, "1 volume blocks node a: " + local},
-		"both block":                    {given{data("a"), down("a")}, nil, storage.StepWait, "2 volumes block"},
-		"strategy None is for Longhorn": {given{data("a"), strategy(bootstrapv1.StorageStrategyNone)}, nil, storage.StepWait, local},
-		"only Longhorn's data is left":  {given{data("a b"), acceptLoss("pv-db")}, nil, storage.StepEvict, "must move"},
-		"both agree":                    {given{data("b c"), acceptLoss("pv-db")}, nil, storage.StepAllowDrain, "was accepted"},
-		"the machine is gone":           {given{data("a"), down("a"), func(c *cluster) { c.request.Gone = true }}, nil, storage.StepAllowDrain, "no longer exist"},
-		"one is unknown":                {given{data("a b")}, errors.New("forbidden"), storage.StepWait, "forbidden"},
+		"Longhorn agrees":               {given: given{volumeOn("b c")}, action: storage.StepWait, message: local},
+		"an eviction would not help":    {given: given{volumeOn("a b")}, action: storage.StepWait, message: "1 volume blocks node a: " + local},
+		"both block":                    {given: given{volumeOn("a"), down("a")}, action: storage.StepWait, message: "2 volumes block"},
+		"strategy None is for Longhorn": {given: given{volumeOn("a"), strategy(bootstrapv1.StorageStrategyNone)}, action: storage.StepWait, message: local},
+		"only Longhorn's data is left":  {given: given{volumeOn("a b"), acceptLoss("pv-db")}, action: storage.StepEvict, message: "must move"},
+		"both agree":                    {given: given{volumeOn("b c"), acceptLoss("pv-db")}, action: storage.StepAllowDrain, message: "was accepted"},
+		"the machine is gone":           {given: given{volumeOn("a"), down("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.StepAllowDrain, message: "no longer exist"},
+		"one is unknown":                {given: given{volumeOn("a b")}, localVolumesErr: errors.New("forbidden"), action: storage.StepWait, message: "forbidden"},
 	} {
 		c := test.given.build()
 		volume, claim := storagetest.LocalVolume("db", "a")
-		source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.err}
+		source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
 
 		both := c.state().Cluster().With(storage.Systems{localvolume.New(source, nil)}, source)
 		step := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
@@ -43,8 +43,8 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	}
 }
 
-func TestDeletionThatWaitsForARebuildDoesNotNeedTheUser(t *testing.T) {
-	c := given{data("a b c"), attached("b"), rebuilding("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
+func TestDeletionDuringARebuildWaitsAsUnsafeAndNotAsBlocked(t *testing.T) {
+	c := given{volumeOn("a b c"), attachedTo("b"), rebuilding("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
 
 	step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
 	check.Equal(t, storage.StepWait, step.Action)
