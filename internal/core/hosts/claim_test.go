@@ -47,15 +47,15 @@ func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 		"other name":           {request: named("x", ""), problem: "is named x"},
 		"other failure domain": {request: named("h", "rack2"), problem: "in failure domain rack2"},
 		"invalid selector":     {request: withRole("a b"), problem: "spec.hostSelector is invalid"},
-		"not probed":           {withRole("worker"), func(h host) { h.Status.Conditions = nil }, "add one"},
-		"edited since":         {withRole("worker"), func(h host) { h.Generation++ }, "add one"},
-		"being deleted":        {withRole("worker"), func(h host) { h.DeletionTimestamp = &metav1.Time{Time: start} }, "add one"},
-		"paused":               {withRole("worker"), func(h host) { h.Annotations = map[string]string{clusterv1.PausedAnnotation: ""} }, "add one"},
+		"not probed":           {request: withRole("worker"), change: func(h host) { h.Status.Conditions = nil }, problem: "add one"},
+		"edited since":         {request: withRole("worker"), change: func(h host) { h.Generation++ }, problem: "add one"},
+		"being deleted":        {request: withRole("worker"), change: func(h host) { h.DeletionTimestamp = &metav1.Time{Time: start} }, problem: "add one"},
+		"paused":               {request: withRole("worker"), change: func(h host) { h.Annotations = map[string]string{clusterv1.PausedAnnotation: ""} }, problem: "add one"},
 		"retained": {
-			withRole("worker"), func(h host) {
+			request: withRole("worker"), change: func(h host) {
 				h.Status.Conditions[0] = hosts.Status{Reason: infrastructurev1.RetainedReason}.Condition()
 			},
-			"see the Ready condition of h (Retained)",
+			problem: "see the Ready condition of h (Retained)",
 		},
 	} {
 		candidate := readyHost("h")

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestWhichClustersGetATalosHostCluster(t *testing.T) {
+func TestOnlyAnActiveClusterOnHostsWithoutOtherInfrastructureGetsATalosHostCluster(t *testing.T) {
 	type spec = clusterv1.ClusterSpec
 
 	ref := func(kind, name string) clusterv1.ContractVersionedObjectReference {

@@ -12,7 +12,7 @@ import (
 func TestBootstrapDataThatMayPredateAnEditIsNeverSent(t *testing.T) {
 	for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
 		for data, want := range map[hosts.Data]hosts.Call{hosts.DataOld: hosts.DiscardData, hosts.DataMissing: "", hosts.DataCurrent: hosts.ApplyConfig} {
-			s := in(phase)
+			s := hostIn(phase)
 			s.Node.Mode, s.Install.Data = hosts.Maintenance, data
 
 			if got := hosts.Next(s); got.Call != want || want != hosts.ApplyConfig && got.Record != s.Record {

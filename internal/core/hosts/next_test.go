@@ -3,7 +3,7 @@
 package hosts_test
 
 import (
-	"fmt"
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +12,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 const (
@@ -24,8 +25,8 @@ var (
 	claim = infrastructurev1.HostClaim{ClusterName: "c", MachineName: "m", HostMachineName: "hm"}
 )
 
-// in returns a snapshot of a TalosHost in the given phase, with nothing that blocks the host's next step.
-func in(phase infrastructurev1.HostPhase) hosts.Snapshot {
+// hostIn returns a snapshot of a TalosHost in the given phase, with nothing that blocks the host's next step.
+func hostIn(phase infrastructurev1.HostPhase) hosts.Snapshot {
 	s := hosts.Snapshot{
 		Now: start, Timing: hosts.DefaultTiming(), Name: "h", Spec: infrastructurev1.TalosHostSpec{Address: "192.0.2.1"},
 		Record:   hosts.Record{Phase: phase, Claim: claim, SystemUUID: ownUUID, Released: start},
@@ -52,18 +53,18 @@ func drained(s *hosts.Snapshot) {
 	s.Claimant.HostMachine, s.Claimant.Machine, s.Claimant.Drained = hosts.Deleting, hosts.Deleting, true
 }
 
-func maintenance(s *hosts.Snapshot)  { s.Node.Mode = hosts.Maintenance }
-func unreachable(s *hosts.Snapshot)  { s.Node = hosts.Node{Problem: "no route"} }
-func foreign(s *hosts.Snapshot)      { s.Node = hosts.Node{Mode: hosts.Foreign, Problem: "another CA"} }
-func swapped(s *hosts.Snapshot)      { s.Node.SystemUUID = otherUUID }
-func duplicate(s *hosts.Snapshot)    { s.Duplicate = "ns/twin" }
-func justCalled(s *hosts.Snapshot)   { s.Record.LastCall = s.Now.Add(-time.Second) }
-func starting(s *hosts.Snapshot)     { s.Node.Busy = true }
-func notInstalled(s *hosts.Snapshot) { s.Node.Installed, s.Node.Problem = false, "no disk" }
-func teardown(s *hosts.Snapshot)     { s.Claimant.Teardown = true }
-func gone(s *hosts.Snapshot)         { s.Claimant = hosts.Claimant{} }
-func timedOut(s *hosts.Snapshot)     { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
-func rejected(s *hosts.Snapshot)     { s.Record.Problem = "it said no" }
+func maintenance(s *hosts.Snapshot)    { s.Node.Mode = hosts.Maintenance }
+func unreachable(s *hosts.Snapshot)    { s.Node = hosts.Node{Problem: "no route"} }
+func otherCA(s *hosts.Snapshot)        { s.Node = hosts.Node{Mode: hosts.Foreign, Problem: "another CA"} }
+func otherHardware(s *hosts.Snapshot)  { s.Node.SystemUUID = otherUUID }
+func duplicate(s *hosts.Snapshot)      { s.Duplicate = "ns/twin" }
+func justCalled(s *hosts.Snapshot)     { s.Record.LastCall = s.Now.Add(-time.Second) }
+func starting(s *hosts.Snapshot)       { s.Node.Busy = true }
+func notInstalled(s *hosts.Snapshot)   { s.Node.Installed, s.Node.Problem = false, "no disk" }
+func clusterDeleted(s *hosts.Snapshot) { s.Claimant.Teardown = true }
+func claimantGone(s *hosts.Snapshot)   { s.Claimant = hosts.Claimant{} }
+func timedOut(s *hosts.Snapshot)       { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
+func rejected(s *hosts.Snapshot)       { s.Record.Problem = "it said no" }
 
 func dataAtRisk(s *hosts.Snapshot) { s.DataAtRisk = "last replica" }
 
@@ -100,134 +101,161 @@ var unregistered = hosts.Install{
 	Config: hosts.Config{Installer: "factory/abc:v1"}, SchematicProblem: "no zsf", Schematics: []string{"abc"}, ToRegister: []string{"abc"},
 }
 
-func awaited(s *hosts.Snapshot) { s.Record.Schematic = "abc" }
+func awaitsSchematic(s *hosts.Snapshot) { s.Record.Schematic = "abc" }
 
-func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
-	// row is a test case. want holds the next phase, the call if there is one, and the reason. Any text after a colon must be in the
-	// message.
-	type row struct {
-		changes []change
-		want    string
-	}
+type given []change
 
-	given := func(want string, changes ...change) row { return row{changes, want} }
+// step is an expected decision.
+type step struct {
+	enters  infrastructurev1.HostPhase // empty if the host stays in its phase
+	call    hosts.Call
+	reason  string
+	message string // a part of it
+}
 
-	for phase, rows := range map[infrastructurev1.HostPhase]map[string]row{
-		infrastructurev1.HostAvailable: {
-			"in maintenance mode": given("Available Available"),
-			"first seen":          given("Available Available", func(s *hosts.Snapshot) { s.Record.SystemUUID = "" }),
-			"unreachable":         given("Available Unreachable: no route", unreachable),
-			"configured":          given("Available AlreadyConfigured: 192.0.2.1", foreign),
-			"other hardware":      given("Available IdentityMismatch: set spec.systemUUID", swapped),
-			"accepted hardware":   given("Available Available", swapped, func(s *hosts.Snapshot) { s.Spec.SystemUUID = otherUUID }),
-			"UUID in capitals":    given("Available Available", func(s *hosts.Snapshot) { s.Spec.SystemUUID = strings.ToUpper(ownUUID) }),
-			"duplicate address":   given("Available DuplicateAddress: ns/twin", duplicate),
-		},
-		infrastructurev1.HostClaimed: {
-			"ready":                    given("Provisioning ApplyConfig Provisioning"),
-			"matching fingerprint":     given("Provisioning ApplyConfig Provisioning", fingerprint("boot")),
-			"renewed certificate":      given("Claimed IdentityMismatch: every 12 hours", fingerprint("other")),
-			"suitable config":          given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid(realUUID)),
-			"in the service subnet":    given("Claimed ConfigUnsuitable: service subnet 10.96.0.0/12", install(hosts.Install{}), at("10.100.0.11")),
-			"only IPv6":                given("Claimed ConfigUnsuitable: no node IP", install(hosts.Install{}), at("2001:db8::11")),
-			"IPv6 beside IPv4":         given("Provisioning ApplyConfig Provisioning", install(hosts.Install{}), at("2001:db8::11"), withIPv4Link),
-			"placeholder UUID":         given("Claimed ConfigUnsuitable: nodeID", install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid("")),
-			"hostname not recorded":    given("Claimed WaitingForBootstrapData", install(hosts.Install{Config: hosts.Config{Hostname: "a"}})),
-			"copied hostname":          given("Claimed ConfigUnsuitable: TalosHost twin", install(hosts.Install{SameHostname: "twin"})),
-			"unregistered schematic":   given("Claimed WaitingForSchematic: no zsf", install(unregistered)),
-			"another pool's schematic": given("Provisioning ApplyConfig Provisioning", install(hosts.Install{SchematicProblem: "no zsf", ToRegister: []string{"abc"}})),
-			"registration turned off":  given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Schematics: []string{"abc"}}), awaited),
-			"schematic replaced":       given("Claimed ConfigUnsuitable: no longer has", install(hosts.Install{Schematics: []string{"def"}}), awaited),
-			"copied static address":    given("Claimed ConfigUnsuitable: TalosHost twin", install(hosts.Install{SameAddress: "twin"})),
-			"IPv4 from the config":     given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{Addresses: []string{"192.0.2.9"}}}), at("2001:db8::11")),
-			"node IP from the config":  given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{SelectsNodeIP: true}}), at("2001:db8::11")),
-			"needs no installer":       given("Provisioning ApplyConfig Provisioning", install(unregistered), container),
-			"other fingerprint":        given("Claimed IdentityMismatch: spec.certificateFingerprint", fingerprint("other")),
-			"other hardware":           given("Claimed IdentityMismatch", swapped),
-			"duplicate address":        given("Claimed DuplicateAddress", duplicate),
-			"configured meanwhile":     given("Claimed AlreadyConfigured", foreign),
-			"no label yet":             given("Claimed WaitingForBootstrapData", func(s *hosts.Snapshot) { s.Claimant.Host = "" }),
-			"no data yet":              given("Claimed WaitingForBootstrapData", func(s *hosts.Snapshot) { s.Claimant.HasBootstrapData = false }),
-			"Machine has another host": given("Available Available", func(s *hosts.Snapshot) { s.Claimant.Host = "other" }),
-			"Machine is being deleted": given("Available Available", func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }),
-			"claimant is gone":         given("Available Available", gone),
-		},
-		infrastructurev1.HostProvisioning: {
-			"started":                   given("Provisioned Provisioned"),
-			"installing":                given("Provisioning Provisioning: is starting", starting),
-			"installation failed":       given("Provisioning Provisioning: no disk", notInstalled),
-			"deleted after that":        given("Releasing Reboot Releasing", notInstalled, drained),
-			"another node responds":     given("Provisioning IdentityMismatch", swapped),
-			"another cluster responds":  given("Provisioning Provisioning: another CA", foreign),
-			"config is on its way":      given("Provisioning Provisioning", maintenance, justCalled),
-			"config was lost":           given("Provisioning ApplyConfig Provisioning", maintenance),
-			"config was rejected":       given("Provisioning ApplyConfig ConfigRejected: it said no", maintenance, rejected),
-			"other hardware on a retry": given("Provisioning IdentityMismatch", maintenance, swapped),
-			"no retry in a deletion":    given("Provisioning Provisioning", maintenance, func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }),
-			"deleted after the call":    given("Releasing Releasing: is being reset", drained, maintenance, justCalled),
-		},
-		infrastructurev1.HostProvisioned: {
-			"running":                      given("Provisioned Provisioned"),
-			"rebooting":                    given("Provisioned Unreachable", unreachable),
-			"another node responds":        given("Provisioned IdentityMismatch: another CA", foreign),
-			"reset by hand":                given("Provisioned ConfigLost: delete Machine m", maintenance),
-			"Machine is draining":          given("Provisioned Provisioned", func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }),
-			"deleted before the drain":     given("Provisioned WaitingForMachineDeletion", drained, func(s *hosts.Snapshot) { s.Claimant.Drained = false }),
-			"drained":                      given("Releasing Reset Releasing", drained),
-			"drain was skipped":            given("Retained Retained: did not drain", drained, func(s *hosts.Snapshot) { s.Claimant.DrainSkipped = true }),
-			"Cluster is deleted":           given("Retained Retained: Cluster c", drained, teardown),
-			"a container's Cluster is too": given("Retained Retained: delete the container", drained, teardown, container),
-			"Cluster is deleted, Reset":    given("Releasing Reset Releasing", drained, teardown, policy(infrastructurev1.ReleaseReset)),
-			"Retain":                       given("Retained Retained: policy is Retain", drained, policy(infrastructurev1.ReleaseRetain)),
-			"container":                    given("Retained ShutDown Retained: container", drained, func(s *hosts.Snapshot) { s.Node.Platform = "container" }),
-			"Machine was removed by force": given("Retained Retained: was removed", func(s *hosts.Snapshot) { s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting} }),
-			"moved ahead of its Machine":   given("Provisioned Retained: hm does not exist", gone),
-			"abandoned, then reset":        given("Available Available", gone, maintenance),
-		},
-		infrastructurev1.HostReleasing: {
-			"call was lost":            given("Releasing Reset Releasing"),
-			"call was just made":       given("Releasing Releasing", justCalled),
-			"it has a last replica":    given("Releasing Releasing: cannot be reset: last replica", dataAtRisk),
-			"resetting":                given("Releasing Releasing", starting),
-			"rejected":                 given("Releasing Reset Releasing: cannot be reset: it said no", rejected),
-			"other hardware":           given("Releasing IdentityMismatch", swapped),
-			"other hardware, no state": given("Releasing IdentityMismatch", swapped, maintenance),
-			"another cluster":          given("Releasing Releasing", foreign),
-			"duplicate address":        given("Releasing DuplicateAddress", duplicate),
-			"policy changed":           given("Retained Retained", policy(infrastructurev1.ReleaseRetain)),
-			"never came back":          given("Retained Retained: within 5m0s (no route)", unreachable, timedOut),
-			"does not respond":         given("Releasing Releasing: retained unless it returns within 5m0s", unreachable),
-			"came back too late":       given("Retained Retained", timedOut),
-			"wiped, old Node exists":   given("Releasing Releasing: when Machine m is gone", maintenance),
-			"wiped, Machine is gone":   given("Available Available", maintenance, gone),
-		},
-		infrastructurev1.HostRetained: {
-			"still configured":       given("Retained Retained: talosctl reset --nodes 192.0.2.1 "),
-			"reset by hand":          given("Available Available", maintenance),
-			"reset, old Node exists": given("Retained Retained", maintenance, drained),
-			"other hardware":         given("Retained IdentityMismatch", maintenance, swapped),
-		},
-	} {
-		for name, row := range rows {
-			t.Run(fmt.Sprint(phase, "/", name), func(t *testing.T) {
-				s := in(phase)
-				for _, change := range row.changes {
-					change(&s)
-				}
+type stepCases map[string]struct {
+	given given
+	want  step
+}
 
-				decision := hosts.Next(s)
-				got := strings.Join(strings.Fields(fmt.Sprintf("%s %s %s", decision.Record.Phase, decision.Call, decision.Reason)), " ")
+func checkNextStep(t *testing.T, from infrastructurev1.HostPhase, cases stepCases) {
+	for name, test := range cases {
+		t.Run(name, func(t *testing.T) {
+			s := hostIn(from)
+			for _, change := range test.given {
+				change(&s)
+			}
 
-				if want, part, _ := strings.Cut(row.want, ": "); got != want || !strings.Contains(decision.Message, part) {
-					t.Errorf("got %s: %s\nwant %s", got, decision.Message, row.want)
-				}
-			})
-		}
+			got := hosts.Next(s)
+			check.Equal(t, cmp.Or(test.want.enters, from), got.Record.Phase)
+			check.Equal(t, test.want.call, got.Call)
+			check.Equal(t, test.want.reason, got.Reason)
+			check.Contains(t, got.Message, test.want.message)
+		})
 	}
 }
 
+func TestHostIsAvailableOnlyInMaintenanceModeWithItsOwnIdentity(t *testing.T) {
+	checkNextStep(t, infrastructurev1.HostAvailable, stepCases{
+		"in maintenance mode": {given{}, step{reason: infrastructurev1.AvailableReason}},
+		"first seen":          {given{func(s *hosts.Snapshot) { s.Record.SystemUUID = "" }}, step{reason: infrastructurev1.AvailableReason}},
+		"unreachable":         {given{unreachable}, step{reason: infrastructurev1.UnreachableReason, message: "no route"}},
+		"configured":          {given{otherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason, message: "192.0.2.1"}},
+		"other hardware":      {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason, message: "set spec.systemUUID"}},
+		"accepted hardware":   {given{otherHardware, func(s *hosts.Snapshot) { s.Spec.SystemUUID = otherUUID }}, step{reason: infrastructurev1.AvailableReason}},
+		"UUID in capitals":    {given{func(s *hosts.Snapshot) { s.Spec.SystemUUID = strings.ToUpper(ownUUID) }}, step{reason: infrastructurev1.AvailableReason}},
+		"duplicate address":   {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason, message: "ns/twin"}},
+	})
+}
+
+func TestClaimedHostGetsAConfigOnlyIfItsIdentityAndTheConfigAreVerified(t *testing.T) {
+	sendsConfig := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
+
+	checkNextStep(t, infrastructurev1.HostClaimed, stepCases{
+		"ready":                    {given{}, sendsConfig},
+		"matching fingerprint":     {given{fingerprint("boot")}, sendsConfig},
+		"renewed certificate":      {given{fingerprint("other")}, step{reason: infrastructurev1.IdentityMismatchReason, message: "every 12 hours"}},
+		"suitable config":          {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid(realUUID)}, sendsConfig},
+		"in the service subnet":    {given{install(hosts.Install{}), at("10.100.0.11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "service subnet 10.96.0.0/12"}},
+		"only IPv6":                {given{install(hosts.Install{}), at("2001:db8::11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no node IP"}},
+		"IPv6 beside IPv4":         {given{install(hosts.Install{}), at("2001:db8::11"), withIPv4Link}, sendsConfig},
+		"placeholder UUID":         {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid("")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "nodeID"}},
+		"hostname not recorded":    {given{install(hosts.Install{Config: hosts.Config{Hostname: "a"}})}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"copied hostname":          {given{install(hosts.Install{SameHostname: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
+		"unregistered schematic":   {given{install(unregistered)}, step{reason: infrastructurev1.WaitingForSchematicReason, message: "no zsf"}},
+		"another pool's schematic": {given{install(hosts.Install{SchematicProblem: "no zsf", ToRegister: []string{"abc"}})}, sendsConfig},
+		"registration turned off":  {given{install(hosts.Install{Schematics: []string{"abc"}}), awaitsSchematic}, sendsConfig},
+		"schematic replaced":       {given{install(hosts.Install{Schematics: []string{"def"}}), awaitsSchematic}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no longer has"}},
+		"copied static address":    {given{install(hosts.Install{SameAddress: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
+		"IPv4 from the config":     {given{install(hosts.Install{Config: hosts.Config{Addresses: []string{"192.0.2.9"}}}), at("2001:db8::11")}, sendsConfig},
+		"node IP from the config":  {given{install(hosts.Install{Config: hosts.Config{SelectsNodeIP: true}}), at("2001:db8::11")}, sendsConfig},
+		"needs no installer":       {given{install(unregistered), container}, sendsConfig},
+		"other fingerprint":        {given{fingerprint("other")}, step{reason: infrastructurev1.IdentityMismatchReason, message: "spec.certificateFingerprint"}},
+		"other hardware":           {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"duplicate address":        {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason}},
+		"configured meanwhile":     {given{otherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason}},
+		"no label yet":             {given{func(s *hosts.Snapshot) { s.Claimant.Host = "" }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"no data yet":              {given{func(s *hosts.Snapshot) { s.Claimant.HasBootstrapData = false }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"Machine has another host": {given{func(s *hosts.Snapshot) { s.Claimant.Host = "other" }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"Machine is being deleted": {given{func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"claimant is gone":         {given{claimantGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+	})
+}
+
+func TestProvisioningRetriesTheConfigUntilTheHostsOwnNodeHasStarted(t *testing.T) {
+	checkNextStep(t, infrastructurev1.HostProvisioning, stepCases{
+		"started":                   {given{}, step{enters: infrastructurev1.HostProvisioned, reason: infrastructurev1.ProvisionedReason}},
+		"installing":                {given{starting}, step{reason: infrastructurev1.ProvisioningReason, message: "is starting"}},
+		"installation failed":       {given{notInstalled}, step{reason: infrastructurev1.ProvisioningReason, message: "no disk"}},
+		"deleted after that":        {given{notInstalled, drained}, step{enters: infrastructurev1.HostReleasing, call: hosts.Reboot, reason: infrastructurev1.ReleasingReason}},
+		"another node responds":     {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"another cluster responds":  {given{otherCA}, step{reason: infrastructurev1.ProvisioningReason, message: "another CA"}},
+		"config is on its way":      {given{maintenance, justCalled}, step{reason: infrastructurev1.ProvisioningReason}},
+		"config was lost":           {given{maintenance}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}},
+		"config was rejected":       {given{maintenance, rejected}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ConfigRejectedReason, message: "it said no"}},
+		"other hardware on a retry": {given{maintenance, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"no retry in a deletion":    {given{maintenance, func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{reason: infrastructurev1.ProvisioningReason}},
+		"deleted after the call":    {given{drained, maintenance, justCalled}, step{enters: infrastructurev1.HostReleasing, reason: infrastructurev1.ReleasingReason, message: "is being reset"}},
+	})
+}
+
+func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.T) {
+	retainedBecause := func(message string) step {
+		return step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: message}
+	}
+	resets := step{enters: infrastructurev1.HostReleasing, call: hosts.Reset, reason: infrastructurev1.ReleasingReason}
+
+	checkNextStep(t, infrastructurev1.HostProvisioned, stepCases{
+		"running":                      {given{}, step{reason: infrastructurev1.ProvisionedReason}},
+		"rebooting":                    {given{unreachable}, step{reason: infrastructurev1.UnreachableReason}},
+		"another node responds":        {given{otherCA}, step{reason: infrastructurev1.IdentityMismatchReason, message: "another CA"}},
+		"reset by hand":                {given{maintenance}, step{reason: infrastructurev1.ConfigLostReason, message: "delete Machine m"}},
+		"Machine is draining":          {given{func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{reason: infrastructurev1.ProvisionedReason}},
+		"deleted before the drain":     {given{drained, func(s *hosts.Snapshot) { s.Claimant.Drained = false }}, step{reason: infrastructurev1.WaitingForMachineDeletionReason}},
+		"drained":                      {given{drained}, resets},
+		"drain was skipped":            {given{drained, func(s *hosts.Snapshot) { s.Claimant.DrainSkipped = true }}, retainedBecause("did not drain")},
+		"Cluster is deleted":           {given{drained, clusterDeleted}, retainedBecause("Cluster c")},
+		"a container's Cluster is too": {given{drained, clusterDeleted, container}, retainedBecause("delete the container")},
+		"Cluster is deleted, Reset":    {given{drained, clusterDeleted, policy(infrastructurev1.ReleaseReset)}, resets},
+		"Retain":                       {given{drained, policy(infrastructurev1.ReleaseRetain)}, retainedBecause("policy is Retain")},
+		"container":                    {given{drained, container}, step{enters: infrastructurev1.HostRetained, call: hosts.ShutDown, reason: infrastructurev1.RetainedReason, message: "container"}},
+		"Machine was removed by force": {given{func(s *hosts.Snapshot) { s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting} }}, retainedBecause("was removed")},
+		"moved ahead of its Machine":   {given{claimantGone}, step{reason: infrastructurev1.RetainedReason, message: "hm does not exist"}},
+		"abandoned, then reset":        {given{claimantGone, maintenance}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+	})
+}
+
+func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
+	checkNextStep(t, infrastructurev1.HostReleasing, stepCases{
+		"call was lost":            {given{}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason}},
+		"call was just made":       {given{justCalled}, step{reason: infrastructurev1.ReleasingReason}},
+		"it has a last replica":    {given{dataAtRisk}, step{reason: infrastructurev1.ReleasingReason, message: "cannot be reset: last replica"}},
+		"resetting":                {given{starting}, step{reason: infrastructurev1.ReleasingReason}},
+		"rejected":                 {given{rejected}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason, message: "cannot be reset: it said no"}},
+		"other hardware":           {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"other hardware, no state": {given{otherHardware, maintenance}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"another cluster":          {given{otherCA}, step{reason: infrastructurev1.ReleasingReason}},
+		"duplicate address":        {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason}},
+		"policy changed":           {given{policy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
+		"never came back":          {given{unreachable, timedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
+		"does not respond":         {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns within 5m0s"}},
+		"came back too late":       {given{timedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
+		"wiped, old Node exists":   {given{maintenance}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
+		"wiped, Machine is gone":   {given{maintenance, claimantGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+	})
+}
+
+func TestRetainedHostIsFreedOnlyAfterAManualResetOnceItsMachineIsGone(t *testing.T) {
+	checkNextStep(t, infrastructurev1.HostRetained, stepCases{
+		"still configured":       {given{}, step{reason: infrastructurev1.RetainedReason, message: "talosctl reset --nodes 192.0.2.1 "}},
+		"reset by hand":          {given{maintenance}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"reset, old Node exists": {given{maintenance, drained}, step{reason: infrastructurev1.RetainedReason}},
+		"other hardware":         {given{maintenance, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+	})
+}
+
 func TestNodeNameIsRecordedBeforeAProvisioningHostIsReset(t *testing.T) {
-	s := in(infrastructurev1.HostProvisioning)
+	s := hostIn(infrastructurev1.HostProvisioning)
 	s.Node.NodeName = "node"
 	drained(&s)
 

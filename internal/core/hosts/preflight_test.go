@@ -23,7 +23,10 @@ func TestSubnetLookupFallsBackToTalosDefaults(t *testing.T) {
 		g.Expect(subnet.Kind).To(Equal(want), address)
 		g.Expect(inside).To(Equal(want != ""), address)
 	}
+}
 
+func TestDefaultServiceSubnetIsIPv4Only(t *testing.T) {
+	g, cluster := NewWithT(t), &clusterv1.Cluster{}
 	g.Expect(hosts.HasServiceFamily(cluster, "192.0.2.1")).To(BeTrue())
 	g.Expect(hosts.HasServiceFamily(cluster, "2001:db8::1")).To(BeFalse())
 }

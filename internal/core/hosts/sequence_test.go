@@ -62,6 +62,8 @@ func (m *model) observe() hosts.Node {
 	return node
 }
 
+const withFaults, withoutFaults = true, false
+
 // reconcile runs one reconcile of the host. With faults enabled, its status record or the Talos call after it may be lost.
 func (m *model) reconcile(faults bool) {
 	m.Node = m.observe()
@@ -158,30 +160,32 @@ func (m *model) disturb() {
 	}
 }
 
+const keepingTheCluster = false
+
 func (m *model) deleteMachine(teardown bool) {
 	if m.Claimant.Machine == hosts.Present {
 		m.Claimant.Machine, m.Claimant.Teardown = hosts.Deleting, teardown
 	}
 }
 
-func TestRandomSequencesOfHostEventsKeepInvariantsAndNeverBlockDeletion(t *testing.T) {
+func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *testing.T) {
 	var configs, resets int
 
 	for seed := range uint64(500) {
-		m := &model{Snapshot: in(infrastructurev1.HostAvailable), t: t, random: rand.New(rand.NewPCG(seed, 0))}
+		m := &model{Snapshot: hostIn(infrastructurev1.HostAvailable), t: t, random: rand.New(rand.NewPCG(seed, 0))}
 		m.Record.Claim, m.Claimant = infrastructurev1.HostClaim{}, hosts.Claimant{}
 
 		for range 300 {
 			m.disturb()
-			m.reconcile(true)
+			m.reconcile(withFaults)
 			m.advance()
 		}
 
 		// A Machine's deletion completes whatever state its host is in, even if the host stays unreachable.
-		m.deleteMachine(false)
+		m.deleteMachine(keepingTheCluster)
 
 		for range 200 {
-			m.reconcile(false)
+			m.reconcile(withoutFaults)
 			m.advance()
 		}
 
