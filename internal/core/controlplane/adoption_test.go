@@ -24,15 +24,15 @@ func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 	for want, change := range map[string]edit{
 		"it has no Machine":    with(uninitialized, noMachines),
 		"has no Machine;":      func(s *controlplane.Snapshot) { s.Machines = s.Machines[:2] },
-		"has not responded":    func(s *controlplane.Snapshot) { s.Machines[1].Etcd = etcd.View{Problem: "no route"} },
-		"has no Node yet":      func(s *controlplane.Snapshot) { s.Machines[1].NodeName = "" },
-		"does not own":         func(s *controlplane.Snapshot) { s.Machines[1].Ours = false },
-		"is being deleted":     atItsHook(1),
+		"has not responded":    func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{Problem: "no route"} },
+		"has no Node yet":      func(s *controlplane.Snapshot) { s.Machines[cp02].NodeName = "" },
+		"does not own":         func(s *controlplane.Snapshot) { s.Machines[cp02].Ours = false },
+		"is being deleted":     atItsHook(cp02),
 		"spec.replicas is 5":   wantReplicas(5),
 		"spec.replicas is 1":   func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Replicas = nil },
 		"the bundle is absent": func(s *controlplane.Snapshot) { s.ControlPlane.SecretsProblem = "the bundle is absent" },
 		"does not match": func(s *controlplane.Snapshot) {
-			s.Machines[1].Differences = []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "another disk"}}
+			s.Machines[cp02].Differences = []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "another disk"}}
 		},
 	} {
 		s := adopting()
@@ -59,9 +59,9 @@ func TestNoMachineIsCreatedWhileOneHasAnotherOwner(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)
-	s.Machines[2].Ours = false
+	s.Machines[cp03].Ours = false
 
-	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, s.Machines[2].Name) {
+	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, s.Machines[cp03].Name) {
 		t.Errorf("got %+v", d)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -17,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// settled returns a control plane in steady state: Machines cp1, cp2 and so on, with etcd members 1, 2 and so on.
+// settled returns a control plane in steady state: Machines cp01, cp02 and so on, with etcd members 1, 2 and so on.
 func settled(n int32) controlplane.Snapshot {
 	record := controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: "cp1", Done: true}}
 	s := controlplane.Snapshot{
@@ -88,22 +87,19 @@ func unbootstrapped(s *controlplane.Snapshot) {
 	}
 }
 
-// joining returns a change in which cp04 is being deleted, has lost its hook and does not respond, while cp03 is joining etcd. etcd has
+// learnerListed returns a change in which cp04 is being deleted, has lost its hook and does not respond, while cp03 is joining etcd. etcd has
 // listed cp03's learner, under the hostname talos-b, for the given time. cp03's own probe is older, so the learner matches no Machine.
-func joining(since time.Duration) edit {
+func learnerListed(since time.Duration) edit {
 	return func(s *controlplane.Snapshot) {
-		for i := range 2 {
-			s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members[:3])
-			s.Machines[i].Etcd.Members[2].Name, s.Machines[i].Etcd.Members[2].Learner = "talos-b", true
-		}
+		with(listingMembers(1, 2, 3), withMember(3, named("talos-b")), withMember(3, asLearner))(s)
 
 		for i := 2; i < 4; i++ {
 			clearEtcdState(s, i)
 			s.Machines[i].AddressRecorded, s.Machines[i].NodeName = true, ""
 		}
 
-		markDeleting(s, 3, stages[4])
-		s.Machines[3].Hook, s.Machines[3].Etcd = false, etcd.View{Problem: "no answer"}
+		markDeleting(s, cp04, pastHook)
+		s.Machines[cp04].Hook, s.Machines[cp04].Etcd = false, etcd.View{Problem: "no answer"}
 		s.Orphans = map[etcd.MemberID]time.Time{3: s.Now.Add(-since)}
 	}
 }
@@ -115,6 +111,14 @@ type decision struct {
 }
 
 func wait(reason string) decision { return decision{controlplane.Wait{}, reason} }
+
+func recordsBootstrapOn(machine string) decision {
+	return decision{controlplane.RecordBootstrap{Record: markFor(machine).Record}, controlplanev1.PlanRecordingReason}
+}
+
+func recordsBootstrapDone(machine string) decision {
+	return decision{controlplane.RecordBootstrap{Record: controlplane.BootstrapRecord{Machine: machine, Done: true}}, controlplanev1.PlanRecordingReason}
+}
 
 func plansAction(t *testing.T, s controlplane.Snapshot, want controlplane.Action) {
 	t.Helper()
@@ -132,11 +136,11 @@ func plansReason(t *testing.T, s controlplane.Snapshot, want string) {
 	}
 }
 
-// planCase is a change to a steady control plane with the given replicas, and the expected decision.
+// planCase is a change to a control plane, and the expected decision.
 type planCase struct {
-	replicas int32
-	change   edit
-	want     decision
+	start  controlplane.Snapshot
+	change edit
+	want   decision
 }
 
 func checkDecisions(t *testing.T, cases map[string]planCase) {
@@ -146,10 +150,7 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := settled(tc.replicas)
-			tc.change(&s)
-
-			d := controlplane.Plan(s)
+			d := controlplane.Plan(edited(tc.start, tc.change))
 			check.EqualIn(t, d.Message, tc.want, decision{d.Action, d.Reason})
 
 			if _, waits := d.Action.(controlplane.Wait); waits && (d.RetryAfter <= 0 || d.Message == "") {
@@ -159,225 +160,190 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 	}
 }
 
-// Ownership, hooks, records and the etcd bootstrap are handled before scaling and replacement.
-//
-// contract: orphans are adopted, and the hook is restored.
-func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T) {
-	t.Parallel()
+func TestNothingIsDoneWhileUpToDatePausedOrWithoutACluster(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
+		"steady state":                {settled(3), unchanged, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"no Cluster":                  {settled(3), func(s *controlplane.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
+		"paused":                      {settled(3), func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
+		"the control plane is paused": {settled(3), func(s *controlplane.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
+	})
+}
 
+// contract: orphans are adopted, and the hook is restored.
+func TestMachineRegainsAMissingOwnerHookOrRecord(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
+		"a Machine without an owner": {settled(3), withoutOwner(cp02), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason}},
+		"a deleting Machine without an owner waits for its hook": {
+			settled(3), with(atItsHook(cp02), withoutOwner(cp02)), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
+		},
+		"a Machine without the etcd hook": {
+			settled(3), withoutHook(cp02), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+		},
+		"a member that is not recorded": {
+			settled(3), func(s *controlplane.Snapshot) { s.Machines[cp02].RecordedMembers = nil },
+			decision{controlplane.RecordMember{Machine: "cp02", Member: 2}, controlplanev1.PlanRecordingReason},
+		},
+		"an address that is not recorded": {
+			settled(3), withoutEtcdState(cp02), decision{controlplane.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
+		},
+		"hook removed by a user while it is a member": {
+			settled(3), with(atItsHook(cp02), withoutHook(cp02)), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+		},
+	})
+}
+
+func TestDeletedControlPlaneReleasesMachinesThatItNoLongerOwns(t *testing.T) {
 	orphaning := func(s *controlplane.Snapshot) { s.ControlPlane.Orphaning = true }
 	withWorker := func(s *controlplane.Snapshot) { s.Workers = []string{"w-1"} }
 	onlySecond := func(s *controlplane.Snapshot) { s.Machines = s.Machines[1:2] }
-	recordsDiffer := func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap.Record.Machine = "other" }
 
 	checkDecisions(t, map[string]planCase{
-		"steady state":                {3, unchanged, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
-		"no Cluster":                  {3, func(s *controlplane.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
-		"paused":                      {3, func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
-		"the control plane is paused": {3, func(s *controlplane.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
-		"a Machine without an owner":  {3, withoutOwner(1), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason}},
-		"a deleting Machine without an owner waits for its hook": {
-			3, with(atItsHook(1), withoutOwner(1)), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
-		},
 		"the control plane is deleted, and its Machines are orphaned": {
-			3, with(controlPlaneDeleting, orphaning), wait(controlplanev1.PlanDeletingReason),
+			settled(3), with(controlPlaneDeleting, orphaning), wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane is deleted without its Machines, along with the workers that need it": {
-			3, with(controlPlaneDeleting, orphaning, withWorker, atItsHook(1)),
-			wait(controlplanev1.PlanDeletingReason),
+			settled(3), with(controlPlaneDeleting, orphaning, withWorker, atItsHook(cp02)), wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane was deleted without its Machines, and workers exist": {
-			1, with(controlPlaneDeleting, withWorker, withoutOwner(0)),
+			settled(1), with(controlPlaneDeleting, withWorker, withoutOwner(cp01)),
 			decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the deleting control plane has no Machine, and workers exist": {
-			1, with(controlPlaneDeleting, withWorker, noMachines),
-			decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
+			settled(1), with(controlPlaneDeleting, withWorker, noMachines), decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and its Cluster never had infrastructure": {
-			1, with(uninitialized, controlPlaneDeleting, noMachines, noInfrastructure),
+			settled(1), with(uninitialized, controlPlaneDeleting, noMachines, noInfrastructure),
 			decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine with the hook has lost its owner": {
-			3, with(controlPlaneDeleting, onlySecond, withoutOwner(0)),
+			settled(3), with(controlPlaneDeleting, withoutOwner(cp02), onlySecond),
 			decision{controlplane.ReleaseHooks{Machines: []string{"cp02"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine has lost its owner and its hook": {
-			3, with(controlPlaneDeleting, onlySecond, withoutOwner(0), withoutHook(0)),
+			settled(3), with(controlPlaneDeleting, withoutOwner(cp02), withoutHook(cp02), onlySecond),
 			decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
-		"a Machine without the etcd hook": {
-			3, withoutHook(1), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
-		},
-		"a member that is not recorded": {
-			3, func(s *controlplane.Snapshot) { s.Machines[1].RecordedMembers = nil },
-			decision{controlplane.RecordMember{Machine: "cp02", Member: 2}, controlplanev1.PlanRecordingReason},
-		},
+	})
+}
+
+func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
+	recordsDiffer := func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap.Record.Machine = "other" }
+
+	checkDecisions(t, map[string]planCase{
 		"the record in one place only": {
-			3, func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = controlplane.BootstrapMark{} },
-			decision{controlplane.RecordBootstrap{Record: controlplane.BootstrapRecord{Machine: "cp1", Done: true}}, controlplanev1.PlanRecordingReason},
+			settled(3), func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = controlplane.BootstrapMark{} }, recordsBootstrapDone("cp1"),
 		},
-		"records that differ": {
-			3, recordsDiffer, wait(controlplanev1.PlanBootstrapRecordInvalidReason),
-		},
+		"records that differ": {settled(3), recordsDiffer, wait(controlplanev1.PlanBootstrapRecordInvalidReason)},
 		"a record that cannot be read": {
-			3, func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = controlplane.ParseBootstrapMark("{}", true) }, wait(controlplanev1.PlanBootstrapRecordInvalidReason),
+			settled(3), func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = controlplane.ParseBootstrapMark("{}", true) },
+			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"records that differ, of a cluster that is initialized": {
-			3, with(recordsDiffer, wantReplicas(5)),
-			decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
+			settled(3), with(recordsDiffer, wantReplicas(5)), decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"records differ, and initialization is unknown": {
-			3, func(s *controlplane.Snapshot) {
+			settled(3), func(s *controlplane.Snapshot) {
 				uninitialized(s)
 				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = markFor("cp01"), markFor("cp02")
-				markDeleting(s, 2, stages[3])
+				markDeleting(s, cp03, atHook)
 			},
 			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"only the control plane has the record, and the Secret is gone": {
-			3, with(noSecrets, func(s *controlplane.Snapshot) { s.ControlPlane.BundleBootstrap = controlplane.BootstrapMark{} }),
+			settled(3), with(noSecrets, func(s *controlplane.Snapshot) { s.ControlPlane.BundleBootstrap = controlplane.BootstrapMark{} }),
 			decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
-		"an address that is not recorded": {
-			3, withoutEtcdState(1), decision{controlplane.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
-		},
+	})
+}
+
+func TestEtcdBootstrapWaitsForSecretsAndForEveryMachineThatMayHaveData(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
 		"not bootstrapped, and a machine that had an address before a move is unreachable": {
-			2, func(s *controlplane.Snapshot) {
+			settled(2), func(s *controlplane.Snapshot) {
 				unbootstrapped(s)
 
-				s.Machines[0].Addresses, s.Machines[0].Etcd = nil, etcd.View{}
+				s.Machines[cp01].Addresses, s.Machines[cp01].Etcd = nil, etcd.View{}
 			},
 			wait(controlplanev1.PlanBootstrapUnprovenReason),
 		},
 		"not bootstrapped, and a machine that never had an address is unreachable": {
-			2, func(s *controlplane.Snapshot) {
+			settled(2), func(s *controlplane.Snapshot) {
 				unbootstrapped(s)
-				s.Machines[0].Addresses, s.Machines[0].Etcd, s.Machines[0].HadAddress, s.Machines[0].AddressRecorded = nil, etcd.View{}, false, false
+				s.Machines[cp01].Addresses, s.Machines[cp01].Etcd, s.Machines[cp01].HadAddress, s.Machines[cp01].AddressRecorded = nil, etcd.View{}, false, false
 			},
-			decision{controlplane.RecordBootstrap{Record: controlplane.BootstrapRecord{Machine: "cp02"}}, controlplanev1.PlanRecordingReason},
+			recordsBootstrapOn("cp02"),
 		},
-		"not bootstrapped, and the secrets are gone": {1, with(unbootstrapped, noSecrets), wait(controlplanev1.PlanWaitingForSecretsReason)},
+		"not bootstrapped, and the secrets are gone": {settled(1), with(unbootstrapped, noSecrets), wait(controlplanev1.PlanWaitingForSecretsReason)},
 		"hook removed before initialization, with etcd data": {
-			1, with(uninitialized, atItsHook(0), withoutHook(0)), wait(controlplanev1.PlanMachineDeletingReason),
+			settled(1), with(uninitialized, atItsHook(cp01), withoutHook(cp01)), wait(controlplanev1.PlanMachineDeletingReason),
 		},
-		"hook removed by a user while it is a member": {
-			3, with(atItsHook(1), withoutHook(1)), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
-		},
+	})
+}
+
+func TestMemberThatJoinedDuringADeletionIsRemovedUnlessItMayBelongToAnotherMachine(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
 		"hook removed without a member, and its node joins while its infrastructure is deleted": {
-			2, func(s *controlplane.Snapshot) {
-				markDeleting(s, 1, stages[4])
-				s.Machines[1].Hook, s.Machines[1].RecordedMembers, s.Machines[1].AddressRecorded = false, nil, false
-			},
+			settled(2), with(deletedUpTo(cp02, pastHook), withoutHook(cp02), nothingRecorded(cp02)),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp01"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and its unreachable node has joined under another name": {
-			3, func(s *controlplane.Snapshot) {
-				markDeleting(s, 2, stages[4])
-				s.Machines[2].Hook, s.Machines[2].RecordedMembers, s.Machines[2].Etcd = false, nil, etcd.View{Problem: "no answer"}
-
-				for i := range 2 {
-					s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members)
-					s.Machines[i].Etcd.Members[2].Name, s.Machines[i].Etcd.Members[2].PeerURLs = "talos-b", []string{"https://172.16.0.9:2380"}
-				}
-			},
+			settled(3), with(deletedUpTo(cp03, pastHook), withoutHook(cp03), nothingRecorded(cp03), unreachable(cp03),
+				withMember(3, func(m *etcd.Member) { m.Name, m.PeerURLs = "talos-b", []string{"https://172.16.0.9:2380"} })),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and one is being added for a starting machine": {
-			4, joining(0), wait(controlplanev1.PlanMachineDeletingReason),
+			settled(4), learnerListed(justNow), wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"hook removed without a member, one was added long ago, and another machine is starting": {
-			4, joining(controlplane.OrphanGrace), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
+			settled(4), learnerListed(controlplane.OrphanGrace),
+			decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"an unreachable machine is deleted, and a member is being added for a starting one": {
-			4, func(s *controlplane.Snapshot) {
-				joining(0)(s)
-				s.Machines[3].Hook = true
-				markDeleting(s, 3, stages[atHook])
-			},
+			settled(4), with(learnerListed(justNow), atItsHook(cp04), func(s *controlplane.Snapshot) { s.Machines[cp04].Hook = true }),
 			wait(controlplanev1.PlanEtcdUnaccountedReason),
 		},
 		"an unreachable machine is deleted, and a member may belong to another that is draining": {
-			4, func(s *controlplane.Snapshot) {
-				for i := 2; i < 4; i++ {
-					clearEtcdState(s, i)
-					s.Machines[i].AddressRecorded, s.Machines[i].Etcd = true, etcd.View{Problem: "no answer"}
-				}
-
-				for i := range 2 {
-					s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members[:3])
-					s.Machines[i].Etcd.Members[2].Name = "talos-b"
-				}
-
-				markDeleting(s, 2, stages[2])
-				markDeleting(s, 3, stages[atHook])
-			},
+			settled(4), with(onlyAddressRecorded(cp03, cp04), unreachable(cp03, cp04), deletedUpTo(cp03, draining), atItsHook(cp04),
+				listingMembers(1, 2, 3), withMember(3, named("talos-b"))),
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"two hooks are removed, and the second node has joined since": {
-			4, func(s *controlplane.Snapshot) {
-				for i := range 2 {
-					markDeleting(s, i+2, stages[4])
-					s.Machines[i+2].Hook, s.Machines[i+2].RecordedMembers, s.Machines[i+2].AddressRecorded = false, nil, false
-				}
-
-				for i := range s.Machines {
-					s.Machines[i].Etcd.Members = slices.Delete(slices.Clone(s.Machines[i].Etcd.Members), 2, 3)
-				}
-
-				clearEtcdState(s, 2)
-			},
+			settled(4), with(deletedUpTo(cp03, pastHook), deletedUpTo(cp04, pastHook), withoutHook(cp03, cp04), nothingRecorded(cp03, cp04),
+				listingMembers(1, 2, 4), withoutEtcdState(cp03)),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"the leader is deleted": {
-			3, atItsHook(0), decision{controlplane.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
-		},
-		"a deleted leader cannot transfer leadership": {
-			3, func(s *controlplane.Snapshot) {
-				markDeleting(s, 0, stages[3])
-				s.Machines[0].ForwardFailed = true
-			},
-			decision{controlplane.LeaveEtcd{Machine: "cp01", Member: 1}, controlplanev1.PlanLeavingEtcdReason},
-		},
-		"a deleted leader can neither transfer leadership nor leave": {
-			3, func(s *controlplane.Snapshot) {
-				markDeleting(s, 0, stages[3])
-				s.Machines[0].ForwardFailed, s.Machines[0].LeaveFailed = true, true
-			},
-			decision{controlplane.RemoveEtcdMember{Machine: "cp01", Member: 1, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
-		},
-		"one is deleted during an operation on another": {3, with(atItsHook(1), rebooting(2)), wait(controlplanev1.PlanOperationRunningReason)},
-		"one is deleted during its own operation": {
-			3, with(atItsHook(1), rebooting(1)), decision{controlplane.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
-		},
-		"one that has left etcd is deleted during an operation on another": {
-			3, func(s *controlplane.Snapshot) {
-				markDeleting(s, 1, stages[3])
-				s.Machines[2].Operation = "reboot"
-				s.Machines[1].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent}
-
-				for _, i := range []int{0, 2} {
-					s.Machines[i].Etcd.Members = slices.Delete(slices.Clone(s.Machines[i].Etcd.Members), 1, 2)
-				}
-			},
-			decision{controlplane.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason},
-		},
 		"a deleted machine was reset, rejoined with another address, and is unreachable": {
-			3, func(s *controlplane.Snapshot) {
-				unreachableWith("no answer within 10s")(s)
-				changeMember3(s, func(m *etcd.Member) { m.ID, m.PeerURLs = 4, []string{"https://10.0.0.44:2380"} })
-				markDeleting(s, 2, stages[3])
-			},
+			settled(3), with(unreachable(cp03), healthUnknown(cp03), atItsHook(cp03),
+				withMember(3, func(m *etcd.Member) { m.ID, m.PeerURLs = 4, []string{"https://10.0.0.44:2380"} })),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"an unmatched member is not needed for quorum, during an operation": {
-			4, func(s *controlplane.Snapshot) {
-				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-				s.Machines = s.Machines[:3]
-				s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}
-				s.Machines[2].Operation = "reboot"
-			},
-			decision{controlplane.RemoveEtcdMember{Member: 4, Through: "cp03"}, controlplanev1.PlanRemovingOrphanReason},
+	})
+}
+
+func TestDeletedLeaderForwardsLeadershipOrElseLeavesOrIsRemoved(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
+		"the leader is deleted": {
+			settled(3), atItsHook(cp01), decision{controlplane.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
+		},
+		"a deleted leader cannot transfer leadership": {
+			settled(3), with(atItsHook(cp01), forwardFailed(cp01)), decision{controlplane.LeaveEtcd{Machine: "cp01", Member: 1}, controlplanev1.PlanLeavingEtcdReason},
+		},
+		"a deleted leader can neither transfer leadership nor leave": {
+			settled(3), with(atItsHook(cp01), forwardFailed(cp01), leaveFailed(cp01)),
+			decision{controlplane.RemoveEtcdMember{Machine: "cp01", Member: 1, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
+		},
+	})
+}
+
+func TestMemberDoesNotLeaveEtcdDuringAnOperationOnAnotherMachine(t *testing.T) {
+	checkDecisions(t, map[string]planCase{
+		"one is deleted during an operation on another": {settled(3), with(atItsHook(cp02), rebooting(cp03)), wait(controlplanev1.PlanOperationRunningReason)},
+		"one is deleted during its own operation": {
+			settled(3), with(atItsHook(cp02), rebooting(cp02)), decision{controlplane.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
+		},
+		"one that has left etcd is deleted during an operation on another": {
+			settled(3), with(atItsHook(cp02), reportsNoEtcdData(cp02), listingMembers(1, 3), rebooting(cp03)),
+			decision{controlplane.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason},
 		},
 	})
 }

@@ -22,6 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+var now = time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
+
 // storedObjects is a machine as stored in a management cluster.
 type storedObjects struct {
 	Spec        controlplanev1.TalosControlPlaneSpec `json:"spec"`
@@ -34,7 +36,7 @@ type storedObjects struct {
 func (s *storedObjects) differences() []controlplane.Difference {
 	stored := controlplane.Stored{Machine: &s.Machine, Config: s.Config, InfrastructureAnnotations: s.Annotations, Contract: s.Contract}
 
-	return controlplane.Differences(&s.Spec, stored, time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC))
+	return controlplane.Differences(&s.Spec, stored, now)
 }
 
 func load(t *testing.T, name string) *storedObjects {
@@ -74,97 +76,85 @@ func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) {
 	t.Parallel()
 
+	rolloutAfter := func(at time.Time) func(*storedObjects) {
+		return func(s *storedObjects) { s.Spec.Rollout.After = metav1.NewTime(at) }
+	}
+
 	cases := map[string]struct {
 		change func(*storedObjects)
 		want   []controlplane.Difference
 	}{
-		"nothing": {func(*storedObjects) {}, nil},
+		"nothing": {change: func(*storedObjects) {}},
 		"version": {
-			func(s *storedObjects) { s.Spec.Version = "v1.36.2" },
-			[]controlplane.Difference{{Field: "version", Message: "Version v1.36.1, v1.36.2 required", InPlace: true}},
+			change: func(s *storedObjects) { s.Spec.Version = "v1.36.2" },
+			want:   []controlplane.Difference{{Field: "version", Message: "Version v1.36.1, v1.36.2 required", InPlace: true}},
 		},
 		"template": {
-			func(s *storedObjects) { s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2" },
-			[]controlplane.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Created from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
+			change: func(s *storedObjects) { s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2" },
+			want:   []controlplane.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Created from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
 		},
 		"machine that records no template": {
-			func(s *storedObjects) {
+			change: func(s *storedObjects) {
 				s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2"
 				delete(s.Annotations, clusterv1.TemplateClonedFromNameAnnotation)
-			}, nil,
+			},
 		},
-		"no TalosConfig": {func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = "Container"; s.Config = nil }, nil},
+		"no TalosConfig": {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = "Container"; s.Config = nil }},
 		"disk": {
-			func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Disk = "/dev/sdb" },
-			[]controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "TalosConfig differs in install.disk"}},
+			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Disk = "/dev/sdb" },
+			want:   []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "TalosConfig differs in install.disk"}},
 		},
 		"image": {
-			func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Image = "example.com/installer:v1.14.1" },
-			[]controlplane.Difference{{Field: "talosConfigSpec.install.image", Message: "TalosConfig differs in install.image", InPlace: true}},
+			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Image = "example.com/installer:v1.14.1" },
+			want:   []controlplane.Difference{{Field: "talosConfigSpec.install.image", Message: "TalosConfig differs in install.image", InPlace: true}},
 		},
 		"patches in another order": {
-			func(s *storedObjects) {
+			change: func(s *storedObjects) {
 				refs := s.Spec.TalosConfigSpec.PatchRefs
 				refs[0], refs[1] = refs[1], refs[0]
 			},
-			[]controlplane.Difference{{Field: "talosConfigSpec.patchRefs", Message: "TalosConfig differs in patchRefs", InPlace: true}},
+			want: []controlplane.Difference{{Field: "talosConfigSpec.patchRefs", Message: "TalosConfig differs in patchRefs", InPlace: true}},
 		},
-		"the default platform, set explicitly": {func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = bootstrapv1.PlatformMetal }, nil},
-		"the default wipe, set explicitly":     {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Wipe = new(bool) }, nil},
-		"the pinned contract, set explicitly":  {func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.14" }, nil},
-		"an empty list of arguments":           {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.ExtraKernelArgs = []string{} }, nil},
-		"an empty list instead of nil":         {func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }, nil},
+		"the default platform, set explicitly": {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = bootstrapv1.PlatformMetal }},
+		"the default wipe, set explicitly":     {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Wipe = new(bool) }},
+		"the pinned contract, set explicitly":  {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.14" }},
+		"an empty list of arguments":           {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.ExtraKernelArgs = []string{} }},
+		"an empty list instead of nil":         {change: func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }},
 		"no hostname": {
-			func(s *storedObjects) { s.Spec.TalosConfigSpec.Hostname = bootstrapv1.HostnameSpec{} },
-			[]controlplane.Difference{{Field: "talosConfigSpec.hostname.source", Message: "TalosConfig differs in hostname.source"}},
+			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Hostname = bootstrapv1.HostnameSpec{} },
+			want:   []controlplane.Difference{{Field: "talosConfigSpec.hostname.source", Message: "TalosConfig differs in hostname.source"}},
 		},
 		"another contract": {
-			func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.13" },
-			[]controlplane.Difference{{Field: "talosConfigSpec.configContract", Message: "TalosConfig differs in configContract"}},
+			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.13" },
+			want:   []controlplane.Difference{{Field: "talosConfigSpec.configContract", Message: "TalosConfig differs in configContract"}},
 		},
-		"explicit contract removed": {func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }, nil},
+		"explicit contract removed": {change: func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }},
 		"a contract, and the machine's is unknown": {
-			func(s *storedObjects) {
+			change: func(s *storedObjects) {
 				s.Spec.TalosConfigSpec.ConfigContract = "v1.13"
 				s.Config.Status.ConfigContract, s.Contract = "", ""
-			}, nil,
+			},
 		},
 		"metadata, timeouts, taints and gates": {
-			func(s *storedObjects) {
+			change: func(s *storedObjects) {
 				template := &s.Spec.MachineTemplate
 				template.ObjectMeta.Labels = map[string]string{"a": "b"}
 				template.Spec.Deletion.NodeDrainTimeoutSeconds = ptr.To[int32](5)
 				template.Spec.Taints = []clusterv1.MachineTaint{{Key: "a"}}
 				template.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{{ConditionType: "A"}}
-			}, nil,
+			},
 		},
 		"rollout after a past time": {
-			func(s *storedObjects) {
-				s.Spec.Rollout.After = metav1.NewTime(time.Date(2026, 11, 30, 7, 0, 0, 0, time.UTC))
-			},
-			[]controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}},
+			change: rolloutAfter(now.Add(-time.Hour)), want: []controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}},
 		},
-		"rollout after a future time": {
-			func(s *storedObjects) {
-				s.Spec.Rollout.After = metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC))
-			}, nil,
-		},
-		"rollout after a time before the machine": {
-			func(s *storedObjects) {
-				s.Spec.Rollout.After = metav1.NewTime(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
-			}, nil,
-		},
+		"rollout after a future time":             {change: rolloutAfter(now.Add(time.Hour))},
+		"rollout after a time before the machine": {change: rolloutAfter(now.AddDate(-2, 0, 0))},
 	}
 
 	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := load(t, "0001-full.yaml")
-			tc.change(s)
-
-			check.Equal(t, tc.want, s.differences())
-		})
+		s := load(t, "0001-full.yaml")
+		tc.change(s)
+		check.EqualIn(t, name, tc.want, s.differences())
 	}
 }
 
@@ -198,7 +188,6 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 
 	s := load(t, "0001-full.yaml")
 	stored := controlplane.Stored{Machine: &s.Machine, Config: s.Config}
-	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
 
 	got, err := controlplane.MachineOf(&s.Spec, "2b7c0ad4-7f0e-4a55-9c0f-0d8b5c1f3a11", stored, now)
 	check.NoError(t, err)
@@ -219,6 +208,15 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 		t.Errorf("the Machine of another control plane: %+v, %v", got, err)
 	}
 
+	s.Machine.OwnerReferences = nil
+
+	if got, err = controlplane.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || !got.Orphan {
+		t.Errorf("a Machine without an owner: %+v, %v", got, err)
+	}
+}
+
+func TestAnyTraceOfProvisioningShowsThatAMachineHadAnAddress(t *testing.T) {
+	s := load(t, "0001-full.yaml")
 	lost := s.Machine.DeepCopy()
 	lost.Status, lost.Annotations = clusterv1.MachineStatus{}, map[string]string{}
 
@@ -235,16 +233,14 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 		machine := lost.DeepCopy()
 		change(machine)
 
-		if got, err = controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: machine}, now); err != nil || got.HadAddress != (name != "nothing") {
-			t.Errorf("%s: it has had an address: %t, %v", name, got.HadAddress, err)
-		}
+		got, err := controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: machine}, now)
+		check.NoError(t, err, name)
+		check.EqualIn(t, name, name != "nothing", got.HadAddress)
 	}
+}
 
-	s.Machine.OwnerReferences = nil
-
-	if got, err = controlplane.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || !got.Orphan {
-		t.Errorf("a Machine without an owner: %+v, %v", got, err)
-	}
+func TestInvalidMachineAnnotationIsNamedInTheError(t *testing.T) {
+	s := load(t, "0001-full.yaml")
 
 	for annotation, value := range map[string]string{
 		controlplanev1.EtcdMembersAnnotation: "8e9e,x", controlplanev1.RemediationForAnnotation: "{}",
@@ -252,9 +248,8 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 		invalid := s.Machine.DeepCopy()
 		invalid.Annotations[annotation] = value
 
-		if _, err = controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: invalid}, now); err == nil || !strings.Contains(err.Error(), annotation) {
-			t.Errorf("%s: %s: got %v, want an error that names it", annotation, value, err)
-		}
+		_, err := controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: invalid}, now)
+		check.ErrorContains(t, err, annotation)
 	}
 }
 

@@ -13,7 +13,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// edit changes a snapshot. Machines are given by their index, so 0 is cp01.
+// The indexes of the Machines in a snapshot.
+const cp01, cp02, cp03, cp04, cp05 = 0, 1, 2, 3, 4
+
+// edit changes a snapshot.
 type edit = func(*controlplane.Snapshot)
 
 // with applies the edits in order.
@@ -23,6 +26,12 @@ func with(edits ...edit) edit {
 			each(s)
 		}
 	}
+}
+
+func edited(s controlplane.Snapshot, edits ...edit) controlplane.Snapshot {
+	with(edits...)(&s)
+
+	return s
 }
 
 // onMachines makes an edit of some Machines out of a change to one.
@@ -38,8 +47,7 @@ func onMachines(change func(*controlplane.Machine)) func(machines ...int) edit {
 
 var (
 	unchanged       = with()
-	machineDeleting = deletedUpTo(0, stages[1])
-	healthUnknown   = func(s *controlplane.Snapshot) { s.Machines[1].Conditions = allUnknown }
+	machineDeleting = deletedUpTo(cp01, deletionStarted)
 
 	clusterDeleting      = func(s *controlplane.Snapshot) { s.Cluster.Deleting = true }
 	controlPlaneDeleting = func(s *controlplane.Snapshot) { s.ControlPlane.Deleting = true }
@@ -55,13 +63,20 @@ var (
 		s.ControlPlane.TemplateProblem = "SimMachineTemplate t2 does not exist"
 	}
 
-	deleteRequested = onMachines(func(m *controlplane.Machine) { m.DeleteRequested = true })
-	rebooting       = onMachines(func(m *controlplane.Machine) { m.Operation = "reboot" })
-	talosUnhealthy  = onMachines(func(m *controlplane.Machine) { m.Conditions = onlyTalosUnhealthy })
-	toRemediate     = onMachines(markForRemediation)
-	unreachable     = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Problem: "no answer"} })
-	withoutHook     = onMachines(func(m *controlplane.Machine) { m.Hook = false })
-	withoutOwner    = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
+	deleteRequested     = onMachines(func(m *controlplane.Machine) { m.DeleteRequested = true })
+	rebooting           = onMachines(func(m *controlplane.Machine) { m.Operation = "reboot" })
+	talosUnhealthy      = onMachines(func(m *controlplane.Machine) { m.Conditions = onlyTalosUnhealthy })
+	toRemediate         = onMachines(markForRemediation)
+	unreachable         = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Problem: "no answer"} })
+	forwardFailed       = onMachines(func(m *controlplane.Machine) { m.ForwardFailed = true })
+	leaveFailed         = onMachines(func(m *controlplane.Machine) { m.LeaveFailed = true })
+	healthUnknown       = onMachines(func(m *controlplane.Machine) { m.Conditions = allUnknown })
+	withoutNode         = onMachines(func(m *controlplane.Machine) { m.NodeName = "" })
+	nothingRecorded     = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, false })
+	onlyAddressRecorded = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, true })
+	reportsNoEtcdData   = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent} })
+	withoutHook         = onMachines(func(m *controlplane.Machine) { m.Hook = false })
+	withoutOwner        = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
 
 	outdated = onMachines(func(m *controlplane.Machine) {
 		m.Differences = []controlplane.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}}
@@ -89,16 +104,16 @@ func remediating(machine string) edit {
 	}
 }
 
-func markDeleting(s *controlplane.Snapshot, i int, stage string) {
-	s.Machines[i].Deletion = &controlplane.Deletion{Since: s.Now, Stage: stage, AtHook: stage == stages[atHook]}
+func markDeleting(s *controlplane.Snapshot, i int, stage int) {
+	s.Machines[i].Deletion = &controlplane.Deletion{Since: s.Now, Stage: stages[stage], AtHook: stage == atHook}
 }
 
-func deletedUpTo(i int, stage string) edit {
+func deletedUpTo(i int, stage int) edit {
 	return func(s *controlplane.Snapshot) { markDeleting(s, i, stage) }
 }
 
 // atItsHook deletes a Machine up to its pre-terminate hook.
-func atItsHook(i int) edit { return deletedUpTo(i, stages[atHook]) }
+func atItsHook(i int) edit { return deletedUpTo(i, atHook) }
 
 func withoutEtcdState(i int) edit {
 	return func(s *controlplane.Snapshot) { clearEtcdState(s, i) }
@@ -116,12 +131,43 @@ func bootstrapRecorded(s *controlplane.Snapshot) {
 	s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = markFor("cp01"), markFor("cp01")
 }
 
+func bootstrapCalled(ago time.Duration) edit {
+	return func(s *controlplane.Snapshot) { s.Machines[cp01].BootstrapCalled = s.Now.Add(-ago) }
+}
+
+// withMember changes an etcd member in the member list of every node.
+func withMember(id etcd.MemberID, change func(*etcd.Member)) edit {
+	return func(s *controlplane.Snapshot) {
+		for i := range s.Machines {
+			view := &s.Machines[i].Etcd
+			if at := slices.IndexFunc(view.Members, func(m etcd.Member) bool { return m.ID == id }); at >= 0 {
+				view.Members = slices.Clone(view.Members)
+				change(&view.Members[at])
+			}
+		}
+	}
+}
+
+func asLearner(m *etcd.Member) { m.Learner = true }
+
+func named(name string) func(*etcd.Member) { return func(m *etcd.Member) { m.Name = name } }
+
+// listingMembers removes all other etcd members from the member list of every node.
+func listingMembers(ids ...etcd.MemberID) edit {
+	return func(s *controlplane.Snapshot) {
+		for i := range s.Machines {
+			view := &s.Machines[i].Etcd
+			view.Members = slices.DeleteFunc(slices.Clone(view.Members), func(m etcd.Member) bool { return !slices.Contains(ids, m.ID) })
+		}
+	}
+}
+
 // outdatedByRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
 // spec.rollout.after.
 func outdatedByRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit {
 	return func(s *controlplane.Snapshot) {
 		s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
-		s.Machines[1].Differences = []controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
+		s.Machines[cp02].Differences = []controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 	}
 }
 

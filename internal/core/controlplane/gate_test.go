@@ -20,105 +20,116 @@ import (
 
 // gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
 type gateCase struct {
-	change edit
-	want   string // the blocking reason, or empty if the check passes
+	when       string
+	change     edit
+	blocksWith string // empty if the gate passes
 }
 
 const (
-	deferred = controlplanev1.MachineRemediationDeferredReason
-	cannot   = controlplanev1.MachineCannotBeRemediatedReason
+	deferred           = controlplanev1.MachineRemediationDeferredReason
+	cannotBeRemediated = controlplanev1.MachineCannotBeRemediatedReason
 )
 
-var preconditionCases = map[string]gateCase{
-	"A cluster that is being deleted gets no new machine.":     {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
-	"A machine needs the cluster's network and load balancer.": {noInfrastructure, controlplanev1.PlanWaitingForInfrastructureReason},
-	"The machine config contains the endpoint.":                {func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, controlplanev1.PlanWaitingForEndpointReason},
-	"The machine config contains the cluster's secrets.":       {noSecrets, controlplanev1.PlanWaitingForSecretsReason},
-	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
+var preconditionCases = map[string][]gateCase{
+	"A cluster that is being deleted gets no new machine.":     {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
+	"A machine needs the cluster's network and load balancer.": {{change: noInfrastructure, blocksWith: controlplanev1.PlanWaitingForInfrastructureReason}},
+	"The machine config contains the endpoint.":                {{change: func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, blocksWith: controlplanev1.PlanWaitingForEndpointReason}},
+	"The machine config contains the cluster's secrets.":       {{change: noSecrets, blocksWith: controlplanev1.PlanWaitingForSecretsReason}},
+	"The infrastructure machine is cloned from the template.":  {{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason}},
 }
 
-// gateCases holds the cases that make each safety gate block, keyed by the gate's list in controlplane.Gates and then by its description. A case
-// whose key has a suffix after "|" must pass the gate instead.
-var gateCases = map[string]map[string]gateCase{
+// gateCases holds the cases of each safety gate, keyed by the gate's list in controlplane.Gates and then by its description.
+var gateCases = map[string]map[string][]gateCase{
 	"first machine": preconditionCases,
-	"creation": mergeCases(preconditionCases, map[string]gateCase{
-		"A pending topology version change would make the new Machine outdated immediately.":                                     {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
-		"A pending topology version change would make the new Machine outdated immediately. | it is at the step of this version": {func(s *controlplane.Snapshot) { topologyAhead(s); s.Cluster.UpgradeStep = "v1.36.1" }, ""},
-		"No Machine is created during a deletion, except to replace the last one.":                                               {machineDeleting, controlplanev1.PlanMachineDeletingReason},
-		"No Machine is created during a deletion, except to replace the last one. | the only Machine is deleted": {func(s *controlplane.Snapshot) {
-			*s = settled(1)
-			markDeleting(s, 0, stages[1])
-		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.":                                  {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | replacing a remediated Machine": {with(healthUnknown, remediating("gone")), ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | Talos is unhealthy on all":      {with(talosUnhealthy(0, 1, 2, 3, 4), remediating("gone")), ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | no complete control plane": {func(s *controlplane.Snapshot) {
-			for i := range s.Machines {
-				s.Machines[i].Conditions = allUnknown
-			}
-
-			s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: "gone"}
-		}, controlplanev1.PlanMachineUnhealthyReason},
-		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {noMachines, controlplanev1.PlanControlPlaneLostReason},
-		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {unreachable(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
+	"creation": mergeCases(preconditionCases, map[string][]gateCase{
+		"A pending topology version change would make the new Machine outdated immediately.": {
+			{change: topologyAhead, blocksWith: controlplanev1.PlanWaitingForTopologyReason},
+			{when: "it is at the step of this version", change: func(s *controlplane.Snapshot) { topologyAhead(s); s.Cluster.UpgradeStep = "v1.36.1" }},
+		},
+		"No Machine is created during a deletion, except to replace the last one.": {
+			{change: machineDeleting, blocksWith: controlplanev1.PlanMachineDeletingReason},
+			{when: "the only Machine is deleted", change: func(s *controlplane.Snapshot) {
+				*s = settled(1)
+				markDeleting(s, cp01, deletionStarted)
+			}},
+		},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {
+			{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
+			{when: "replacing a remediated Machine", change: with(healthUnknown(cp02), remediating("gone"))},
+			{when: "Talos is unhealthy on all", change: with(talosUnhealthy(cp01, cp02, cp03, cp04, cp05), remediating("gone"))},
+			{when: "no complete control plane", change: with(healthUnknown(cp01, cp02, cp03, cp04, cp05), remediating("gone")), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
+		},
+		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {{change: noMachines, blocksWith: controlplanev1.PlanControlPlaneLostReason}},
+		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {{change: unreachable(cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason}},
 	}),
 	"removal": {
-		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {func(s *controlplane.Snapshot) {
-			s.Machines[4].StorageBlocker = "1 volume blocks node cp05"
-		}, controlplanev1.StorageUnsafeReason},
-		"Cluster deletion takes precedence.":                                                          {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
-		"A pending topology version change would cause a needless replacement.":                       {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
-		"One machine at a time.":                                                                      {machineDeleting, controlplanev1.PlanMachineDeletingReason},
-		"An in-place operation already disrupts one node.":                                            {rebooting(1), controlplanev1.PlanOperationRunningReason},
-		"A Machine is deleted only if its replacement can be created.":                                {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
-		"A Machine is deleted only if its replacement can be created. | scaling down":                 {with(noTemplate, wantReplicas(3)), ""},
-		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
-		"The remaining members must form a quorum.":                                                   {unreachable(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"The remaining members must form a quorum. | the deleted one is unreachable":                  {unreachable(4), ""},
+		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {{change: func(s *controlplane.Snapshot) {
+			s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
+		}, blocksWith: controlplanev1.StorageUnsafeReason}},
+		"Cluster deletion takes precedence.":                                    {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
+		"A pending topology version change would cause a needless replacement.": {{change: topologyAhead, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},
+		"One machine at a time.":                                                {{change: machineDeleting, blocksWith: controlplanev1.PlanMachineDeletingReason}},
+		"An in-place operation already disrupts one node.":                      {{change: rebooting(cp02), blocksWith: controlplanev1.PlanOperationRunningReason}},
+		"A Machine is deleted only if its replacement can be created.": {
+			{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason},
+			{when: "scaling down", change: with(noTemplate, wantReplicas(3))},
+		},
+		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason}},
+		"The remaining members must form a quorum.": {
+			{change: unreachable(cp01, cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason},
+			{when: "the deleted one is unreachable", change: unreachable(cp05)},
+		},
 	},
 	"remediation": {
-		"Cluster deletion takes precedence.":                                                 {clusterDeleting, deferred},
-		"A pending topology version change would make the replacement outdated immediately.": {topologyAhead, deferred},
-		"A node that Ichor is rebooting is not unhealthy.":                                   {rebooting(4), deferred},
-		"A Machine is remediated only if its replacement can be created.":                    {noSecrets, deferred},
-		"Another replacement will not fix a failure that recurs on each one.": {func(s *controlplane.Snapshot) {
+		"Cluster deletion takes precedence.":                                                 {{change: clusterDeleting, blocksWith: deferred}},
+		"A pending topology version change would make the replacement outdated immediately.": {{change: topologyAhead, blocksWith: deferred}},
+		"A node that Ichor is rebooting is not unhealthy.":                                   {{change: rebooting(cp05), blocksWith: deferred}},
+		"A Machine is remediated only if its replacement can be created.":                    {{change: noSecrets, blocksWith: deferred}},
+		"Another replacement will not fix a failure that recurs on each one.": {{change: func(s *controlplane.Snapshot) {
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
-			s.Machines[4].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
-		}, cannot},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.":                                           {machineDeleting, deferred},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | an unhealthy member blocks the deletion": {with(unreachable(3), atItsHook(0)), ""},
-		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: "gone"}
-			s.Machines[4].Etcd = settled(5).Machines[4].Etcd
-		}, deferred},
-		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | its member is dead": {remediating("gone"), ""},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {func(s *controlplane.Snapshot) {
-			uninitialized(s)
-			s.Machines[4].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
-		}, cannot},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | the record names it": {func(s *controlplane.Snapshot) {
-			uninitialized(s)
-			s.ControlPlane.Bootstrap = controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: "cp05"}}
-		}, cannot},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | it is another Machine": {uninitialized, ""},
-		"The only machine has all the data.": {func(s *controlplane.Snapshot) { s.Machines = s.Machines[4:] }, cannot},
-		"A starting Machine may restore health, unless this one prevents it from joining etcd.": {func(s *controlplane.Snapshot) {
-			s.Machines[0].NodeName = ""
-		}, deferred},
-		"A starting Machine may restore health, unless this one prevents it from joining etcd. | it waits for etcd": {func(s *controlplane.Snapshot) {
-			s.Machines = append(s.Machines, controlplane.Machine{Name: "cp06", Ours: true, Hook: true, Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}})
-		}, ""},
-		"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {func(s *controlplane.Snapshot) {
-			for i := range s.Machines[:4] {
-				s.Machines[i].Conditions = allUnknown
-			}
-		}, cannot},
-		"The remaining members must form a quorum.":                              {unreachable(0, 1), deferred},
-		"The remaining members must form a quorum. | the deleted one is healthy": {func(s *controlplane.Snapshot) { unreachable(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
+			s.Machines[cp05].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
+		}, blocksWith: cannotBeRemediated}},
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {
+			{change: machineDeleting, blocksWith: deferred},
+			{when: "an unhealthy member blocks the deletion", change: with(unreachable(cp04), atItsHook(cp01))},
+		},
+		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {
+			{change: func(s *controlplane.Snapshot) {
+				s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: "gone"}
+				s.Machines[cp05].Etcd = settled(5).Machines[cp05].Etcd
+			}, blocksWith: deferred},
+			{when: "its member is dead", change: remediating("gone")},
+		},
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {
+			{change: func(s *controlplane.Snapshot) {
+				uninitialized(s)
+				s.Machines[cp05].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
+			}, blocksWith: cannotBeRemediated},
+			{when: "the record names it", change: func(s *controlplane.Snapshot) {
+				uninitialized(s)
+				s.ControlPlane.Bootstrap = controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: "cp05"}}
+			}, blocksWith: cannotBeRemediated},
+			{when: "it is another Machine", change: uninitialized},
+		},
+		"The only machine has all the data.": {{change: func(s *controlplane.Snapshot) { s.Machines = s.Machines[4:] }, blocksWith: cannotBeRemediated}},
+		"A starting Machine may restore health, unless this one prevents it from joining etcd.": {
+			{change: withoutNode(cp01), blocksWith: deferred},
+			{when: "it waits for etcd", change: func(s *controlplane.Snapshot) {
+				s.Machines = append(s.Machines, controlplane.Machine{Name: "cp06", Ours: true, Hook: true, Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}})
+			}},
+		},
+		"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {{change: healthUnknown(cp01, cp02, cp03, cp04), blocksWith: cannotBeRemediated}},
+		"The remaining members must form a quorum.": {
+			{change: unreachable(cp01, cp02), blocksWith: deferred},
+			{when: "the deleted one is healthy", change: func(s *controlplane.Snapshot) {
+				unreachable(cp01, cp02)(s)
+				s.Machines[cp05].Etcd = settled(5).Machines[cp05].Etcd
+			}, blocksWith: cannotBeRemediated},
+		},
 	},
 }
 
-func mergeCases(some, more map[string]gateCase) map[string]gateCase {
+func mergeCases(some, more map[string][]gateCase) map[string][]gateCase {
 	out := maps.Clone(some)
 	maps.Copy(out, more)
 
@@ -139,7 +150,7 @@ func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	case "creation":
 		return s, ""
 	case "remediation":
-		markForRemediation(&s.Machines[4])
+		markForRemediation(&s.Machines[cp05])
 	}
 
 	return s, "cp05"
@@ -155,16 +166,7 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 	delete(gates, "steps")
 
 	for list, reasons := range gates {
-		var unused []string
-		for key := range gateCases[list] {
-			if why, _, _ := strings.Cut(key, " | "); !slices.Contains(reasons, why) {
-				unused = append(unused, key)
-			}
-		}
-
-		if len(unused) > 0 {
-			t.Errorf("%s has no gate for %s", list, strings.Join(unused, "; "))
-		}
+		check.EqualIn(t, list+": gates with cases", slices.Sorted(slices.Values(reasons)), slices.Sorted(maps.Keys(gateCases[list])))
 
 		for i, why := range reasons {
 			t.Run(fmt.Sprintf("%s/%d", list, i+1), func(t *testing.T) {
@@ -175,17 +177,10 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 
 				blocks := false
 
-				for key, tc := range gateCases[list] {
-					if of, _, _ := strings.Cut(key, " | "); of != why {
-						continue
-					}
-
+				for _, tc := range gateCases[list][why] {
 					s, machine = passingSnapshot(list)
-					tc.change(&s)
-
-					check.EqualIn(t, key, tc.want, controlplane.GateOf(list, i, s, machine))
-
-					blocks = blocks || tc.want != ""
+					check.EqualIn(t, why+" "+tc.when, tc.blocksWith, controlplane.GateOf(list, i, edited(s, tc.change), machine))
+					blocks = blocks || tc.blocksWith != ""
 				}
 
 				if !blocks {
@@ -199,10 +194,7 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 func TestPlanMessageNamesOnlyOneOfSeveralUnhealthyMachines(t *testing.T) {
 	t.Parallel()
 
-	s, _ := passingSnapshot("creation")
-	s.ControlPlane.Spec.Replicas = new(int32(len(s.Machines) + 2))
-	s.Machines[0].NodeName = ""
-	s.Machines[1].Conditions, s.Machines[2].Conditions = allUnknown, allUnknown
+	s := edited(settled(5), wantReplicas(7), withoutNode(cp01), healthUnknown(cp02, cp03))
 
 	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanMachineUnhealthyReason || strings.Count(d.Message, "Machine cp") != 1 {
 		t.Errorf("got %s: %s", d.Reason, d.Message)

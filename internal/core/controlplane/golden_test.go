@@ -36,6 +36,11 @@ func (s *transcript) deletes(machine, remark string) {
 	s.userDeletes(s.node(machine))
 }
 
+func (s *transcript) wantsVersion(version string) {
+	s.note("a user wants %s", version)
+	s.spec.Version = version
+}
+
 // step makes one decision, applies it, and advances the clock by 30 seconds.
 func (s *transcript) step() controlplane.Decision {
 	d := s.decide()
@@ -93,7 +98,7 @@ const (
 
 // contract: a member leaves at the hook, and machines are deleted one at a time; a deleted control plane waits for its workers, then
 // deletes all machines at once; nothing is done while paused.
-func TestTranscriptsMatchGoldenFiles(t *testing.T) {
+func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -101,8 +106,8 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 		strategy controlplanev1.RolloutStrategyType
 		play     func(*transcript)
 	}{
-		"three machines from nothing": {3, rolling, func(s *transcript) { s.until(upToDate) }},
-		"scale from three to one and back": {3, rolling, func(s *transcript) {
+		"three machines from nothing": {replicas: 3, strategy: rolling, play: func(s *transcript) { s.until(upToDate) }},
+		"scale from three to one and back": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("a user wants 1 replica")
 			*s.spec.Replicas = 1
@@ -111,23 +116,21 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			*s.spec.Replicas = 3
 			s.until(upToDate)
 		}},
-		"a new version, one more machine at a time": {3, rolling, func(s *transcript) {
+		"a new version, one more machine at a time": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user wants v1.36.1")
-			s.spec.Version = "v1.36.1"
+			s.wantsVersion("v1.36.1")
 			s.until(upToDate)
 		}},
-		"a new template, one machine fewer at a time": {3, rolling, func(s *transcript) {
+		"a new template, one machine fewer at a time": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
 			s.until(upToDate)
 			s.note("a user wants template t2")
 			s.template = "t2"
 			s.until(upToDate)
 		}},
-		"changes in place are left alone": {3, inPlace, func(s *transcript) {
+		"changes in place are left alone": {replicas: 3, strategy: inPlace, play: func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user wants v1.36.1")
-			s.spec.Version = "v1.36.1"
+			s.wantsVersion("v1.36.1")
 			s.steps(2)
 			s.note("a user wants template t2")
 			s.template = "t2"
@@ -136,10 +139,9 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.spec.Rollout.Strategy.InPlace.Fallback = controlplanev1.ReplaceFallback
 			s.steps(3)
 		}},
-		"machines are replaced when they are deleted": {3, onDelete, func(s *transcript) {
+		"machines are replaced when they are deleted": {replicas: 3, strategy: onDelete, play: func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user wants v1.36.1")
-			s.spec.Version = "v1.36.1"
+			s.wantsVersion("v1.36.1")
 			s.steps(2)
 
 			for range 3 {
@@ -148,23 +150,23 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 				s.steps(8)
 			}
 		}},
-		"a user deletes a machine": {3, rolling, func(s *transcript) {
+		"a user deletes a machine": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.deletes("cp01", ", the leader")
 			s.until(upToDate)
 		}},
-		"a user deletes two machines": {3, rolling, func(s *transcript) {
+		"a user deletes two machines": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.deletes("cp01", ", the leader")
 			s.deletes("cp02", "")
 			s.until(upToDate)
 		}},
-		"a user deletes the only machine": {1, rolling, func(s *transcript) {
+		"a user deletes the only machine": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.deletes("cp01", "")
 			s.until(upToDate)
 		}},
-		"a machine that comes up is deleted": {3, rolling, func(s *transcript) {
+		"a machine that comes up is deleted": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.untilAction("RecordAddress")
 			s.until(controlplanev1.PlanScalingUpReason)
 			s.node("cp02").pullTicks = 20
@@ -172,33 +174,33 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.deletes("cp02", ", whose node has not joined etcd yet")
 			s.until(upToDate)
 		}},
-		"a member that does not leave": {3, rolling, func(s *transcript) {
+		"a member that does not leave": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("a user deletes Machine cp02, whose member cannot leave")
 			s.node("cp02").leaveFails = true
 			s.userDeletes(s.node("cp02"))
 			s.until(upToDate)
 		}},
-		"a machine dies": {3, rolling, func(s *transcript) {
+		"a machine dies": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("Machine cp03 dies")
 			s.kill(s.node("cp03"))
 			s.until(upToDate)
 		}},
-		"a machine dies and another is to go": {3, rolling, func(s *transcript) {
+		"a machine dies and another is to go": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("Machine cp03 dies, and a user deletes Machine cp02")
 			s.kill(s.node("cp03"))
 			s.userDeletes(s.node("cp02"))
 			s.until(upToDate)
 		}},
-		"a Machine is torn out and its member stays": {3, rolling, func(s *transcript) {
+		"a Machine is torn out and its member stays": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("Machine cp03 is torn out with its infrastructure")
 			s.destroy(s.node("cp03"))
 			s.until(upToDate)
 		}},
-		"status is lost and no node responds": {3, rolling, func(s *transcript) {
+		"status is lost and no node responds": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("a move loses status, and all nodes become unreachable")
 			s.move(func() int { return 3 })
@@ -215,13 +217,13 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.node("cp02").reachable = true
 			s.steps(4)
 		}},
-		"killed between the record and the call": {1, rolling, func(s *transcript) {
+		"killed between the record and the call": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.untilAction("RecordBootstrap")
 			s.note("the controller is killed before the call, and the record on the control plane is lost")
 			s.own = controlplane.BootstrapMark{}
 			s.until(upToDate)
 		}},
-		"the machine of the record is gone": {1, rolling, func(s *transcript) {
+		"the machine of the record is gone": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.untilAction("RecordBootstrap")
 			s.deletes("cp01", " before etcd is bootstrapped on it")
 			s.until(controlplanev1.PlanBootstrapMachineGoneReason)
@@ -232,7 +234,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.bundle = controlplane.BootstrapMark{}
 			s.until(upToDate)
 		}},
-		"everything is lost": {3, rolling, func(s *transcript) {
+		"everything is lost": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("all machines die, and their Machines are torn out")
 
@@ -255,7 +257,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.move(func() int { return 0 })
 			s.until(upToDate)
 		}},
-		"etcd does not start after it was bootstrapped": {1, rolling, func(s *transcript) {
+		"etcd does not start after it was bootstrapped": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.step()
 			s.node("cp01").startFails = true
 			s.note("what Machine cp01 does after Bootstrap will be lost")
@@ -265,7 +267,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.node("cp01").startFails = false
 			s.until(upToDate)
 		}},
-		"the whole control plane is deleted": {3, rolling, func(s *transcript) {
+		"the whole control plane is deleted": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.workers = []string{"w-2", "w-1"}
 			s.deleting = true
@@ -283,7 +285,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 				s.step()
 			}
 		}},
-		"deleted before anything came up": {1, rolling, func(s *transcript) {
+		"deleted before anything came up": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.steps(2)
 			s.note("the control plane is deleted, and its Cluster does not exist any more")
 			s.deleting, s.clusterGone = true, true
@@ -292,7 +294,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 				s.step()
 			}
 		}},
-		"paused in the middle": {3, rolling, func(s *transcript) {
+		"paused in the middle": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.spec.Version = "v1.36.1"
 			s.step()
@@ -321,7 +323,7 @@ func (s *transcript) oldestOutdated() string {
 }
 
 // The golden file lists every safety gate in readable form.
-func TestGatesMatchGoldenFile(t *testing.T) {
+func TestPublishedListOfSafetyGatesIsCurrent(t *testing.T) {
 	t.Parallel()
 
 	var b strings.Builder

@@ -18,27 +18,26 @@ import (
 func TestUserCanDeclareEtcdLost(t *testing.T) {
 	t.Parallel()
 
-	mark := func(machine string, done bool) controlplane.BootstrapMark {
-		return controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: machine, Done: done}}
+	doneOn := func(machine string) controlplane.BootstrapMark {
+		return controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: machine, Done: true}}
 	}
 
 	cases := map[string]struct {
-		own, bundle controlplane.BootstrapMark
-		machines    int32
-		lost        string
-		name        string
+		own, bundle          controlplane.BootstrapMark
+		machines             int32
+		declaredLost, action string
 	}{
-		"no annotation":                           {mark("cp01", true), mark("cp01", true), 0, "", "Wait"},
-		"annotation names the recorded machine":   {mark("cp01", true), mark("cp01", true), 0, "cp01", "CreateMachine"},
-		"another machine":                         {mark("cp01", true), mark("cp01", true), 0, "cp02", "Wait"},
-		"recreated control plane":                 {controlplane.BootstrapMark{}, mark("cp01", true), 0, "cp01", "CreateMachine"},
-		"without a record, the control plane":     {controlplane.BootstrapMark{}, controlplane.BootstrapMark{}, 0, "demo", "CreateMachine"},
-		"without a record, a machine":             {controlplane.BootstrapMark{}, controlplane.BootstrapMark{}, 0, "cp01", "Wait"},
-		"the next record is only on the Secret":   {mark("cp01", true), mark("cp02", false), 0, "cp01", "CreateMachine"},
-		"the next machine exists and is lost too": {mark("cp02", true), mark("cp02", true), 0, "cp01", "Wait"},
-		"unreadable record":                       {controlplane.BootstrapMark{Set: true, Problem: "no JSON"}, mark("cp01", true), 0, "cp01", "Wait"},
-		"the machine exists and is healthy":       {mark("cp01", true), mark("cp01", true), 1, "cp01", "None"},
-		"other machines exist and are healthy":    {mark("cp00", true), mark("cp00", true), 3, "cp00", "RecordBootstrap"},
+		"no annotation":                           {own: doneOn("cp01"), bundle: doneOn("cp01"), action: "Wait"},
+		"annotation names the recorded machine":   {own: doneOn("cp01"), bundle: doneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
+		"another machine":                         {own: doneOn("cp01"), bundle: doneOn("cp01"), declaredLost: "cp02", action: "Wait"},
+		"recreated control plane":                 {bundle: doneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
+		"without a record, the control plane":     {declaredLost: "demo", action: "CreateMachine"},
+		"without a record, a machine":             {declaredLost: "cp01", action: "Wait"},
+		"the next record is only on the Secret":   {own: doneOn("cp01"), bundle: markFor("cp02"), declaredLost: "cp01", action: "CreateMachine"},
+		"the next machine exists and is lost too": {own: doneOn("cp02"), bundle: doneOn("cp02"), declaredLost: "cp01", action: "Wait"},
+		"unreadable record":                       {own: controlplane.BootstrapMark{Set: true, Problem: "no JSON"}, bundle: doneOn("cp01"), declaredLost: "cp01", action: "Wait"},
+		"the machine exists and is healthy":       {own: doneOn("cp01"), bundle: doneOn("cp01"), machines: 1, declaredLost: "cp01", action: "None"},
+		"other machines exist and are healthy":    {own: doneOn("cp00"), bundle: doneOn("cp00"), machines: 3, declaredLost: "cp00", action: "RecordBootstrap"},
 	}
 
 	for name, tc := range cases {
@@ -52,11 +51,11 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 				s.ControlPlane.Spec.Replicas = new(int32(1))
 			}
 
-			s.LoseEtcd(tc.lost)
+			s.LoseEtcd(tc.declaredLost)
 
 			d := controlplane.Plan(s)
-			if controlplane.Name(d.Action) != tc.name {
-				t.Errorf("%s %s, want %s: %s", controlplane.Name(d.Action), d.Reason, tc.name, d.Message)
+			if controlplane.Name(d.Action) != tc.action {
+				t.Errorf("%s %s, want %s: %s", controlplane.Name(d.Action), d.Reason, tc.action, d.Message)
 			}
 
 			// The annotation that the message suggests must unblock the plan.
@@ -76,16 +75,13 @@ func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T
 
 	const advice = "delete Machine cp01"
 
-	for age, want := range map[time.Duration]bool{5 * time.Minute: false, 20 * time.Minute: true} {
-		s := settled(1)
-		uninitialized(&s)
-
-		bootstrapRecorded(&s)
-		s.Machines[0].Created = s.Now.Add(-age)
-		s.Machines[0].Conditions = conditionsOf("False", "kube-apiserver ends with 1")
+	for age, overdue := range map[time.Duration]bool{5 * time.Minute: false, 20 * time.Minute: true} {
+		s := edited(settled(1), uninitialized, bootstrapRecorded)
+		s.Machines[cp01].Created = s.Now.Add(-age)
+		s.Machines[cp01].Conditions = conditionsOf("False", "kube-apiserver ends with 1")
 
 		d := controlplane.Plan(s)
-		if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != want || strings.Contains(d.Message, "ends with 1") != want {
+		if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != overdue || strings.Contains(d.Message, "ends with 1") != overdue {
 			t.Errorf("after %s: %s: %s", age, d.Reason, d.Message)
 		}
 	}
@@ -94,24 +90,15 @@ func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T
 func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 	t.Parallel()
 
-	cases := map[string]struct {
-		strategy controlplanev1.RolloutStrategy
-		reason   string
-	}{
-		"nothing is declared":     {controlplanev1.RolloutStrategy{}, controlplanev1.PlanRollingOutReason},
-		"InPlace":                 {controlplanev1.RolloutStrategy{Type: inPlace}, controlplanev1.PlanInPlaceReason},
-		"only an InPlace setting": {controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}}, controlplanev1.PlanInPlaceReason},
+	strategy := func(value controlplanev1.RolloutStrategy) edit {
+		return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Rollout.Strategy = value }
 	}
 
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := settled(3)
-			s.ControlPlane.Spec.Rollout.Strategy = tc.strategy
-			s.Machines[0].Differences = []controlplane.Difference{{Field: "version", Message: "another version", InPlace: true}}
-
-			plansReason(t, s, tc.reason)
-		})
-	}
+	checkDecisions(t, map[string]planCase{
+		"nothing is declared": {settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{})), decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason}},
+		"InPlace":             {settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{Type: inPlace})), wait(controlplanev1.PlanInPlaceReason)},
+		"only an InPlace setting": {
+			settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}})), wait(controlplanev1.PlanInPlaceReason),
+		},
+	})
 }

@@ -115,8 +115,8 @@ var stages = []string{
 	clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason,
 }
 
-// atHook is the deletion stage at which a Machine waits for its pre-terminate hooks.
-const atHook = 3
+// The stages of a deletion. At atHook, a Machine waits for its pre-terminate hooks.
+const deletionStarted, draining, atHook, pastHook = 1, 2, 3, 4
 
 func newWorld(replicas int32, strategy controlplanev1.RolloutStrategyType) *world {
 	return &world{
@@ -299,7 +299,7 @@ func (w *world) tickDeletion(n *node) bool {
 		n.deletionTicks--
 
 		if w.rng.IntN(3) > 0 {
-			n.stage = atHook + 1
+			n.stage = pastHook
 		}
 	}
 

@@ -18,13 +18,13 @@ func TestMachineNameFollowsTheTemplate(t *testing.T) {
 		template, cluster, controlPlane string
 		want                            string
 	}{
-		"the default":            {"", "demo", "demo-cp", "demo-cp-x7k2p"},
-		"variables":              {"{{ .cluster.name }}-{{.random}}", "demo", "cp", "demo-x7k2p"},
-		"functions and if":       {`{{ if eq .cluster.name "demo" }}d{{ else }}{{ .cluster.name }}{{ end }}-{{ printf "%s" .random }}`, "demo", "cp", "d-x7k2p"},
-		"slices and formats":     {`{{ slice .cluster.name 0 1 }}-{{ .random | printf "%-2s%s" "n-" }}{{ if not (eq (len .random) 5) }}x{{ end }}`, "demo", "cp", "d-n-x7k2p"},
-		"too long":               {"", "demo", long, strings.Repeat("l", 58) + "x7k2p"},
-		"too long, random first": {"{{ .random }}-{{ .cluster.name }}", long, "cp", "x7k2p-" + strings.Repeat("l", 52) + "x7k2p"},
-		"maximum length":         {"{{ .cluster.name }}-{{ .random }}", long[:57], "cp", long[:57] + "-x7k2p"},
+		"the default":            {cluster: "demo", controlPlane: "demo-cp", want: "demo-cp-x7k2p"},
+		"variables":              {template: "{{ .cluster.name }}-{{.random}}", cluster: "demo", controlPlane: "cp", want: "demo-x7k2p"},
+		"functions and if":       {template: `{{ if eq .cluster.name "demo" }}d{{ else }}{{ .cluster.name }}{{ end }}-{{ printf "%s" .random }}`, cluster: "demo", controlPlane: "cp", want: "d-x7k2p"},
+		"slices and formats":     {template: `{{ slice .cluster.name 0 1 }}-{{ .random | printf "%-2s%s" "n-" }}{{ if not (eq (len .random) 5) }}x{{ end }}`, cluster: "demo", controlPlane: "cp", want: "d-n-x7k2p"},
+		"too long":               {cluster: "demo", controlPlane: long, want: strings.Repeat("l", 58) + "x7k2p"},
+		"too long, random first": {template: "{{ .random }}-{{ .cluster.name }}", cluster: long, controlPlane: "cp", want: "x7k2p-" + strings.Repeat("l", 52) + "x7k2p"},
+		"maximum length":         {template: "{{ .cluster.name }}-{{ .random }}", cluster: long[:57], controlPlane: "cp", want: long[:57] + "-x7k2p"},
 	}
 
 	for name, tc := range cases {

@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+const justNow time.Duration = 0
+
 // withOrphans adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
 func withOrphans(since time.Duration, members ...etcd.MemberID) edit {
 	return func(s *controlplane.Snapshot) {
@@ -45,68 +47,41 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 			s.Machines[i].Etcd.Applied = 1
 		}
 	}
+	removesThrough := func(machine string, member etcd.MemberID) decision {
+		return decision{controlplane.RemoveEtcdMember{Member: member, Through: machine}, controlplanev1.PlanRemovingOrphanReason}
+	}
 	node := func(nodes controlplane.Nodes) edit {
 		return func(s *controlplane.Snapshot) { s.Nodes = nodes }
 	}
 
-	const long = controlplane.OrphanGrace
+	const graceOver = controlplane.OrphanGrace
 
-	cases := map[string]struct {
-		machines int32
-		change   edit
-		removed  etcd.MemberID
-		waits    string
-	}{
-		"grace period over":             {3, withOrphans(long, 9), 9, ""},
-		"two are removed one at a time": {3, withOrphans(long, 9, 8), 8, ""},
-		"a joining member is removed first": {3, with(withOrphans(long, 9, 8), func(s *controlplane.Snapshot) {
-			for i := range s.Machines {
-				s.Machines[i].Etcd.Members[3].Learner = true // 9
-			}
-		}), 9, ""},
-		"it has just been seen":            {3, withOrphans(0, 9), 0, controlplanev1.PlanRemovingOrphanReason},
-		"within the grace period":          {3, withOrphans(long-time.Second, 9), 0, controlplanev1.PlanRemovingOrphanReason},
-		"no first-seen time":               {3, with(withOrphans(long, 9), func(s *controlplane.Snapshot) { s.Orphans = nil }), 0, controlplanev1.PlanRemovingOrphanReason},
-		"two of four report it":            {3, with(withOrphans(long, 9), unreachable(2)), 0, controlplanev1.PlanEtcdUnknownReason},
-		"four of six are healthy":          {5, with(withOrphans(long, 9), unreachable(4)), 9, ""},
-		"three of six are healthy":         {5, with(withOrphans(long, 9), unreachable(4), lagging(3)), 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"three of five, and two to remove": {3, with(withOrphans(long, 9, 8), lagging(2)), 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"the Nodes cannot be read":         {3, with(withOrphans(long, 9), node(controlplane.Nodes{})), 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node without a Machine has its address": {3, with(withOrphans(long, 9), node(controlplane.Nodes{Known: true, Items: []controlplane.Node{
+	checkDecisions(t, map[string]planCase{
+		"grace period over":                 {settled(3), withOrphans(graceOver, 9), removesThrough("cp03", 9)},
+		"two are removed one at a time":     {settled(3), withOrphans(graceOver, 9, 8), removesThrough("cp03", 8)},
+		"a joining member is removed first": {settled(3), with(withOrphans(graceOver, 9, 8), withMember(9, asLearner)), removesThrough("cp03", 9)},
+		"it has just been seen":             {settled(3), withOrphans(justNow, 9), wait(controlplanev1.PlanRemovingOrphanReason)},
+		"within the grace period":           {settled(3), withOrphans(graceOver-time.Second, 9), wait(controlplanev1.PlanRemovingOrphanReason)},
+		"no first-seen time":                {settled(3), with(withOrphans(graceOver, 9), func(s *controlplane.Snapshot) { s.Orphans = nil }), wait(controlplanev1.PlanRemovingOrphanReason)},
+		"two of four report it":             {settled(3), with(withOrphans(graceOver, 9), unreachable(cp03)), wait(controlplanev1.PlanEtcdUnknownReason)},
+		"four of six are healthy":           {settled(5), with(withOrphans(graceOver, 9), unreachable(cp05)), removesThrough("cp04", 9)},
+		"three of six are healthy":          {settled(5), with(withOrphans(graceOver, 9), unreachable(cp05), lagging(cp04)), wait(controlplanev1.PlanEtcdQuorumAtRiskReason)},
+		"three of five, and two to remove":  {settled(3), with(withOrphans(graceOver, 9, 8), lagging(cp03)), wait(controlplanev1.PlanEtcdQuorumAtRiskReason)},
+		"the Nodes cannot be read":          {settled(3), with(withOrphans(graceOver, 9), node(controlplane.Nodes{})), wait(controlplanev1.PlanEtcdUnaccountedReason)},
+		"a Node without a Machine has its address": {settled(3), with(withOrphans(graceOver, 9), node(controlplane.Nodes{Known: true, Items: []controlplane.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}, Ready: true},
-		}})), 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node that is not ready has its address": {3, with(withOrphans(long, 9), node(controlplane.Nodes{Known: true, Items: []controlplane.Node{
+		}})), wait(controlplanev1.PlanEtcdUnaccountedReason)},
+		"a Node that is not ready has its address": {settled(3), with(withOrphans(graceOver, 9), node(controlplane.Nodes{Known: true, Items: []controlplane.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}},
-		}})), 9, ""},
-		"during an operation": {3, with(withOrphans(long, 9), func(s *controlplane.Snapshot) { s.Machines[0].Operation = "Upgrade" }), 9, ""},
-		"a machine's etcd membership is unknown": {3, with(withOrphans(long, 9), unreachable(2), func(s *controlplane.Snapshot) {
-			s.Machines = append(s.Machines, s.Machines[2])
-			s.Machines[3].Name, s.Machines[3].RecordedMembers, s.Machines[3].Addresses, s.Machines[3].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
+		}})), removesThrough("cp03", 9)},
+		"during an operation":          {settled(3), with(withOrphans(graceOver, 9), rebooting(cp01)), removesThrough("cp03", 9)},
+		"its remover has an operation": {settled(3), with(withOrphans(graceOver, 9), rebooting(cp03)), removesThrough("cp03", 9)},
+		"a machine's etcd membership is unknown": {settled(3), with(withOrphans(graceOver, 9), unreachable(cp03), func(s *controlplane.Snapshot) {
+			s.Machines = append(s.Machines, s.Machines[cp03])
+			s.Machines[cp04].Name, s.Machines[cp04].RecordedMembers, s.Machines[cp04].Addresses, s.Machines[cp04].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](4)
-		}), 0, controlplanev1.PlanEtcdUnaccountedReason},
-	}
-
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := settled(tc.machines)
-			tc.change(&s)
-
-			got := controlplane.Plan(s)
-
-			removal, removes := got.Action.(controlplane.RemoveEtcdMember)
-			if removal.Member != tc.removed || removes != (tc.removed != 0) {
-				t.Errorf("%s %s: %s, want member %s removed", controlplane.Name(got.Action), got.Reason, got.Message, tc.removed)
-			}
-
-			if removes && (removal.Machine != "" || got.Reason != controlplanev1.PlanRemovingOrphanReason) {
-				t.Errorf("%#v: %s", removal, got.Reason)
-			}
-
-			check.EqualIn(t, got.Message, tc.waits, map[bool]string{false: got.Reason, true: ""}[removes])
-		})
-	}
+		}), wait(controlplanev1.PlanEtcdUnaccountedReason)},
+	})
 }
 
 // A Machine that never had an address is deleted while an etcd member matches no Machine. That member's node may only be rebooting, so the
@@ -116,37 +91,24 @@ func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *test
 	t.Parallel()
 
 	removal := controlplane.RemoveEtcdMember{Machine: "cp04", Member: 9, Through: "cp03"}
-	own := func(s *controlplane.Snapshot) {
-		s.Orphans = nil
-
-		for i := range s.Machines {
-			s.Machines[i].Etcd.Members[3].Name = "cp04"
-		}
-	}
-
-	joins := func(s *controlplane.Snapshot) {
-		for i := range s.Machines {
-			s.Machines[i].Etcd.Members[3].Learner = true
-		}
-	}
+	neverSeen := func(s *controlplane.Snapshot) { s.Orphans = nil }
 
 	cases := map[string]struct {
 		change edit
 		want   controlplane.Action
 	}{
-		"just seen":                         {withOrphans(0, 9), controlplane.Wait{}},
+		"just seen":                         {withOrphans(justNow, 9), controlplane.Wait{}},
 		"within the grace period":           {withOrphans(controlplane.OrphanGrace-time.Second, 9), controlplane.Wait{}},
 		"grace period over":                 {withOrphans(controlplane.OrphanGrace, 9), removal},
-		"joining member":                    {with(withOrphans(0, 9), joins), removal},
-		"the member has the Machine's name": {with(withOrphans(0, 9), own), removal},
+		"joining member":                    {with(withOrphans(justNow, 9), withMember(9, asLearner)), removal},
+		"the member has the Machine's name": {with(withOrphans(justNow, 9), neverSeen, withMember(9, named("cp04"))), removal},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := settled(3)
-			tc.change(&s)
+			s := edited(settled(3), tc.change)
 
 			s.Machines = append(s.Machines, controlplane.Machine{
 				Name: "cp04", Created: s.Now, Ours: true, Hook: true, Deletion: &controlplane.Deletion{Since: s.Now, AtHook: true},

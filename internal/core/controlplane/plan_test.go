@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
+func TestRequeueIsSoonestAfterAnActionAndLatestInSteadyState(t *testing.T) {
 	t.Parallel()
 
 	due := func(in time.Duration) edit {
@@ -31,24 +31,14 @@ func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 		"steady state":                       {unchanged, 5 * time.Minute},
 		"steady, and a rollout is due soon":  {due(time.Minute), time.Minute},
 		"steady, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
-		"after an action":                    {atItsHook(1), 2 * time.Second},
-		"waiting":                            {deletedUpTo(1, stages[1]), 20 * time.Second},
+		"after an action":                    {atItsHook(cp02), 2 * time.Second},
+		"waiting":                            {deletedUpTo(cp02, deletionStarted), 20 * time.Second},
 		"paused":                             {func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
-		"no infrastructure yet": {func(s *controlplane.Snapshot) {
-			uninitialized(s)
-			s.Machines, s.Cluster.InfrastructureProvisioned = nil, false
-		}, 20 * time.Second},
+		"no infrastructure yet":              {with(uninitialized, noMachines, noInfrastructure), 20 * time.Second},
 	}
 
 	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := settled(3)
-			tc.change(&s)
-
-			check.Equal(t, tc.want, controlplane.Plan(s).RetryAfter)
-		})
+		check.EqualIn(t, name, tc.want, controlplane.Plan(edited(settled(3), tc.change)).RetryAfter)
 	}
 }
 
@@ -88,7 +78,7 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 	s.ControlPlane.Deleting = true
 
 	for i := range s.Machines {
-		markDeleting(&s, i, stages[1])
+		markDeleting(&s, i, deletionStarted)
 		s.Machines[i].Hook = false
 	}
 

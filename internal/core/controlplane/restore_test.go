@@ -15,28 +15,19 @@ func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 
 	const waiting = controlplanev1.PlanWaitingForRestoreReason
 
-	for name, test := range map[string]struct {
-		change         edit
-		action, reason string
-	}{
-		"a healthy control plane":       {unchanged, "Wait", waiting},
-		"a missing replica":             {wantReplicas(5), "Wait", waiting},
-		"a removed hook":                {withoutHook(0), "Wait", waiting},
-		"a deleted Machine":             {func(s *controlplane.Snapshot) { s.Machines[0].Deletion = &controlplane.Deletion{AtHook: true} }, "Wait", waiting},
-		"an earlier loss of etcd":       {with(noMachines, uninitialized), "Wait", waiting},
-		"no template for a new Machine": {func(s *controlplane.Snapshot) { s.ControlPlane.TemplateProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForTemplateReason},
-		"no secrets for a new Machine":  {func(s *controlplane.Snapshot) { s.ControlPlane.SecretsProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForSecretsReason},
-		"a paused control plane":        {func(s *controlplane.Snapshot) { s.ControlPlane.Paused = true }, "Wait", controlplanev1.PlanPausedReason},
-		"the control plane is deleted":  {controlPlaneDeleting, "ReleaseHooks", controlplanev1.PlanDeletingReason},
-	} {
-		s := settled(3)
-		test.change(&s)
-		s.ControlPlane.Restoring, s.ControlPlane.HeldForRestore = true, true
+	restoring := func(s *controlplane.Snapshot) { s.ControlPlane.Restoring, s.ControlPlane.HeldForRestore = true, true }
 
-		if d := controlplane.Plan(s); controlplane.Name(d.Action) != test.action || d.Reason != test.reason {
-			t.Errorf("%s: got %s %s, want %s %s: %s", name, controlplane.Name(d.Action), d.Reason, test.action, test.reason, d.Message)
-		}
-	}
+	checkDecisions(t, map[string]planCase{
+		"a healthy control plane":       {settled(3), restoring, wait(waiting)},
+		"a missing replica":             {settled(3), with(wantReplicas(5), restoring), wait(waiting)},
+		"a removed hook":                {settled(3), with(withoutHook(cp01), restoring), wait(waiting)},
+		"a deleted Machine":             {settled(3), with(atItsHook(cp01), restoring), wait(waiting)},
+		"an earlier loss of etcd":       {settled(3), with(noMachines, uninitialized, restoring), wait(waiting)},
+		"no template for a new Machine": {settled(3), with(noTemplate, restoring), wait(controlplanev1.PlanWaitingForTemplateReason)},
+		"no secrets for a new Machine":  {settled(3), with(noSecrets, restoring), wait(controlplanev1.PlanWaitingForSecretsReason)},
+		"a paused control plane":        {settled(3), with(func(s *controlplane.Snapshot) { s.ControlPlane.Paused = true }, restoring), wait(controlplanev1.PlanPausedReason)},
+		"the control plane is deleted":  {settled(3), with(controlPlaneDeleting, restoring), decision{controlplane.ReleaseHooks{Machines: []string{"cp01", "cp02", "cp03"}}, controlplanev1.PlanDeletingReason}},
+	})
 }
 
 func TestPlanSuggestsRestoreBeforeEmptyEtcdWhenAllMachinesAreLost(t *testing.T) {

@@ -20,39 +20,27 @@ import (
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	t.Parallel()
 
-	recorded := func(called time.Duration) edit {
-		return func(s *controlplane.Snapshot) {
-			bootstrapRecorded(s)
-
-			if called > 0 {
-				s.Machines[0].BootstrapCalled = s.Now.Add(-called)
-			}
-		}
-	}
-
 	cases := map[string]struct {
 		machines   int32
 		change     edit
-		action     string
+		otherwise  string // the action if no API server responds
 		annotation string // the annotation that the user removes to override
 	}{
-		"no machine":              {0, unchanged, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
-		"an empty machine":        {1, unchanged, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call":   {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a call without effect":   {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"deleted and unreachable": {1, with(unreachable(0), atItsHook(0)), "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
+		"no machine":              {machines: 0, change: unchanged, otherwise: "CreateMachine", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"an empty machine":        {machines: 1, change: unchanged, otherwise: "RecordBootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"a record, and no call":   {machines: 1, change: bootstrapRecorded, otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"a call without effect":   {machines: 2, change: with(bootstrapRecorded, bootstrapCalled(time.Hour)), otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"deleted and unreachable": {machines: 1, change: with(unreachable(cp01), atItsHook(cp01)), otherwise: "ReleaseHook", annotation: controlplanev1.PreTerminateHookAnnotation},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := settled(tc.machines)
-			unbootstrapped(&s)
-			tc.change(&s)
+			s := edited(settled(tc.machines), unbootstrapped, tc.change)
 
-			if d := controlplane.Plan(s); controlplane.Name(d.Action) != tc.action || !controlplane.Begins(s) {
-				t.Fatalf("without a response: %s, want %s: %s; begins: %t", controlplane.Name(d.Action), tc.action, d.Message, controlplane.Begins(s))
+			if d := controlplane.Plan(s); controlplane.Name(d.Action) != tc.otherwise || !controlplane.Begins(s) {
+				t.Fatalf("without a response: %s, want %s: %s; begins: %t", controlplane.Name(d.Action), tc.otherwise, d.Message, controlplane.Begins(s))
 			}
 
 			s.ControlPlane.Serving = true
@@ -80,51 +68,37 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 
-	cases := map[string]struct {
-		machines     int32
-		change       edit
-		name, reason string
-	}{
-		"its Machines are restored": {3, uninitialized, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the empty one is deleted":  {1, with(unbootstrapped, atItsHook(0)), "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"one that never had an address is deleted": {1, func(s *controlplane.Snapshot) {
+	servedElsewhere := func(s *controlplane.Snapshot) { s.ControlPlane.ServedElsewhere = true }
+	releasesHook := decision{controlplane.ReleaseHook{Machine: "cp01"}, controlplanev1.PlanReleasingReason}
+
+	checkDecisions(t, map[string]planCase{
+		"its Machines are restored": {settled(3), with(servedElsewhere, uninitialized), recordsBootstrapDone("cp01")},
+		"the empty one is deleted":  {settled(1), with(servedElsewhere, unbootstrapped, atItsHook(cp01)), releasesHook},
+		"one that never had an address is deleted": {edited(settled(1), servedElsewhere), func(s *controlplane.Snapshot) {
 			uninitialized(s)
-			s.Machines[0] = controlplane.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
-			markDeleting(s, 0, stages[atHook])
-		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"the machine chosen for bootstrap is deleted and unreachable": {1, with(unbootstrapped, unreachable(0), bootstrapRecorded, atItsHook(0)), "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"the only restored machine has data, but its etcd is down": {1, func(s *controlplane.Snapshot) {
+			s.Machines[cp01] = controlplane.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
+			markDeleting(s, cp01, atHook)
+		}, releasesHook},
+		"the machine chosen for bootstrap is deleted and unreachable": {settled(1), with(servedElsewhere, unbootstrapped, unreachable(cp01), bootstrapRecorded, atItsHook(cp01)), releasesHook},
+		"the only restored machine has data, but its etcd is down": {edited(settled(1), servedElsewhere), func(s *controlplane.Snapshot) {
 			uninitialized(s)
-			s.Machines[0].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
-			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded = nil, true
-			markDeleting(s, 0, stages[atHook])
-		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only restored machine is unreachable": {1, with(uninitialized, unreachable(0)), "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only restored machine is deleted":     {1, with(uninitialized, atItsHook(0)), "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the whole control plane is deleted":       {1, with(uninitialized, controlPlaneDeleting), "ReleaseHooks", controlplanev1.PlanDeletingReason},
-		"a member matches no Machine": {4, func(s *controlplane.Snapshot) {
+			s.Machines[cp01].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
+			s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded = nil, true
+			markDeleting(s, cp01, atHook)
+		}, recordsBootstrapDone("cp01")},
+		"the only restored machine is unreachable": {settled(1), with(servedElsewhere, uninitialized, unreachable(cp01)), recordsBootstrapDone("cp01")},
+		"the only restored machine is deleted":     {settled(1), with(servedElsewhere, uninitialized, atItsHook(cp01)), recordsBootstrapDone("cp01")},
+		"the whole control plane is deleted": {
+			settled(1), with(servedElsewhere, uninitialized, controlPlaneDeleting), decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
+		},
+		"a member matches no Machine": {edited(settled(4), servedElsewhere), func(s *controlplane.Snapshot) {
 			s.ControlPlane.Spec.Replicas = new(int32(3))
 			s.Machines = s.Machines[:3]
 			s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}
-		}, "Wait", controlplanev1.PlanServedElsewhereReason},
-		"an unreachable machine is deleted, and a member may be its own": {3, func(s *controlplane.Snapshot) {
-			situations["it is unreachable, and its member matches only by address"](s)
-			markDeleting(s, 2, stages[atHook])
-		}, "Wait", controlplanev1.PlanServedElsewhereReason},
-		"all are healthy": {3, unchanged, "None", controlplanev1.PlanUpToDateReason},
-	}
-
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := settled(tc.machines)
-			s.ControlPlane.ServedElsewhere = true
-			tc.change(&s)
-
-			if d := controlplane.Plan(s); controlplane.Name(d.Action) != tc.name || d.Reason != tc.reason {
-				t.Errorf("%s %s, want %s %s: %s", controlplane.Name(d.Action), d.Reason, tc.name, tc.reason, d.Message)
-			}
-		})
-	}
+		}, wait(controlplanev1.PlanServedElsewhereReason)},
+		"an unreachable machine is deleted, and a member may be its own": {
+			settled(3), with(servedElsewhere, situations["it is unreachable, and its member matches only by address"], atItsHook(cp03)), wait(controlplanev1.PlanServedElsewhereReason),
+		},
+		"all are healthy": {settled(3), servedElsewhere, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
+	})
 }

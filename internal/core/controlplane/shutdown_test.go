@@ -51,7 +51,7 @@ func deletedWhileStarting(change func(s *controlplane.Snapshot, last *controlpla
 	return func(s *controlplane.Snapshot) {
 		at := len(s.Machines) - 1
 		clearEtcdState(s, at)
-		markDeleting(s, at, stages[atHook])
+		markDeleting(s, at, atHook)
 
 		for i := range at {
 			s.Machines[i].Etcd.Members = s.Machines[i].Etcd.Members[:at]
@@ -73,66 +73,66 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 		releaseHook = decision{controlplane.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason}
 	)
 
-	unreachable := func(age time.Duration) func(*controlplane.Snapshot, *controlplane.Machine) {
+	unreachableAtAge := func(age time.Duration) func(*controlplane.Snapshot, *controlplane.Machine) {
 		return func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Steady, last.Created = etcd.View{Problem: "no answer"}, false, s.Now.Add(-age)
 		}
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"it is starting": {2, deletedWhileStarting(func(*controlplane.Snapshot, *controlplane.Machine) {}), shutDown},
-		"shutdown was requested, and it keeps running": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is starting": {settled(2), deletedWhileStarting(func(*controlplane.Snapshot, *controlplane.Machine) {}), shutDown},
+		"shutdown was requested, and it keeps running": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait / 2)
 		}), shutDown},
-		"shutdown was requested, and it is shutting down": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested, and it is shutting down": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-time.Second), false
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"shutdown was requested a minute ago, and it keeps running": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested a minute ago, and it keeps running": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
 		}), releaseHook},
-		"shutdown was requested a minute ago, and it is still shutting down": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested a minute ago, and it is still shutting down": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-controlplane.ShutdownWait), false
 		}), releaseHook},
-		"it is shutting down without a recorded request": {2, deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
-		"it is down":                             {2, deletedWhileStarting(unreachable(controlplane.StartWait)), releaseHook},
-		"it is unreachable, and may be starting": {2, deletedWhileStarting(unreachable(controlplane.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, and was created when a clock was a year ahead": {2, deletedWhileStarting(unreachable(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			unreachable(-365*24*time.Hour)(s, last)
+		"it is shutting down without a recorded request": {settled(2), deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
+		"it is down":                             {settled(2), deletedWhileStarting(unreachableAtAge(controlplane.StartWait)), releaseHook},
+		"it is unreachable, and may be starting": {settled(2), deletedWhileStarting(unreachableAtAge(controlplane.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, and was created when a clock was a year ahead": {settled(2), deletedWhileStarting(unreachableAtAge(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			unreachableAtAge(-365*24*time.Hour)(s, last)
 			last.Deletion.Since = s.Now.Add(-controlplane.StartWait)
 		}), releaseHook},
-		"it reports no data, and a member of another name has just been added": {2, deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
-			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
+		"it reports no data, and a member of another name has just been added": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 		}), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"it reports no data, and a member of another name was added long ago": {2, deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
-			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
+		"it reports no data, and a member of another name was added long ago": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 			s.Orphans = map[etcd.MemberID]time.Time{2: s.Now.Add(-controlplane.OrphanGrace)}
 		}), decision{controlplane.RemoveEtcdMember{Member: 2, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
-		"it responds, but cannot report yet whether it has data": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it responds, but cannot report yet whether it has data": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Problem: "service etcd is Waiting"}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it responds, and runs a member that the other did not list yet": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it responds, and runs a member that the other did not list yet": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: 2}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable after a shutdown request": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			unreachable(0)(s, last)
+		"it is unreachable after a shutdown request": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			unreachableAtAge(0)(s, last)
 			last.ShutdownCalled = s.Now.Add(-time.Second)
 		}), releaseHook},
-		"it is unreachable, and was never provisioned": {2, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			unreachable(0)(s, last)
+		"it is unreachable, and was never provisioned": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			unreachableAtAge(0)(s, last)
 			last.Addresses, last.NodeName, last.HadAddress, last.AddressRecorded = nil, "", false, false
 		}), releaseHook},
-		"it is unreachable, and etcd has two other members": {3, deletedWhileStarting(unreachable(0)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
-		"it was a member, and has left": {2, deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is unreachable, and etcd has two other members": {settled(3), deletedWhileStarting(unreachableAtAge(0)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
+		"it was a member, and has left": {settled(2), deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
 			last.RecordedMembers = []etcd.MemberID{2}
 		}), releaseHook},
-		"it is starting during an operation on another": {2, deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
-			s.Machines[0].Operation = "reboot"
+		"it is starting during an operation on another": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+			s.Machines[cp01].Operation = "reboot"
 		}), wait(controlplanev1.PlanOperationRunningReason)},
-		"it is starting, and a member matches no Machine": {4, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is starting, and a member matches no Machine": {settled(4), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			s.Machines = append(s.Machines[:2], *last)
 		}), decision{controlplane.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
-		"it is down, and a member matches no Machine": {4, deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is down, and a member matches no Machine": {settled(4), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Steady = etcd.View{Problem: "no answer"}, false
 			s.Machines = append(s.Machines[:2], *last)
 		}), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},

@@ -3,29 +3,29 @@
 package controlplane_test
 
 import (
-	"fmt"
 	"testing"
 
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		oldest, newest, wanted string
 		neverServed, stepwise  bool
-		want                   string // the warning and the error
+		warning, err           string
 	}{
-		"next minor":               {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.35.0", want: `^\|<nil>$`},
-		"skipped minor":            {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.36.0", want: `^\|.*cannot skip.*v1.35 version first`},
-		"two minors on a path":     {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.36.0", stepwise: true, want: `^\|<nil>$`},
-		"downgrade on a path":      {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", stepwise: true, want: `^\|.*not supported`},
-		"minor downgrade":          {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", want: `^\|.*minor downgrades are not supported`},
-		"patch downgrade":          {oldest: "v1.35.2", newest: "v1.35.2", wanted: "v1.35.1", want: `downgrade to v1.35.1\|<nil>$`},
-		"rollback of an upgrade":   {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.34.2", want: `downgrade to v1.34.2\|<nil>$`},
-		"before the first request": {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", neverServed: true, want: `downgrade to v1.34.2\|<nil>$`},
+		"next minor":               {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.35.0"},
+		"skipped minor":            {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.36.0", err: "cannot skip a minor version: set a v1.35 version first"},
+		"two minors on a path":     {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.36.0", stepwise: true},
+		"downgrade on a path":      {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", stepwise: true, err: "not supported"},
+		"minor downgrade":          {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", err: "minor downgrades are not supported"},
+		"patch downgrade":          {oldest: "v1.35.2", newest: "v1.35.2", wanted: "v1.35.1", warning: "downgrade to v1.35.1"},
+		"rollback of an upgrade":   {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.34.2", warning: "downgrade to v1.34.2"},
+		"before the first request": {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", neverServed: true, warning: "downgrade to v1.34.2"},
 	} {
 		g := NewWithT(t)
 		parse := func(text string) version.Kubernetes {
@@ -37,6 +37,8 @@ func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.
 
 		running := controlplane.RunningVersions{Oldest: parse(test.oldest), Newest: parse(test.newest), Served: !test.neverServed, Stepwise: test.stepwise}
 		warning, err := running.CheckChange(parse(test.wanted))
-		g.Expect(fmt.Sprintf("%s|%v", warning, err)).To(MatchRegexp(test.want), name)
+		check.ErrorContains(t, err, test.err)
+		g.Expect(warning).To(HaveSuffix(test.warning), name)
+		g.Expect(warning == "").To(Equal(test.warning == ""), name)
 	}
 }

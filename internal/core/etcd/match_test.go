@@ -9,7 +9,14 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestMembersAreMatchedToMachines(t *testing.T) {
+var noData = etcd.View{Answered: true, Data: etcd.DataAbsent}
+
+// unrecorded makes a node unreachable before its member was recorded.
+func unrecorded(hosts []etcd.Host, name string) []etcd.Host {
+	return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
+}
+
+func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	t.Parallel()
 
 	type match struct {
@@ -21,110 +28,98 @@ func TestMembersAreMatchedToMachines(t *testing.T) {
 	reused := func(hosts []etcd.Host, view etcd.View) []etcd.Host {
 		return append(hosts[:2], etcd.Host{Name: "new", Addresses: []string{"10.0.0.3"}, View: view})
 	}
-	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
-
-	unrecorded := func(hosts []etcd.Host, name string) []etcd.Host {
-		return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
-	}
 
 	cases := map[string]struct {
-		hosts []etcd.Host
-		id    etcd.MemberID
-		want  match
+		hosts  []etcd.Host
+		member etcd.MemberID
+		want   match
 	}{
-		"the node reports the ID":                        {healthy(3), 3, match{"cp3", etcd.BySelf}},
-		"the node is unreachable and the ID is recorded": {unreachable(healthy(3), "cp3"), 3, match{"cp3", etcd.ByRecord}},
-		"name and address match":                         {unrecorded(healthy(3), "cp3"), 3, match{"cp3", etcd.ByNameAndAddress}},
-		"address of an unnamed member":                   {append(withMember(healthy(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), 4, match{"cp4", etcd.ByNameAndAddress}},
+		"the node reports the ID":                        {hosts: healthy(3), member: 3, want: match{"cp3", etcd.BySelf}},
+		"the node is unreachable and the ID is recorded": {hosts: unreachable(healthy(3), "cp3"), member: 3, want: match{"cp3", etcd.ByRecord}},
+		"name and address match":                         {hosts: unrecorded(healthy(3), "cp3"), member: 3, want: match{"cp3", etcd.ByNameAndAddress}},
+		"address of an unnamed member":                   {hosts: append(withMember(healthy(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), member: 4, want: match{"cp4", etcd.ByNameAndAddress}},
 		"only the name matches": {
-			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), 3, match{"cp3", etcd.ByNameOrAddress},
+			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), member: 3,
+			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"only the address matches": {
-			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), 3, match{"other", etcd.ByNameOrAddress},
+			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), member: 3,
+			want: match{"other", etcd.ByNameOrAddress},
 		},
 		"names that differ after the first dot do not match": {
-			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), 3, match{"", etcd.NoEvidence},
+			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), member: 3,
+			want: match{"", etcd.NoEvidence},
 		},
 		"an address that two machines have": {
-			append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), 3, match{"cp3", etcd.ByNameOrAddress},
+			hosts: append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), member: 3,
+			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"an ID that two machines recorded": {
-			append(unreachable(healthy(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), 3, match{"cp3", etcd.ByNameOrAddress},
+			hosts: append(unreachable(healthy(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), member: 3,
+			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"an address written in IPv6": {
-			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), 3, match{"cp3", etcd.ByNameAndAddress},
+			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), member: 3,
+			want: match{"cp3", etcd.ByNameAndAddress},
 		},
 		"reinstalled node": {
-			edited(withMember(healthy(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), 3, match{"cp3", etcd.ByRecord},
+			hosts: edited(withMember(healthy(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), member: 3, want: match{"cp3", etcd.ByRecord},
 		},
-		"address of a new, unreachable machine":     {reused(healthy(3), etcd.View{}), 3, match{"new", etcd.ByNameOrAddress}},
-		"the address of a new machine without data": {reused(healthy(3), empty), 3, match{"", etcd.NoEvidence}},
+		"address of a new, unreachable machine":     {hosts: reused(healthy(3), etcd.View{}), member: 3, want: match{"new", etcd.ByNameOrAddress}},
+		"the address of a new machine without data": {hosts: reused(healthy(3), noData), member: 3, want: match{"", etcd.NoEvidence}},
 		"address of a new machine with another member": {
-			reused(healthy(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), 3, match{"", etcd.NoEvidence},
+			hosts: reused(healthy(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), member: 3, want: match{"", etcd.NoEvidence},
 		},
 		"address of a new machine without data, for an unstarted member": {
-			reused(withMember(healthy(2), unstarted(3)), empty), 3, match{"new", etcd.ByNameAndAddress},
+			hosts: reused(withMember(healthy(2), unstarted(3)), noData), member: 3, want: match{"new", etcd.ByNameAndAddress},
 		},
 		"name of a node without data, for a learner": {
-			edited(withMember(healthy(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, empty }), 3,
-			match{"cp3", etcd.ByNameOrAddress},
+			hosts: edited(withMember(healthy(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, noData }), member: 3,
+			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"the node has lost its data": {
-			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = empty }), 3, match{"cp3", etcd.ByRecord},
+			hosts: edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = noData }), member: 3, want: match{"cp3", etcd.ByRecord},
 		},
-		"no machine matches": {withMember(healthy(3), member(9)), 9, match{"", etcd.NoEvidence}},
+		"no machine matches": {hosts: withMember(healthy(3), member(9)), member: 9, want: match{"", etcd.NoEvidence}},
 	}
 
 	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			m, ok := etcd.Assess(tc.hosts).Member(tc.id)
-			if !ok {
-				t.Fatal("no such member")
-			}
-
-			check.Equal(t, tc.want, match{m.Host, m.Evidence})
-		})
+		m, found := etcd.Assess(tc.hosts).Member(tc.member)
+		check.EqualIn(t, name, true, found)
+		check.EqualIn(t, name, tc.want, match{m.Host, m.Evidence})
 	}
 }
 
 func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	t.Parallel()
 
-	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
 	cases := map[string]struct {
 		hosts           []etcd.Host
 		orphan, pending bool
 	}{
-		"member of a machine":              {healthy(3), false, false},
-		"no machine matches":               {healthy(3)[:2], true, false},
-		"member of an unreachable machine": {unreachable(healthy(3), "cp3"), false, false},
-		"member whose node lost its data":  {edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = empty }), true, false},
-		"member that was just added":       {append(withMember(healthy(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: empty}), false, true},
+		"member of a machine":              {hosts: healthy(3), orphan: false},
+		"no machine matches":               {hosts: healthy(3)[:2], orphan: true},
+		"member of an unreachable machine": {hosts: unreachable(healthy(3), "cp3"), orphan: false},
+		"member whose node lost its data":  {hosts: edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = noData }), orphan: true},
+		"member that was just added":       {hosts: append(withMember(healthy(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: noData}), orphan: false, pending: true},
 	}
 
 	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			m, ok := etcd.Assess(tc.hosts).Member(3)
-			if !ok || m.Orphan() != tc.orphan || m.Pending != tc.pending {
-				t.Errorf("orphan: %t, pending: %t, want %t, %t", m.Orphan(), m.Pending, tc.orphan, tc.pending)
-			}
-		})
+		m, found := etcd.Assess(tc.hosts).Member(3)
+		check.EqualIn(t, name, true, found)
+		check.EqualIn(t, name, tc.orphan, m.Orphan())
+		check.EqualIn(t, name, tc.pending, m.Pending)
 	}
+}
 
-	// An etcd member that matches two Machines is assigned to neither. Both are listed as candidates, so that the member is not removed
-	// while either Machine exists.
-	m, _ := etcd.Assess(append(edited(unreachable(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
+// The member is then not removed while either Machine exists.
+func TestEtcdMemberThatMatchesTwoMachinesHasBothAsCandidates(t *testing.T) {
+	m, _ := etcd.Assess(append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
 	check.Equal(t, []string{"cp3", "twin"}, m.Candidates)
 }
 
 func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	t.Parallel()
-
-	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
 
 	// rejoined is a member whose node has joined again with another address.
 	rejoined := etcd.Member{ID: 4, Name: "lost", PeerURLs: []string{"https://10.0.0.44:2380"}}
@@ -133,24 +128,24 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	cases := map[string]struct {
 		others []etcd.Host
 		host   etcd.Host
-		want   bool
+		known  bool
 	}{
-		"a member":                           {healthy(3)[1:], healthy(3)[0], true},
-		"no data":                            {healthy(3), etcd.Host{Name: "new", View: empty}, true},
-		"unknown whether it has data":        {healthy(3), etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
-		"unreachable":                        {healthy(3), etcd.Host{Name: "new"}, false},
-		"unreachable, though it had no data": {healthy(3), etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
-		"its recorded member was removed":    {healthy(3), etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
+		"a member":                           {others: healthy(3)[1:], host: healthy(3)[0], known: true},
+		"no data":                            {others: healthy(3), host: etcd.Host{Name: "new", View: noData}, known: true},
+		"unknown whether it has data":        {others: healthy(3), host: etcd.Host{Name: "new", View: etcd.View{Answered: true}}, known: false},
+		"unreachable":                        {others: healthy(3), host: etcd.Host{Name: "new"}, known: false},
+		"unreachable, though it had no data": {others: healthy(3), host: etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, known: false},
+		"its recorded member was removed":    {others: healthy(3), host: etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, known: true},
 		"its recorded member was removed, and another has its name": {
-			withMember(healthy(3), rejoined), etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, false,
+			others: withMember(healthy(3), rejoined), host: etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, known: false,
 		},
 		"no data, and a new learner has its name": {
-			withMember(healthy(3), joining), etcd.Host{Name: "fresh", View: empty}, false,
+			others: withMember(healthy(3), joining), host: etcd.Host{Name: "fresh", View: noData}, known: false,
 		},
 	}
 
 	for name, tc := range cases {
-		check.EqualIn(t, name, tc.want, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
+		check.EqualIn(t, name, tc.known, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
 	}
 
 	if etcd.Assess(healthy(3)).Accounted("unknown") {
