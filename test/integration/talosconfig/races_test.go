@@ -109,30 +109,46 @@ func TestMachineRecreatedDuringARenderGetsItsOwnSecret(t *testing.T) {
 	w.Expect(secret.OwnerReferences).To(ConsistOf(HaveField("UID", second)))
 }
 
+func (w *world) patchList() string {
+	return "GET /apis/bootstrap.ichor.maesh.dev/v1alpha1/namespaces/" + w.namespace + "/talosconfigpatches"
+}
+
 // A machine boots only once, so its config must include a patch that was created before it, even if the cache has not seen the patch yet.
 func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
 	w := newCluster(t)
 
-	asked := "GET /apis/bootstrap.ichor.maesh.dev/v1alpha1/namespaces/" + w.namespace + "/talosconfigpatches"
-	defer traffic.before(asked, func() { w.create(patchYAML) })()
+	defer traffic.before(w.patchList(), func() { w.create(patchYAML) })()
 
 	w.machine("w-1", worker, "")
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("vm.max_map_count"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(HaveField("Name", "sysctls")))
+}
 
-	// Create many Machines at once. Their renders must share live lists of the TalosConfigPatches instead of making one request each.
-	before := traffic.count(asked)
-
+func TestConcurrentRendersShareALiveListOfPatches(t *testing.T) {
 	const many = 12
-	for i := range many {
-		w.machineOf(fmt.Sprintf("many-%d", i))
-	}
+
+	// The delayed list blocks the manager's workers.
+	w := newWorldAlone(t)
+	w.bundle()
+	w.cluster()
+	w.create(clusterConfigYAML)
+	w.create(patchYAML)
+
+	// Delay the first Machine's list until the others exist, so that their renders overlap.
+	before := traffic.count(w.patchList())
+	defer traffic.before(w.patchList(), func() {
+		for i := 1; i < many; i++ {
+			w.machineOf(fmt.Sprintf("many-%d", i))
+		}
+	})()
+
+	w.machineOf("many-0")
 
 	for i := range many {
 		w.Expect(string(w.ready(fmt.Sprintf("many-%d", i)).Data["value"])).To(ContainSubstring("vm.max_map_count"))
 	}
 
-	w.Expect(traffic.count(asked) - before).To(BeNumerically("<=", many))
+	w.Expect(traffic.count(w.patchList())-before).To(BeNumerically("<=", many/2), "lists of patches")
 }
 
 func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
