@@ -120,14 +120,16 @@ func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T)
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { queried.Store(true) }))
 	defer server.Close()
 
-	for filter, queries := range map[string][]bool{"mine": {true, false}, "": {false}} {
+	const queries, staysQuiet = true, false
+
+	for filter, reconciles := range map[string][]bool{"mine": {queries, staysQuiet}, "": {staysQuiet}} {
 		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{
 			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
 		}}
 		r := newReconciler("", enabledControlPlane("mine"), kubeconfig, &clusterv1.Machine{ObjectMeta: watchedBy("")})
 		r.WatchFilter = filter
 
-		for _, wantsQuery := range queries {
+		for _, wantsQuery := range reconciles {
 			_, delay := reconcileMachine(t, r)
 			NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery), "filter %q", filter)
 			NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
@@ -144,7 +146,7 @@ func TestClusterWithoutProtectedMachinesGetsNoDrainRule(t *testing.T) {
 }
 
 // Without a TalosStorage, the hooks record that Longhorn was found.
-func TestHooksStayUntilProtectionEnds(t *testing.T) {
+func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDeleted(t *testing.T) {
 	deleted := func(object client.Object) {
 		object.SetDeletionTimestamp(new(metav1.Now()))
 		object.SetFinalizers([]string{"test"})
@@ -154,22 +156,22 @@ func TestHooksStayUntilProtectionEnds(t *testing.T) {
 		change func(*controlplanev1.TalosControlPlane, *clusterv1.Machine)
 		stay   bool
 	}{
-		"nothing changes":              {func(*controlplanev1.TalosControlPlane, *clusterv1.Machine) {}, true},
-		"node operations are disabled": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { tcp.Annotations = nil }, false},
-		"storage safety is off": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) {
+		"nothing changes":              {change: func(*controlplanev1.TalosControlPlane, *clusterv1.Machine) {}, stay: true},
+		"node operations are disabled": {change: func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { tcp.Annotations = nil }, stay: false},
+		"storage safety is off": {change: func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) {
 			tcp.Spec.NodeOperations.StorageSafety = controlplanev1.StorageSafetyOff
-		}, false},
-		"the control plane is deleted, for a worker": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { deleted(tcp) }, true},
-		"the control plane is deleted, for its own Machine": {func(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
+		}, stay: false},
+		"the control plane is deleted, for a worker": {change: func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { deleted(tcp) }, stay: true},
+		"the control plane is deleted, for its own Machine": {change: func(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
 			deleted(tcp)
 
 			m.Labels[clusterv1.MachineControlPlaneLabel] = ""
-		}, false},
-		"the Machine is deleted while Longhorn is unreadable": {func(_ *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
+		}, stay: false},
+		"the Machine is deleted while Longhorn is unreadable": {change: func(_ *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
 			deleted(m)
 
 			m.Spec.ProviderID = "sim://c"
-		}, true},
+		}, stay: true},
 	} {
 		tcp, machine := enabledControlPlane(""), &clusterv1.Machine{ObjectMeta: watchedBy("")}
 		machine.Annotations = map[string]string{preDrainHook: ""}

@@ -14,19 +14,19 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
-func TestDeletionWaitsForOneMoreSearchForData(t *testing.T) {
+func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T) {
 	volume, claim := storagetest.LocalVolume("db", "c")
-	standby, both := Equal(map[string]string{preDrainHook: standbyValue}), Equal(map[string]string{preDrainHook: "", preTerminateHook: ""})
+	standbyHook, bothHooks := Equal(map[string]string{preDrainHook: standbyValue}), Equal(map[string]string{preDrainHook: "", preTerminateHook: ""})
 
 	for name, test := range map[string]struct {
 		remote    client.Client
 		nodeReady metav1.ConditionStatus
 		hooks     OmegaMatcher
 	}{
-		"a volume was just bound": {newClient(volume, claim), metav1.ConditionTrue, both},
-		"there is still no data":  {newClient(), metav1.ConditionTrue, BeEmpty()},
-		"one request fails":       {unreachableAPI(), metav1.ConditionTrue, standby},
-		"the API stays down":      {unreachableAPI(), metav1.ConditionUnknown, BeEmpty()},
+		"a volume was just bound": {remote: newClient(volume, claim), nodeReady: metav1.ConditionTrue, hooks: bothHooks},
+		"there is still no data":  {remote: newClient(), nodeReady: metav1.ConditionTrue, hooks: BeEmpty()},
+		"one request fails":       {remote: unreachableAPI(), nodeReady: metav1.ConditionTrue, hooks: standbyHook},
+		"the API stays down":      {remote: unreachableAPI(), nodeReady: metav1.ConditionUnknown, hooks: BeEmpty()},
 	} {
 		g, tcp, machine := NewWithT(t), &controlplanev1.TalosControlPlane{ObjectMeta: watchedBy("")}, &clusterv1.Machine{ObjectMeta: watchedBy("")}
 		tcp.Spec.NodeOperations.StorageChecks.LocalVolumes = controlplanev1.StorageCheckEnforce
@@ -37,7 +37,7 @@ func TestDeletionWaitsForOneMoreSearchForData(t *testing.T) {
 		r.ClusterCache = &connectedCache{remote: newClient()}
 
 		machine, _ = reconcileMachine(t, r)
-		g.Expect(machine.Annotations).To(standby, name)
+		g.Expect(machine.Annotations).To(standbyHook, name)
 		g.Expect(r.Client.Delete(t.Context(), machine)).To(Succeed())
 
 		r.ClusterCache = &connectedCache{remote: test.remote}

@@ -36,8 +36,8 @@ func parse[T any](t *testing.T, text string) *T {
 	return parsed
 }
 
-// stateWith returns a state in which the given nodes are up and run longhorn-manager.
-func stateWith(t *testing.T, up ...string) *longhorn.State {
+// withNodesUp returns a state in which the given nodes are up and run longhorn-manager.
+func withNodesUp(t *testing.T, up ...string) *longhorn.State {
 	t.Helper()
 
 	const ready = `status: {conditions: [{type: Ready, status: "True"}]}`
@@ -59,18 +59,18 @@ func longhornNode(t *testing.T) *unstructured.Unstructured {
 		"{apiVersion: longhorn.io/v1beta2, kind: Node, metadata: {namespace: longhorn, name: w1}, spec: {allowScheduling: true, evictionRequested: false}}")
 }
 
-func TestEachStepChangesTheLonghornNode(t *testing.T) {
+func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) {
 	g, node := NewWithT(t), longhornNode(t)
-	p := pass{remote: newClient(node), state: stateWith(t, "w1")}
+	p := pass{remote: newClient(node), state: withNodesUp(t, "w1")}
 
 	for _, step := range []struct {
 		action           storage.StepAction
 		schedules, evict bool
 	}{
-		{storage.StepWait, true, false},
-		{storage.StepEvict, false, true},
-		{storage.StepYield, true, false},
-		{storage.StepAllowDrain, false, false},
+		{action: storage.StepWait, schedules: true, evict: false},
+		{action: storage.StepEvict, schedules: false, evict: true},
+		{action: storage.StepYield, schedules: true, evict: false},
+		{action: storage.StepAllowDrain, schedules: false, evict: false},
 	} {
 		g.Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: step.action})).To(Succeed())
 		g.Expect(p.remote.Get(t.Context(), client.ObjectKeyFromObject(node), node)).To(Succeed())
@@ -88,12 +88,12 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 		strategy bootstrapv1.StorageStrategy
 		holds    bool
 	}{
-		"the node is up":                      {state: stateWith(t, "w1"), err: forbidden, holds: true},
-		"the node is up, with strategy None":  {state: stateWith(t, "w1"), err: forbidden, strategy: bootstrapv1.StorageStrategyNone},
-		"Longhorn forbids it for a dead node": {state: stateWith(t, "w2"), err: forbidden},
-		"Longhorn rejects it for a dead node": {state: stateWith(t, "w2"), err: invalid},
-		"the managers do not respond":         {state: stateWith(t, "w2"), err: timeout, holds: true},
-		"no manager is left":                  {state: stateWith(t), err: timeout},
+		"the node is up":                      {state: withNodesUp(t, "w1"), err: forbidden, holds: true},
+		"the node is up, with strategy None":  {state: withNodesUp(t, "w1"), err: forbidden, strategy: bootstrapv1.StorageStrategyNone},
+		"Longhorn forbids it for a dead node": {state: withNodesUp(t, "w2"), err: forbidden},
+		"Longhorn rejects it for a dead node": {state: withNodesUp(t, "w2"), err: invalid},
+		"the managers do not respond":         {state: withNodesUp(t, "w2"), err: timeout, holds: true},
+		"no manager is left":                  {state: withNodesUp(t), err: timeout},
 		"Longhorn is not installed":           {state: longhorn.NotInstalled(), err: timeout},
 	} {
 		p := pass{state: test.state, remote: interceptor.NewClient(newClient(longhornNode(t)), interceptor.Funcs{
@@ -112,12 +112,12 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 
 func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 	for name, test := range map[string]struct {
-		held               *disruption.Entry
-		controlPlane, want bool
+		held                           *disruption.Entry
+		controlPlane, wantControlPlane bool
 	}{
 		"a worker":             {},
-		"a control-plane node": {controlPlane: true, want: true},
-		"a member that died during its operation": {held: &disruption.Entry{Operation: "upgrade", ControlPlane: true}, want: true},
+		"a control-plane node": {controlPlane: true, wantControlPlane: true},
+		"a member that died during its operation": {held: &disruption.Entry{Operation: "upgrade", ControlPlane: true}, wantControlPlane: true},
 		"an entry without the control-plane slot": {held: &disruption.Entry{Operation: "upgrade"}, controlPlane: true},
 	} {
 		g, machine, cluster := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}, &clusterv1.Cluster{ObjectMeta: watchedBy("")}
@@ -137,7 +137,7 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: "c", ControlPlane: test.controlPlane}, step)).To(Succeed())
 		}
 
-		want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.want}
+		want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.wantControlPlane}
 		g.Expect(disruption.Read(t.Context(), c, cluster)).To(HaveField("Entries", HaveKeyWithValue("c", want)), name)
 		g.Expect(recorder.Events).To(Receive(HaveSuffix("10%")))
 		g.Expect(recorder.Events).NotTo(Receive(), "only a new reason is an event")
@@ -157,7 +157,7 @@ func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.
 	}))
 }
 
-func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
+func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t *testing.T) {
 	const controlPlane = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
 
 	type facts struct{ mayHaveNode, controlPlane, terminating bool }
@@ -167,13 +167,13 @@ func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
 		initialized bool
 		want        facts
 	}{
-		{"spec: {providerID: a}", true, facts{mayHaveNode: true}},
-		{"spec: {providerID: a}", false, facts{}},
-		{"spec: {bootstrap: {dataSecretName: a}}", true, facts{mayHaveNode: true}},
-		{"spec: {}", true, facts{}},
-		{controlPlane, false, facts{controlPlane: true}},
-		{controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, false, facts{}},
-		{"status: {conditions: [{type: Deleting, reason: WaitingForPreTerminateHook}]}", false, facts{terminating: true}},
+		{machine: "spec: {providerID: a}", initialized: true, want: facts{mayHaveNode: true}},
+		{machine: "spec: {providerID: a}", want: facts{}},
+		{machine: "spec: {bootstrap: {dataSecretName: a}}", initialized: true, want: facts{mayHaveNode: true}},
+		{machine: "spec: {}", initialized: true, want: facts{}},
+		{machine: controlPlane, want: facts{controlPlane: true}},
+		{machine: controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, want: facts{}},
+		{machine: "status: {conditions: [{type: Deleting, reason: WaitingForPreTerminateHook}]}", want: facts{terminating: true}},
 	} {
 		g, seen := NewWithT(t), &observation{cluster: &clusterv1.Cluster{}, initialized: test.initialized}
 
@@ -181,12 +181,12 @@ func TestDeletionIsDescribedFromItsMachine(t *testing.T) {
 
 		d, err := seen.deletionOf(machine, nodelookup.Of(machine, nil, nil))
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(facts{d.MayHaveNode, d.ControlPlane, d.Terminating}).To(Equal(test.want), test.machine)
+		g.Expect(facts{mayHaveNode: d.MayHaveNode, controlPlane: d.ControlPlane, terminating: d.Terminating}).To(Equal(test.want), test.machine)
 	}
 }
 
 func TestDeletionWithoutANodeChangesNothingInLonghorn(t *testing.T) {
-	p := pass{state: stateWith(t, "w1"), remote: unreachableAPI()}
+	p := pass{state: withNodesUp(t, "w1"), remote: unreachableAPI()}
 
 	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{}, storage.Step{Action: storage.StepEvict})).To(Succeed())
 	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: storage.StepEvict})).NotTo(Succeed())

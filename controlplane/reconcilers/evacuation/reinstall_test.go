@@ -35,7 +35,7 @@ func joinedMachine() *clusterv1.Machine {
 	return &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "w1"}}}
 }
 
-func TestReplacementsAreSearchedOncePerSetOfJoinedMachines(t *testing.T) {
+func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
 	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{{}}}
 	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no Machine has joined")
@@ -50,7 +50,7 @@ func TestReplacementsAreSearchedOncePerSetOfJoinedMachines(t *testing.T) {
 	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "the same Machines have joined")
 }
 
-func TestOnlyAFreshStateEndsARecovery(t *testing.T) {
+func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
 	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{recovering: true}}
 
@@ -67,7 +67,7 @@ func TestOnlyAFreshStateEndsARecovery(t *testing.T) {
 	g.Expect(cache.reads).To(Equal(2), "the end is confirmed with a fresh state")
 }
 
-func TestBlockerIsDecidedFromOneLiveRead(t *testing.T) {
+func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
 	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(BeEmpty())
 	g.Expect(cache.reads).To(Equal(1))

@@ -18,7 +18,14 @@ func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
 		second  int64
 		percent int
 		stalled bool
-	}{{0, 1, false}, {59, 1, false}, {100, 2, false}, {160, 2, true}, {9999, 2, true}, {10000, 3, false}} {
+	}{
+		{second: 0, percent: 1},
+		{second: 59, percent: 1},
+		{second: 100, percent: 2},
+		{second: 160, percent: 2, stalled: true},
+		{second: 9999, percent: 2, stalled: true},
+		{second: 10000, percent: 3},
+	} {
 		steps := []storage.Step{{Action: storage.StepEvict, Progress: [2]int{1, test.percent}}}
 		m.markStalled(time.Unix(test.second, 0), deletions, steps)
 

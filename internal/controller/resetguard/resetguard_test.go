@@ -28,7 +28,7 @@ func parse[T any](t *testing.T, text string) *T {
 	return parsed
 }
 
-func TestOnlyAnExplicitChoiceWaivesTheGuard(t *testing.T) {
+func TestStorageCheckBeforeAResetIsWaivedOnlyByAnExplicitChoice(t *testing.T) {
 	const (
 		member = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
 		off    = `spec: {nodeOperations: {storageSafety: "Off"}}`
@@ -70,11 +70,11 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		machine, cluster string
 		holds            bool
 	}{
-		"protected":                      {unreadable, protected, initialized, true},
-		"its hooks were removed by hand": {unreadable, strings.Replace(protected, "True", "False", 1), initialized, true},
-		"without hooks":                  {unreadable, "", initialized, false},
-		"never initialized":              {unreadable, protected, "", false},
-		"without Longhorn":               {longhorn.NotInstalled(), protected, initialized, false},
+		"protected":                      {state: unreadable, machine: protected, cluster: initialized, holds: true},
+		"its hooks were removed by hand": {state: unreadable, machine: strings.Replace(protected, "True", "False", 1), cluster: initialized, holds: true},
+		"without hooks":                  {state: unreadable, cluster: initialized, holds: false},
+		"never initialized":              {state: unreadable, machine: protected, holds: false},
+		"without Longhorn":               {state: longhorn.NotInstalled(), machine: protected, cluster: initialized, holds: false},
 	} {
 		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
 		NewWithT(t).Expect(r.obstacle(test.state, nil) != "").To(Equal(test.holds), name)

@@ -33,10 +33,12 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
 	gate := consent.NewGate("lab")
-	disruptive := func() []bool {
-		return []bool{
-			gate.Admits(idle, nil), gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
-			gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})), gate.Admits(&corev1.Secret{}, rotating),
+	admitted := func() map[string]bool {
+		return map[string]bool{
+			"deletion":    gate.Admits(idle, nil),
+			"reboot":      gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
+			"formatting":  gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})),
+			"CA rotation": gate.Admits(&corev1.Secret{}, rotating),
 		}
 	}
 
@@ -45,11 +47,11 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	g.Expect(gate.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
 
 	gate.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})
-	g.Expect(disruptive()).To(HaveEach(false))
+	g.Expect(admitted()).To(HaveEach(false))
 	g.Expect(gate.Wanted().String()).To(And(ContainSubstring("Deletes the Machine of h (m)"), ContainSubstring("Reboots h\n")))
 
 	gate.Accept(gate.Wanted())
-	g.Expect(disruptive()).To(HaveEach(true))
+	g.Expect(admitted()).To(HaveEach(true))
 	g.Expect(gate.Wanted()).To(BeEmpty())
 }
 
@@ -123,19 +125,21 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	g.Expect(calls).To(And(HaveKey(hosts.ApplyConfig), HaveKey(hosts.Reset)))
 }
 
+const isContainer, clusterIsDeleted, clusterStays = true, true, false
+
 func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 	g := NewWithT(t)
 	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
-	disruptions.AddInstall(host, hosts.Disks{}, true)
+	disruptions.AddInstall(host, hosts.Disks{}, isContainer)
 	g.Expect(disruptions).To(BeEmpty())
 
 	record := hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}
 	g.Expect(record.Store(host)).To(Succeed())
 
-	disruptions.AddDeletion(&clusterv1.Machine{}, host, true)
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, clusterIsDeleted)
 	g.Expect(disruptions.Subjects(consent.Resets)).To(BeEmpty())
 
-	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, clusterStays)
 	g.Expect(disruptions.Subjects(consent.Resets)).To(HaveLen(1))
 }
 
@@ -145,6 +149,6 @@ func TestResetPromptWarnsThatADevicePathMayNameAnotherDisk(t *testing.T) {
 	host.Spec.Release.WipeDisks, host.Status.Disks = []string{"/dev/sdb"}, []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}
 	g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(host)).To(Succeed())
 
-	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, clusterStays)
 	g.Expect(disruptions.String()).To(MatchRegexp("whichever disk is now /dev/sdb; before the install, that was .*serial S1"))
 }
