@@ -325,6 +325,10 @@ func TestDeletedLeaderForwardsLeadershipOrElseLeavesOrIsRemoved(t *testing.T) {
 		"the leader is deleted": {
 			settled(3), atItsHook(cp01), decision{controlplane.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
 		},
+		"only its own node reports that it leads": {
+			settled(3), with(atItsHook(cp02), func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd.Leader = 2 }),
+			decision{controlplane.ForwardLeadership{Machine: "cp02", From: 2, To: 3}, controlplanev1.PlanLeavingEtcdReason},
+		},
 		"a deleted leader cannot transfer leadership": {
 			settled(3), with(atItsHook(cp01), forwardFailed(cp01)), decision{controlplane.LeaveEtcd{Machine: "cp01", Member: 1}, controlplanev1.PlanLeavingEtcdReason},
 		},

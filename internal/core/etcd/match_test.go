@@ -166,3 +166,19 @@ func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberWhoseNodeRunsNoEtcdReportsTheCause(t *testing.T) {
+	for want, view := range map[string]etcd.View{
+		"has lost its data":       noData,
+		"is not running: crashed": {Answered: true, Data: etcd.DataPresent, Problem: "crashed"},
+	} {
+		m, _ := etcd.Assess(edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(3)
+		check.Equal(t, want, m.Problem)
+	}
+}
+
+func TestMemberWithoutAMachineIsUnowned(t *testing.T) {
+	cluster := etcd.Assess(withMember(healthy(3), member(9)))
+	unmatched, _ := cluster.Member(9)
+	check.Equal(t, []etcd.MemberState{unmatched}, cluster.Unowned())
+}

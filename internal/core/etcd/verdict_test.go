@@ -253,3 +253,14 @@ func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing
 		check.EqualIn(t, name, tc.want, candidates)
 	}
 }
+
+func TestRebootNeedsAQuorumOfOtherMembersThatAreAllHealthy(t *testing.T) {
+	for want, hosts := range map[etcd.Reason][]etcd.Host{
+		etcd.OK:             healthy(3),
+		etcd.LastMember:     healthy(1),
+		etcd.QuorumAtRisk:   unreachable(healthy(5), "cp5"),
+		etcd.MembersUnknown: unreachable(healthy(3), "cp1", "cp2", "cp3"),
+	} {
+		check.Equal(t, want, etcd.Assess(hosts).MayReboot("cp1").Reason)
+	}
+}
