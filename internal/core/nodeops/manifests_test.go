@@ -13,8 +13,9 @@ import (
 
 func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
 	g := NewWithT(t)
-	syncOf := func(second int64, names ...string) nodeops.ManifestSync {
-		sync := nodeops.ManifestSync{Since: time.Unix(second, 0), Introduced: time.Unix(second, 0), Manifests: names, ExtraManifests: names}
+	earlier, later := time.Unix(1, 0), time.Unix(2, 0)
+	syncOf := func(since time.Time, names ...string) nodeops.ManifestSync {
+		sync := nodeops.ManifestSync{Since: since, Introduced: since, Manifests: names, ExtraManifests: names}
 		for _, name := range names {
 			sync.Withdrawn = append(sync.Withdrawn, nodeops.ObjectRef{Name: name})
 		}
@@ -24,11 +25,11 @@ func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
 		return sync
 	}
 
-	want := syncOf(2, "a", "b", "c")
-	want.Introduced = time.Unix(1, 0)
+	want := syncOf(later, "a", "b", "c")
+	want.Introduced = earlier
 
-	g.Expect(syncOf(2, "b", "c").Including(syncOf(1, "a", "b"))).To(Equal(want))
-	g.Expect(syncOf(2, "b").Including(syncOf(1))).To(Equal(syncOf(2, "b")))
+	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want))
+	g.Expect(syncOf(later, "b").Including(syncOf(earlier))).To(Equal(syncOf(later, "b")))
 	g.Expect(want.Pending()).To(BeTrue())
 	g.Expect(nodeops.ManifestSync{}.Pending()).To(BeFalse())
 }

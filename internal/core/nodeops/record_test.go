@@ -22,26 +22,26 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 
-		check.EqualIn(t, string(step), want, state.At(step, now).History.Applied)
+		check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.Applied)
 	}
 }
 
 func TestRunningOperationSuspendsRemediation(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{
-		ID: "id", Work: nodeopstest.Upgrade, Step: nodeops.StepDrain, Since: now,
+		ID: "id", Work: nodeopstest.Upgrade, Step: nodeops.StepDrain, Since: nodeopstest.Now,
 		Before: nodeops.Before{System: nodeopstest.Before, BootID: "first", Ready: true, EtcdStorage: "3.6.0"},
 	}}
 
 	for _, own := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {
 		machine := &clusterv1.Machine{}
 		machine.Annotations = maps.Clone(own)
-		must(0, state.Store(machine.Annotations))
+		nodeopstest.Must(0, state.Store(machine.Annotations))
 
-		if _, suspended := machine.Annotations[clusterv1.MachineSkipRemediationAnnotation]; !suspended || !cmp.Equal(must(nodeops.StateOf(machine)), state) {
+		if _, suspended := machine.Annotations[clusterv1.MachineSkipRemediationAnnotation]; !suspended || !cmp.Equal(nodeopstest.Must(nodeops.StateOf(machine)), state) {
 			t.Errorf("during the operation: %v", machine.Annotations)
 		}
 
-		if must(0, nodeops.State{}.Store(machine.Annotations)); !maps.Equal(own, machine.Annotations) {
+		if nodeopstest.Must(0, nodeops.State{}.Store(machine.Annotations)); !maps.Equal(own, machine.Annotations) {
 			t.Errorf("after the operation: got %v, want %v", machine.Annotations, own)
 		}
 	}
@@ -64,15 +64,15 @@ func TestOnlyAnOrdinaryRebootCordonsTheNode(t *testing.T) {
 	urgent := nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: nodeops.PurposeUrgentRevert}
 
 	for name, test := range map[string]struct {
-		record nodeops.Record
-		want   bool
+		record  nodeops.Record
+		cordons bool
 	}{
-		"a live change":             {nodeops.Record{}, false},
-		"an upgrade":                {nodeops.Record{Work: nodeopstest.Upgrade}, true},
-		"an urgent reboot":          {nodeops.Record{Work: urgent}, false},
-		"it has inherited a cordon": {nodeops.Record{Work: urgent, Cordoned: true}, true},
+		"a live change":             {record: nodeops.Record{}, cordons: false},
+		"an upgrade":                {record: nodeops.Record{Work: nodeopstest.Upgrade}, cordons: true},
+		"an urgent reboot":          {record: nodeops.Record{Work: urgent}, cordons: false},
+		"it has inherited a cordon": {record: nodeops.Record{Work: urgent, Cordoned: true}, cordons: true},
 	} {
-		check.EqualIn(t, name, test.want, test.record.Cordons())
+		check.EqualIn(t, name, test.cordons, test.record.Cordons())
 	}
 }
 
@@ -82,15 +82,15 @@ func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		first, later health.Check
-		want         bool
+		explains     bool
 	}{
-		"another probe":          {resolver, pull, true},
-		"the same probe":         {resolver, resolver, false},
-		"a worse probe":          {resolver, health.Check{Name: health.ProbePressure, Probe: true, Severity: health.Crashing}, false},
-		"a service fails later":  {resolver, kubelet, false},
-		"a service failed first": {kubelet, pull, false},
+		"another probe":          {first: resolver, later: pull, explains: true},
+		"the same probe":         {first: resolver, later: resolver, explains: false},
+		"a worse probe":          {first: resolver, later: health.Check{Name: health.ProbePressure, Probe: true, Severity: health.Crashing}, explains: false},
+		"a service fails later":  {first: resolver, later: kubelet, explains: false},
+		"a service failed first": {first: kubelet, later: pull, explains: false},
 	} {
-		check.EqualIn(t, name, test.want, nodeops.HarmOf(test.first).Explains(test.later))
+		check.EqualIn(t, name, test.explains, nodeops.HarmOf(test.first).Explains(test.later))
 	}
 }
 

@@ -25,9 +25,9 @@ func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 		timeout time.Duration
 		skip    []metav1.LabelSelector
 	}{
-		"neither":        {controlplanev1.DrainSpec{}, time.Minute, ofCluster},
-		"only timeout":   {controlplanev1.DrainSpec{TimeoutSeconds: 3600}, time.Hour, ofCluster},
-		"only selectors": {controlplanev1.DrainSpec{SkipSelectors: ofPool}, time.Minute, ofPool},
+		"neither":        {pool: controlplanev1.DrainSpec{}, timeout: time.Minute, skip: ofCluster},
+		"only timeout":   {pool: controlplanev1.DrainSpec{TimeoutSeconds: 3600}, timeout: time.Hour, skip: ofCluster},
+		"only selectors": {pool: controlplanev1.DrainSpec{SkipSelectors: ofPool}, timeout: time.Minute, skip: ofPool},
 	} {
 		tcp := &controlplanev1.TalosControlPlane{}
 		tcp.Spec.NodeOperations.Drain = controlplanev1.DrainSpec{TimeoutSeconds: 60, SkipSelectors: ofCluster}
@@ -52,13 +52,13 @@ func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 		change func(objects)
 		hold   string
 	}{
-		"defaults":            {func(objects) {}, ""},
-		"cluster mode":        {func(o objects) { o.spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode }, "spec.nodeOperations.mode is PlanOnly"},
-		"pool mode":           {func(o objects) { o.pool.Mode = controlplanev1.PlanOnlyMode }, "pool all has mode PlanOnly"},
-		"pool strategy":       {func(o objects) { o.pool.Strategy = controlplanev1.ReplacePool }, "pool all has strategy Replace"},
-		"OnDelete and worker": {onDelete, ""},
-		"OnDelete":            {func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, "spec.rollout.strategy.type is OnDelete"},
-		"lock label":          {func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, "the Machine is locked"},
+		"defaults":            {change: func(objects) {}},
+		"cluster mode":        {change: func(o objects) { o.spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode }, hold: "spec.nodeOperations.mode is PlanOnly"},
+		"pool mode":           {change: func(o objects) { o.pool.Mode = controlplanev1.PlanOnlyMode }, hold: "pool all has mode PlanOnly"},
+		"pool strategy":       {change: func(o objects) { o.pool.Strategy = controlplanev1.ReplacePool }, hold: "pool all has strategy Replace"},
+		"OnDelete and worker": {change: onDelete},
+		"OnDelete":            {change: func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, hold: "spec.rollout.strategy.type is OnDelete"},
+		"lock label":          {change: func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, hold: "the Machine is locked"},
 	} {
 		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
 		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
@@ -88,10 +88,10 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		labels map[string]string
 		want   nodeops.Settings
 	}{
-		{nil, nodeops.Settings{
+		{labels: nil, want: nodeops.Settings{
 			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
-		{inPool, nodeops.Settings{
+		{labels: inPool, want: nodeops.Settings{
 			Pool: "own", Windows: weekend, DrainTimeout: 30 * time.Minute, ReadyTimeout: time.Minute, Replace: true, ReportConfig: true, PowerCycle: true,
 			Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},

@@ -13,17 +13,11 @@ import (
 
 func TestOnlyWorkOfTheTrialRestartsItsWatchPeriod(t *testing.T) {
 	state := nodeops.State{History: nodeops.History{Trial: nodeops.Trial{Goal: "goal"}}}
+	watchedFrom := func(work nodeops.Work) time.Time { return state.WatchedFrom(nodeopstest.Now, work).History.Trial.Time }
 
-	for name, test := range map[string]struct {
-		work nodeops.Work
-		want time.Time
-	}{
-		"a stage of the change": {nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}, now},
-		"another change":        {nodeops.Work{Kind: nodeops.KindConfig, Goal: "other"}, time.Time{}},
-		"an upgrade":            {nodeopstest.Upgrade, time.Time{}},
-	} {
-		check.EqualIn(t, name, test.want, state.WatchedFrom(now, test.work).History.Trial.Time)
-	}
+	check.EqualIn(t, "a stage of the change", nodeopstest.Now, watchedFrom(nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}))
+	check.EqualIn(t, "another change", time.Time{}, watchedFrom(nodeops.Work{Kind: nodeops.KindConfig, Goal: "other"}))
+	check.EqualIn(t, "an upgrade", time.Time{}, watchedFrom(nodeopstest.Upgrade))
 }
 
 func TestRetriesStartOverWithOtherWork(t *testing.T) {
@@ -36,9 +30,12 @@ func TestRetriesStartOverWithOtherWork(t *testing.T) {
 
 func TestFirstFailureOfAGoalStays(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{Work: nodeopstest.Upgrade}}.WithFailure("first")
-	check.Equal(t, "first", state.WithFailure("second").Failure.Message)
+	check.Equal(t, state.Failure, state.WithFailure("second").Failure)
 
 	state.Record.Work.Goal = "other"
+	check.Equal(t, "second", state.WithFailure("second").Failure.Message)
+
+	state.Record.Work = nodeops.Work{Kind: nodeops.KindConfig, Goal: nodeopstest.Upgrade.Goal}
 	check.Equal(t, "second", state.WithFailure("second").Failure.Message)
 }
 
@@ -48,7 +45,7 @@ func TestWarningsWithADetailAccumulate(t *testing.T) {
 	check.Equal(t, "canary: forbidden; workloads: timeout", state.History.Warning)
 }
 
-func TestOutcomeOfAnUpgrade(t *testing.T) {
+func TestEndedUpgradeReportsItsOutcomeAndCountsAsDoneOnlyIfVerified(t *testing.T) {
 	running := nodeops.State{Record: nodeops.Record{ID: "id", Work: nodeopstest.Upgrade}}
 	verified, postponed := running, running
 	verified.Record.Verified, postponed.History.Postponed = true, &nodeops.Postponed{}

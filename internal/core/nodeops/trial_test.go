@@ -26,27 +26,33 @@ func TestContainedChangeIsWatchedOnlyOnRequest(t *testing.T) {
 	check.Equal(t, time.Minute, timing.WatchPeriod(label))
 }
 
-func TestPhasesOfADoubt(t *testing.T) {
-	for _, test := range []struct {
-		phase                                nodeops.DoubtPhase
-		key                                  string
-		raised, untested, repeats, reclaimed bool
-	}{
-		{"", "", false, false, false, true},
-		{nodeops.DoubtUndoing, "key", true, true, false, true},
-		{nodeops.DoubtTakingBack, "", true, true, false, true},
-		{nodeops.DoubtUndone, "key", true, false, false, true},
-		{nodeops.DoubtRepeated, "key", true, false, true, true},
-		{nodeops.DoubtRepeated, "", true, false, false, false},
+func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
+	for phase, want := range map[nodeops.DoubtPhase]struct{ raised, untested, repeats bool }{
+		"":                      {},
+		nodeops.DoubtUndoing:    {raised: true, untested: true},
+		nodeops.DoubtTakingBack: {raised: true, untested: true},
+		nodeops.DoubtUndone:     {raised: true},
+		nodeops.DoubtRepeated:   {raised: true, repeats: true},
 	} {
-		d := nodeops.Doubt{Phase: test.phase, Key: test.key}
-
-		check.EqualIn(t, string(test.phase), []bool{test.raised, test.untested, test.repeats, test.reclaimed, false}, []bool{
-			d.Raised(), d.Untested(), d.Repeats(&nodeops.Work{Key: "key"}),
-			nodeops.Trial{Doubt: d, Interruptible: true}.MayBeReclaimed(), nodeops.Trial{Doubt: d}.MayBeReclaimed(),
-		})
+		for _, d := range []nodeops.Doubt{{Phase: phase, Key: "own"}, {Phase: phase}} {
+			check.EqualIn(t, string(phase), want.raised, d.Raised())
+			check.EqualIn(t, string(phase), want.untested, d.Untested())
+			check.EqualIn(t, string(phase), want.repeats && d.Key == "own", d.Repeats(&nodeops.Work{Key: "own"}))
+		}
 	}
+}
 
+func TestOnlyAnInterruptibleNodeThatHasNotFailedWithTheChangeBeforeMayBeReclaimed(t *testing.T) {
+	for _, phase := range []nodeops.DoubtPhase{"", nodeops.DoubtUndoing, nodeops.DoubtTakingBack, nodeops.DoubtUndone, nodeops.DoubtRepeated} {
+		for failed, d := range map[string]nodeops.Doubt{"the node": {Phase: phase}, "a workload": {Phase: phase, Key: "key"}} {
+			failedBefore := failed == "the node" && phase == nodeops.DoubtRepeated
+			check.EqualIn(t, failed+" in "+string(phase), !failedBefore, nodeops.Trial{Doubt: d, Interruptible: true}.MayBeReclaimed())
+			check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Doubt: d}.MayBeReclaimed())
+		}
+	}
+}
+
+func TestSuspectIsRecognizedWhateverItsAvailability(t *testing.T) {
 	d := nodeops.Doubt{Suspects: []nodeops.Workload{{Name: "web", Available: 2}}}
 	check.Equal(t, true, d.IsSuspect(nodeops.Workload{Name: "web"}))
 	check.Equal(t, false, d.IsSuspect(nodeops.Workload{Name: "db"}))
@@ -54,19 +60,19 @@ func TestPhasesOfADoubt(t *testing.T) {
 
 func TestOutageOfAnApplicationIsNotConclusive(t *testing.T) {
 	for name, test := range map[string]struct {
-		workload      nodeops.Workload
-		stalled, want bool
+		workload            nodeops.Workload
+		stalled, conclusive bool
 	}{
-		"a node agent":      {nodeops.Workload{Kind: nodeops.KindDaemonSet, Namespace: "kube-system"}, false, true},
-		"another DaemonSet": {nodeops.Workload{Kind: nodeops.KindDaemonSet}, true, false},
-		"an add-on":         {nodeops.Workload{Kind: nodeops.KindDeployment, Namespace: "kube-system"}, true, false},
-		"a manifest":        {nodeops.Workload{Kind: nodeops.KindDeployment, InManifests: true}, false, true},
-		"a static pod":      {nodeops.Workload{Kind: nodeops.KindStaticPod}, false, true},
-		"an ended Pod":      {nodeops.Workload{Kind: nodeops.KindPod}, true, true},
-		"an unready Pod":    {nodeops.Workload{Kind: nodeops.KindPod}, false, false},
-		"an operator's Pod": {nodeops.Workload{Kind: nodeops.KindPod, Operator: "pg"}, true, false},
+		"a node agent":      {workload: nodeops.Workload{Kind: nodeops.KindDaemonSet, Namespace: "kube-system"}, conclusive: true},
+		"another DaemonSet": {workload: nodeops.Workload{Kind: nodeops.KindDaemonSet}, stalled: true, conclusive: false},
+		"an add-on":         {workload: nodeops.Workload{Kind: nodeops.KindDeployment, Namespace: "kube-system"}, stalled: true, conclusive: false},
+		"a manifest":        {workload: nodeops.Workload{Kind: nodeops.KindDeployment, InManifests: true}, conclusive: true},
+		"a static pod":      {workload: nodeops.Workload{Kind: nodeops.KindStaticPod}, conclusive: true},
+		"an ended Pod":      {workload: nodeops.Workload{Kind: nodeops.KindPod}, stalled: true, conclusive: true},
+		"an unready Pod":    {workload: nodeops.Workload{Kind: nodeops.KindPod}, conclusive: false},
+		"an operator's Pod": {workload: nodeops.Workload{Kind: nodeops.KindPod, Operator: "pg"}, stalled: true, conclusive: false},
 	} {
-		check.EqualIn(t, name, test.want, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
+		check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
 		check.EqualIn(t, name, false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
 	}
 }
@@ -74,14 +80,14 @@ func TestOutageOfAnApplicationIsNotConclusive(t *testing.T) {
 func TestFirstStalledOutageIsTheWorst(t *testing.T) {
 	outages := nodeops.Outages{{Cause: "a"}, {Cause: "b"}, {Cause: "c", Stalled: true}, {Cause: "d", Stalled: true}}
 
-	for count, want := range []string{"", "a", "a", "c", "c"} {
+	for count, want := range map[int]string{0: "", 1: "a", 2: "a", 3: "c", 4: "c"} {
 		worst, found := outages[:count].Worst()
 		check.Equal(t, want, worst.Cause)
 		check.Equal(t, count > 0, found)
 	}
 }
 
-func TestMachineIsBusyWhileItsOperationJudgesItsHealth(t *testing.T) {
+func TestMachineIsBusyWhileItsOperationEvaluatesItsHealth(t *testing.T) {
 	for step, want := range map[nodeops.Step]bool{
 		nodeops.StepTry: true, nodeops.StepRecover: true, nodeops.StepSync: false, nodeops.StepRestore: false, nodeops.StepAfterHook: false,
 		nodeops.StepRetest: false, nodeops.StepCompare: false, nodeops.StepHeal: false, nodeops.StepCanaryAfter: false, nodeops.StepWorkloads: false,

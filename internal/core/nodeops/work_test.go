@@ -20,24 +20,24 @@ func TestOnlyAKnownOtherGoalSupersedesWork(t *testing.T) {
 	check.EqualIn(t, "an unknown goal", false, a.Supersedes(nodeops.KindUpgrade, "old"))
 }
 
-func TestWhatWorkOnTheControlPlaneInvolves(t *testing.T) {
+func TestControlPlaneWorkNeedsASnapshotForUpgradesAndASyncForManifests(t *testing.T) {
 	type involves struct{ Snapshot, Sync, KubernetesCA bool }
 
 	for name, test := range map[string]struct {
 		work nodeops.Work
 		want involves
 	}{
-		"a config change":      {nodeops.Work{Kind: nodeops.KindConfig}, involves{}},
-		"a Talos upgrade":      {nodeopstest.Upgrade, involves{Snapshot: true}},
-		"a Kubernetes upgrade": {nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"}, involves{Snapshot: true}},
-		"a manifest":           {nodeops.Work{Kind: nodeops.KindConfig, ExtraManifests: []string{"cni"}}, involves{Sync: true}},
-		"a new Kubernetes CA":  {nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, involves{KubernetesCA: true}},
-		"a new Talos CA":       {nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA, Impact: nodeops.ImpactLight}, involves{}},
+		"a config change":      {work: nodeops.Work{Kind: nodeops.KindConfig}, want: involves{}},
+		"a Talos upgrade":      {work: nodeopstest.Upgrade, want: involves{Snapshot: true}},
+		"a Kubernetes upgrade": {work: nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"}, want: involves{Snapshot: true}},
+		"a manifest":           {work: nodeops.Work{Kind: nodeops.KindConfig, ExtraManifests: []string{"cni"}}, want: involves{Sync: true}},
+		"a new Kubernetes CA":  {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, want: involves{KubernetesCA: true}},
+		"a new Talos CA":       {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA, Impact: nodeops.ImpactLight}, want: involves{}},
 	} {
 		m := nodeops.Machine{ControlPlane: true, Assessment: nodeops.Assessment{Work: test.work}}
 
 		check.EqualIn(t, name, true, m.Work().Pending())
-		check.EqualIn(t, name, test.want, involves{m.NeedsSnapshot(), m.Work().SyncsManifests(), m.Work().RotatesKubernetesCA()})
+		check.EqualIn(t, name, test.want, involves{Snapshot: m.NeedsSnapshot(), Sync: m.Work().SyncsManifests(), KubernetesCA: m.Work().RotatesKubernetesCA()})
 	}
 }
 

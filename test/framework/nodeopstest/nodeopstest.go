@@ -5,6 +5,7 @@ package nodeopstest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -43,16 +45,22 @@ var Upgrade = nodeops.Work{
 	Kind: nodeops.KindUpgrade, Goal: "goal", Key: "key", Signature: "upgrade", Impact: nodeops.ImpactReboot, Installer: "image", Target: Target,
 }
 
-// Etcd returns the members of the Machines cp0, cp1 and so on, one for each character of states: "+" is healthy and "-" is down.
-func Etcd(states string) etcd.Cluster {
+// Health is the state of an etcd member or an API server.
+type Health string
+
+// The states of Health.
+const Up, Down Health = "up", "down"
+
+// Etcd returns the members of the Machines cp0, cp1 and so on.
+func Etcd(states ...Health) etcd.Cluster {
 	list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))
 
 	for i, state := range states {
 		list[i] = etcd.Member{ID: etcd.MemberID(i + 1), Name: fmt.Sprint("cp", i)}
 		hosts[i] = etcd.Host{Name: list[i].Name, Recorded: []etcd.MemberID{list[i].ID}}
 
-		if state == '+' {
-			hosts[i].View = etcd.View{Answered: true, Data: etcd.DataPresent, Self: list[i].ID, Members: list, Leader: etcd.MemberID(strings.Index(states, "+") + 1)}
+		if state == Up {
+			hosts[i].View = etcd.View{Answered: true, Data: etcd.DataPresent, Self: list[i].ID, Members: list, Leader: etcd.MemberID(slices.Index(states, Up) + 1)}
 		}
 	}
 
@@ -102,4 +110,33 @@ func NextCAPhase(secret *corev1.Secret, request string) *corev1.Secret {
 // OpenBundle decodes a bundle Secret.
 func OpenBundle(secret *corev1.Secret) (*secrets.Bundle, secrets.CARotation) {
 	return Must(secrets.Decode(secret.Data[secrets.BundleKey], machinerysecrets.NewFixedClock(Now))), Must(secrets.CARotationOf(secret))
+}
+
+// Fleet has the control-plane Machines cp1 and cp2, the workers a1 and a2 in pool a, and b1 and b2 in pool b.
+type Fleet struct{ schedule.Input }
+
+// NewFleet returns a Fleet whose Machines are not assessed yet.
+func NewFleet() *Fleet {
+	f := &Fleet{}
+	f.Now = Now
+
+	for _, name := range []string{"cp1", "cp2", "a1", "a2", "b1", "b2"} {
+		f.Machines = append(f.Machines, nodeops.Machine{Name: name, NodeName: name, ControlPlane: name[0] == 'c', Settings: nodeops.Settings{Pool: name[:1]}})
+	}
+
+	return f
+}
+
+// Each changes the Machines whose names have a prefix.
+func (f *Fleet) Each(prefix string, change func(*nodeops.Machine)) {
+	for i := range f.Machines {
+		if strings.HasPrefix(f.Machines[i].Name, prefix) {
+			change(&f.Machines[i])
+		}
+	}
+}
+
+// Get returns a Machine, which must exist.
+func (f *Fleet) Get(name string) *nodeops.Machine {
+	return &f.Machines[slices.IndexFunc(f.Machines, func(m nodeops.Machine) bool { return m.Name == name })]
 }

@@ -3,7 +3,6 @@
 package steps_test
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -26,26 +25,33 @@ var (
 	kubeletChange = nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "kubelet", Summary: "change it", ConfigHash: nodeops.Hash([]byte("new"))}
 )
 
+// canaryRun names the checks that fail in one run of the canary. A run whose "start" fails never ends.
+type canaryRun []string
+
+var passes canaryRun
+
+func fails(checks ...string) canaryRun { return checks }
+
 // canaryNode is a worker that passes all its own checks, with the Jobs of its canary.
 type canaryNode struct {
 	steps.Operation
 
-	// runs holds what fails in each run, separated by spaces. The last entry repeats. A run whose "start" fails never ends.
-	runs []string
+	// runs begins with the run before the change. The last entry repeats.
+	runs []canaryRun
 
 	// before runs ahead of each decision.
 	before func(*canaryNode)
 
-	// forget is the number of the decision after whose action the manager is killed for an hour.
-	forget int
+	// killedAt is the number of the decision after whose action the manager is killed for an hour.
+	killedAt int
 
-	jobs    map[string]string
+	jobs    map[string]canaryRun
 	started int
 	steps   []nodeops.Step
 }
 
-func newCanaryNode(work nodeops.Work, runs ...string) *canaryNode {
-	n := &canaryNode{Operation: *upgradeAt(""), runs: runs, jobs: map[string]string{}, before: func(*canaryNode) {}}
+func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
+	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, before: func(*canaryNode) {}}
 	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, 5*time.Minute
 	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]string{work.Kind: work.Goal}
 	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
@@ -56,14 +62,14 @@ func newCanaryNode(work nodeops.Work, runs ...string) *canaryNode {
 
 func (n *canaryNode) observe() {
 	failing, exists := n.jobs[n.State.Record.CanaryName("w1")]
-	fails := func(name string) bool { return slices.Contains(strings.Fields(failing), name) }
+	fails := func(name string) bool { return slices.Contains(failing, name) }
 	n.Canary = nodeops.Canary{Exists: exists, Done: !fails(nodeops.CanaryStart), StorageClass: "longhorn"}
 
 	for _, name := range []string{nodeops.CanaryPlacement, nodeops.CanaryStart, nodeops.CanaryDNS, nodeops.CanaryLog, nodeops.CanaryVolume} {
 		n.Canary.Checks = append(n.Canary.Checks, nodeops.CanaryCheck{Name: name, Problem: map[bool]string{true: name + " fails"}[fails(name)]})
 	}
 
-	if n.started > 0 && n.runs[min(n.started, len(n.runs))-1] == nodeops.CanaryRelease {
+	if n.started > 0 && slices.Contains(n.runs[min(n.started, len(n.runs))-1], nodeops.CanaryRelease) {
 		n.Canary.Unreleased = "release fails"
 	}
 
@@ -106,7 +112,7 @@ func (n *canaryNode) run(g Gomega) int {
 		}
 
 		inCanary := n.State.Record.Step == nodeops.StepCanaryBefore || n.State.Record.Step == nodeops.StepCanaryAfter
-		if i == n.forget && inCanary {
+		if i == n.killedAt && inCanary {
 			n.Now = n.Now.Add(time.Hour)
 
 			continue
@@ -136,43 +142,45 @@ func (n *canaryNode) run(g Gomega) int {
 func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	for name, test := range map[string]struct {
 		work             nodeops.Work
-		runs             []string
-		started          int
+		before           canaryRun
+		after            []canaryRun // the last one repeats
+		jobs             int
 		failure, warning string
 	}{
-		"harmless":               {kubeletChange, []string{""}, 2, "", ""},
-		"DNS breaks":             {kubeletChange, []string{"", "dns", "log"}, 4, "failed to change it: dns fails", ""},
-		"no pod starts":          {kubeletChange, []string{"", "start"}, 4, "change it: start fails", ""},
-		"a passing failure":      {kubeletChange, []string{"", "dns", "start", ""}, 4, "", ""},
-		"DNS never worked":       {kubeletChange, []string{"dns"}, 2, "", "ignores what failed before the change: dns fails"},
-		"more breaks":            {kubeletChange, []string{"dns", "dns log"}, 4, "change it: log fails", ""},
-		"the change repairs DNS": {kubeletChange, []string{"dns", ""}, 2, "", ""},
-		"no pod ever started":    {kubeletChange, []string{"start"}, 1, "", "the canary pod could not run: start fails"},
-		"a good upgrade":         {upgrade, []string{""}, 2, "", ""},
-		"no volume attaches":     {upgrade, []string{"", "volume"}, 4, "since the upgrade to Talos v1.14.1, volume fails", ""},
-		"no volume detaches":     {upgrade, []string{"", "release"}, 4, "release fails", ""},
+		"harmless":               {work: kubeletChange, before: passes, after: []canaryRun{passes}, jobs: 2},
+		"DNS breaks":             {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("log")}, jobs: 4, failure: "failed to change it: dns fails"},
+		"no pod starts":          {work: kubeletChange, before: passes, after: []canaryRun{fails("start")}, jobs: 4, failure: "change it: start fails"},
+		"a passing failure":      {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("start"), passes}, jobs: 4},
+		"DNS never worked":       {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns")}, jobs: 2, warning: "ignores what failed before the change: dns fails"},
+		"more breaks":            {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns", "log")}, jobs: 4, failure: "change it: log fails"},
+		"the change repairs DNS": {work: kubeletChange, before: fails("dns"), after: []canaryRun{passes}, jobs: 2},
+		"no pod ever started":    {work: kubeletChange, before: fails("start"), after: []canaryRun{fails("start")}, jobs: 1, warning: "the canary pod could not run: start fails"},
+		"a good upgrade":         {work: upgrade, before: passes, after: []canaryRun{passes}, jobs: 2},
+		"no volume attaches":     {work: upgrade, before: passes, after: []canaryRun{fails("volume")}, jobs: 4, failure: "since the upgrade to Talos v1.14.1, volume fails"},
+		"no volume detaches":     {work: upgrade, before: passes, after: []canaryRun{fails("release")}, jobs: 4, failure: "release fails"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 
-			for forget, decisions := 0, 1; forget < decisions; forget++ {
-				n := newCanaryNode(test.work, test.runs...)
-				n.forget = forget
+			for killedAt, decisions := 0, 1; killedAt < decisions; killedAt++ {
+				n := newCanaryNode(test.work, append([]canaryRun{test.before}, test.after...)...)
+				n.killedAt = killedAt
 
-				if count := n.run(g); forget == 0 {
+				if count := n.run(g); killedAt == 0 {
 					decisions = count
 				}
 
 				failed := test.failure != ""
 
-				g.Expect(n.State.Running()).To(BeFalse(), "killed at %d", forget)
-				g.Expect(n.jobs).To(BeEmpty(), "killed at %d", forget)
-				g.Expect(n.started).To(Equal(test.started), "killed at %d", forget)
+				g.Expect(n.State.Running()).To(BeFalse(), "killed at %d", killedAt)
+				g.Expect(n.jobs).To(BeEmpty(), "killed at %d", killedAt)
+				g.Expect(n.started).To(Equal(test.jobs), "killed at %d", killedAt)
 				g.Expect(n.State.Failed()).To(Equal(failed))
 				g.Expect(n.State.Failure.Message).To(ContainSubstring(test.failure))
 				g.Expect(n.State.Failure.Rollout != "").To(Equal(failed && test.work.Kind == nodeops.KindConfig), "only a config change is taken back")
 				g.Expect(n.State.History.Verified).To(HaveLen(map[bool]int{false: 1}[failed]))
-				g.Expect(n.State.History.Warning).To(cmp.Or(map[bool]OmegaMatcher{true: BeEmpty()}[test.warning == ""], ContainSubstring(test.warning)))
+				g.Expect(n.State.History.Warning).To(ContainSubstring(test.warning))
+				g.Expect(n.State.History.Warning == "").To(Equal(test.warning == ""))
 			}
 		})
 	}
@@ -180,7 +188,7 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 
 func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
 	for _, cordoned := range []bool{true, false} {
-		g, n := NewWithT(t), newCanaryNode(upgrade, "", "volume")
+		g, n := NewWithT(t), newCanaryNode(upgrade, passes, fails("volume"))
 		n.before = func(n *canaryNode) {
 			if n.State.Record.Step == nodeops.StepDrain {
 				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
@@ -209,7 +217,7 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
+			g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
 			change(n)
 			n.run(g)
 
@@ -223,7 +231,7 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	g := NewWithT(t)
 	unreadableAt := func(step nodeops.Step) *canaryNode {
-		n := newCanaryNode(kubeletChange, "")
+		n := newCanaryNode(kubeletChange, passes)
 		n.before = func(n *canaryNode) {
 			if n.State.Record.Step == step {
 				n.Canary = nodeops.Canary{Obstacle: "forbidden"}
@@ -239,7 +247,7 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	g.Expect(schedule.NewPlan([]schedule.Admission{{Machine: &nodeops.Machine{Name: "w1", State: n.State}}}).Warnings).
 		To(ConsistOf("Machine w1: the canary pod could not run: forbidden"))
 
-	for name, exit := range map[string]func(*canaryNode){
+	for outcome, exit := range map[string]func(*canaryNode){
 		"Succeeded": func(n *canaryNode) { n.Settings.Canary = nodeops.CanarySettings{} },
 		"Failed":    func(n *canaryNode) { n.State.Abort = true },
 		"Abandoned": func(n *canaryNode) { n.Assessment.Goals[nodeops.KindConfig] = "other" },
@@ -250,24 +258,24 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 		exit(n)
 		n.run(g)
 		g.Expect(n.State.Running()).To(BeFalse())
-		g.Expect(n.State.Outcome(kubeletChange)).To(Equal(name))
+		g.Expect(n.State.Outcome(kubeletChange)).To(Equal(outcome))
 	}
 }
 
 func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
-	const unplaced = "placement start"
+	unplaced := fails(nodeops.CanaryPlacement, nodeops.CanaryStart)
 
 	for name, test := range map[string]struct {
-		runs             []string
+		runs             []canaryRun
 		passedElsewhere  bool
 		untested         []string
 		failure, warning string
 	}{
-		"the changed leader fails":         {runs: []string{"", unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
-		"a changed node already leads":     {runs: []string{unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
-		"it failed before any node had it": {runs: []string{unplaced}, warning: "the canary pod could not run: start fails"},
+		"the changed leader fails":         {runs: []canaryRun{passes, unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"a changed node already leads":     {runs: []canaryRun{unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
+		"it failed before any node had it": {runs: []canaryRun{unplaced}, warning: "the canary pod could not run: start fails"},
 		"no changed node ever leads": {
-			runs: []string{""}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
+			runs: []canaryRun{passes}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
 		},
 	} {
 		work := kubeletChange
@@ -283,15 +291,15 @@ func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
 	}
 }
 
-func TestCanaryRequestThatFailsAfterTheManagerWasDownTakesNothingBack(t *testing.T) {
+func TestFailingCanaryRequestsAfterAManagerOutageFailAChangeOnlyIfTheyPersist(t *testing.T) {
 	work := kubeletChange
 	work.Elected = []string{"kube-scheduler"}
 
-	for failures, failed := range map[int]bool{2: false, 100: true} {
-		n := newCanaryNode(work, "")
+	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} {
+		n := newCanaryNode(work, passes)
 		resumed := false
 		n.before = func(n *canaryNode) {
-			if n.State.Record.Step != nodeops.StepCanaryAfter || failures == 0 {
+			if n.State.Record.Step != nodeops.StepCanaryAfter || failingRequests == 0 {
 				return
 			}
 
@@ -300,17 +308,17 @@ func TestCanaryRequestThatFailsAfterTheManagerWasDownTakesNothingBack(t *testing
 			}
 
 			n.Canary = nodeops.Canary{Obstacle: "not connected"}
-			failures--
+			failingRequests--
 		}
 
 		g := NewWithT(t)
 		n.run(g)
-		g.Expect(n.State.Failed()).To(Equal(failed))
+		g.Expect(n.State.Failed()).To(Equal(changeFails))
 	}
 }
 
 func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
-	g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
+	g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
 	n.before = func(n *canaryNode) {
 		switch record := &n.State.Record; {
 		case record.Step != nodeops.StepTry:

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/onsi/gomega"
+
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
@@ -24,19 +26,7 @@ type liveChange struct {
 
 	triedAt, undoAt time.Time
 	transcript      []string
-}
-
-func newLiveChange() *liveChange {
-	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "change", Summary: "change", ConfigHash: nodeops.Hash([]byte(newConfig))}
-	l := &liveChange{Operation: *upgradeAt("")}
-
-	l.Granted = nodeops.OperationID(work, nodeops.History{})
-	l.Node.Active, l.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
-	l.Assessment = nodeops.Assessment{Work: work, Goals: map[nodeops.Kind]string{nodeops.KindConfig: work.Goal}}
-	l.Disruption.Work = &work
-	members("+++")(&l.Operation)
-
-	return l
+	managerDown     bool
 }
 
 // trying returns how long the node has been running the new config, or a negative duration if it runs another config.
@@ -52,10 +42,11 @@ func (l *liveChange) fails(name, problem string, severity health.Severity) {
 	l.Health = append(l.Health, health.Check{Name: name, Problem: problem, Severity: severity})
 }
 
-// run steps the node operation once per simulated second until it ends. Before each step, world sets the health that the manager observes,
-// or returns false to simulate that no manager is running.
-func (l *liveChange) run(t *testing.T, world func(*liveChange) bool) string {
+// runLiveChange makes one decision per simulated second until the operation ends. Before each, eachSecond sets what the manager observes.
+func runLiveChange(t *testing.T, given event, eachSecond func(*liveChange)) *liveChange {
 	t.Helper()
+
+	l := &liveChange{Operation: *changeAt(idle, onControlPlane, given)}
 
 	for range 3600 {
 		if l.Now = l.Now.Add(time.Second); !l.undoAt.IsZero() && l.Now.After(l.undoAt) {
@@ -70,18 +61,18 @@ func (l *liveChange) run(t *testing.T, world func(*liveChange) bool) string {
 			l.Disruption.APIServers = append(l.Disruption.APIServers, health.APIServer{Machine: fmt.Sprint("cp", i), Responded: true, PodReady: true})
 		}
 
-		if world(l) {
+		if eachSecond(l); !l.managerDown {
 			l.decide(t)
 		}
 
 		if l.State.History.Last != "" {
-			return strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", ")
+			return l
 		}
 	}
 
 	t.Fatalf("the operation never ends: %v, %+v", l.transcript, l.State.Record)
 
-	return ""
+	return nil
 }
 
 func (l *liveChange) log(what string) {
@@ -111,7 +102,7 @@ func (l *liveChange) decide(t *testing.T) {
 	if d.Action == nil {
 		l.State = d.State
 	} else {
-		l.log(strings.TrimPrefix(fmt.Sprintf("%T", d.Action), "steps."))
+		l.log(nameOf(d.Action))
 		l.State = steps.After(l.Operation, d, steps.Result{})
 	}
 
@@ -120,10 +111,10 @@ func (l *liveChange) decide(t *testing.T) {
 	}
 }
 
-// restartsThen returns a world function for run. For 20 seconds after the new config is applied, the API server keeps its old config, and
+// restartsThen returns a function for runLiveChange. For 20 seconds after the new config is applied, the API server keeps its old config, and
 // for 10 more it restarts. From then on, effect sets what the manager observes.
-func restartsThen(effect func(*liveChange)) func(*liveChange) bool {
-	return func(l *liveChange) bool {
+func restartsThen(effect func(*liveChange)) func(*liveChange) {
+	return func(l *liveChange) {
 		switch age := l.trying(); {
 		case age < 0:
 		case age < 20*time.Second:
@@ -133,8 +124,6 @@ func restartsThen(effect func(*liveChange)) func(*liveChange) bool {
 		default:
 			effect(l)
 		}
-
-		return true
 	}
 }
 
@@ -144,200 +133,200 @@ func crashes(l *liveChange) {
 	l.fails(health.CheckAPIServer, "it keeps exiting: no such file", health.Crashing)
 }
 
-var liveChanges = map[string]struct {
-	holdsVIP      bool
-	world         func(*liveChange) bool
+func holdsVIP(o *steps.Operation) { o.HoldsVIP = true }
+
+// liveChanges are named cases of runLiveChange. want has the calls and the outcome, and message a part of the failure.
+type liveChanges map[string]struct {
+	given         event
+	eachSecond    func(*liveChange)
 	want, message string
-}{
-	"a valid change is confirmed after the stability period": {
-		world: restartsThen(serves), want: "Try at 2s, Confirm at 62s, Succeeded",
-	},
-	"the virtual IP moves first": {
-		holdsVIP: true, world: restartsThen(serves), want: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
-	},
-	"a crashing API server is undone at once": {
-		world: restartsThen(crashes), want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
-	},
-	"an API server may crash for a while after new Kubernetes CAs": {
-		world: restartsThen(func(l *liveChange) {
-			l.State.Record.Work.Purpose = nodeops.PurposeRotateCA
-			if l.trying() < 90*time.Second {
-				crashes(l)
-			}
-		}),
-		want: "Try at 2s, Confirm at 122s, Succeeded",
-	},
-	"a ready pod that never answers is undone": {
-		world: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
-		want:  "Try at 2s, Undo at 284s, Failed", message: "/readyz returned 500",
-	},
-	"restarts between probes are noticed": {
-		world: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.trying().Seconds()) / 20) }),
-		want:  "Try at 2s, Undo at 284s, Failed",
-	},
-	"a firewall that cuts off all API servers is undone": {
-		world: restartsThen(func(l *liveChange) {
-			for i := range l.Disruption.APIServers {
-				l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
-			}
-		}),
-		want: "Try at 2s, Undo at 284s, Failed", message: "no response",
-	},
-	"an unreachable node is left to Talos": {
-		world: restartsThen(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
-		want:  "Try at 2s, Talos undoes at 303s, Failed", message: "unreachable",
-	},
-	"a change that takes the manager down is not repeated": {
-		world: func(l *liveChange) bool { return l.trying() < 0 },
-		want:  "Try at 2s, Talos undoes at 303s, Failed", message: "did not confirm",
-	},
-	"a missing network plugin does not hide a crash": {
-		world: func(l *liveChange) bool {
-			l.fails("Node", "its Node is not ready", health.Failing)
-
-			return restartsThen(crashes)(l)
-		},
-		want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
-	},
-	"an earlier problem is not blamed on the change": {
-		world: func(l *liveChange) bool {
-			l.fails("Node", "its Node is not ready", health.Failing)
-
-			return restartsThen(serves)(l)
-		},
-		want: "Try at 2s, Confirm at 62s, Abandoned",
-	},
-	"a kubelet that no longer reaches the API is undone": {
-		world: func(l *liveChange) bool {
-			l.Disruption.ControlPlane = false
-			l.Health = append(l.Health, health.Check{Name: "Node", Heartbeat: l.Now.Add(-max(l.trying(), 0)).String()})
-
-			return true
-		},
-		want: "Try at 2s, Undo at 284s, Failed", message: "has not reached the Kubernetes API",
-	},
-	"a component that was down must still get the change": {
-		world: func(l *liveChange) bool {
-			if l.trying() < 0 {
-				l.fails("kube-apiserver pod", "kube-apiserver is not ready", health.Failing)
-			}
-
-			return restartsThen(serves)(l)
-		},
-		want: "Try at 2s, Confirm at 62s, Succeeded",
-	},
-	"a change does not wait for a kubelet that was down": {
-		world: func(l *liveChange) bool {
-			l.Health[0].Problem = "service kubelet is not running"
-			l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", health.Outdated)
-
-			return true
-		},
-		holdsVIP: true, want: "Try at 2s, Confirm at 33s, Abandoned",
-	},
-	"the virtual IP stays on a node that does not serve": {
-		world: func(l *liveChange) bool {
-			if l.trying() < 0 {
-				l.Disruption.APIServers[0].NotReady = "it refuses connections"
-			}
-
-			return restartsThen(serves)(l)
-		},
-		holdsVIP: true, want: "Try at 2s, Confirm at 52s, Succeeded",
-	},
-	"the worst problem is reported, not the last": {
-		world: restartsThen(func(l *liveChange) {
-			if l.trying() < time.Minute {
-				l.fails("kube-scheduler", "it keeps exiting: unknown flag", health.Restarting)
-			} else {
-				l.fails("kube-scheduler", "kube-scheduler is not running", health.Failing)
-			}
-		}),
-		want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
-	},
-	"a ready API server that fails each write is undone": {
-		world: restartsThen(func(l *liveChange) {
-			l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated)
-			l.Health = append(l.Health, health.Check{Name: health.ProbeWrites, Problem: "status 500", Probe: true})
-		}),
-		want: "Try at 2s, Undo at 43s, Failed", message: "status 500",
-	},
-	"a change whose workloads are unknown proves nothing": {
-		world: func(l *liveChange) bool { l.WorkloadsUnknown = true; return restartsThen(serves)(l) },
-		want:  "Try at 2s, Confirm at 62s, Abandoned",
-	},
-	"a start-up sample is not the cause": {
-		world: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
-		want:  "Try at 2s, Undo at 284s, Failed", message: "its pod is not reported",
-	},
-	"a node that hides its persistent config is still confirmed": {
-		world: func(l *liveChange) bool {
-			if l.State.Record.Step == nodeops.StepTry && !l.undoAt.IsZero() {
-				l.Node.Persistent = nil
-			}
-
-			return restartsThen(serves)(l)
-		},
-		want: "Try at 2s, Confirm at 62s, Succeeded",
-	},
-	"nothing starts while another API server is down": {
-		world: func(l *liveChange) bool { l.Disruption.APIServers[2].NotReady = "it refuses connections"; return true },
-		want:  "Postponed",
-	},
-	"an abort undoes the change": {
-		world: func(l *liveChange) bool { l.State.Abort = l.trying() == 5*time.Second; return restartsThen(serves)(l) },
-		want:  "Try at 2s, Undo at 8s, Failed", message: "aborted at step Try",
-	},
 }
 
-func TestChangeWithoutRebootIsConfirmedOrUndone(t *testing.T) {
-	for name, test := range liveChanges {
-		l := newLiveChange()
-		l.HoldsVIP = test.holdsVIP
+func (tests liveChanges) check(t *testing.T) {
+	t.Helper()
 
-		if got := l.run(t, test.world); got != test.want || !strings.Contains(l.State.Failure.Message, test.message) {
-			t.Errorf("%s: got %q with failure %q, want %q and %q", name, got, l.State.Failure.Message, test.want, test.message)
-		}
+	for name, test := range tests {
+		l := runLiveChange(t, test.given, test.eachSecond)
+		check.EqualIn(t, name, test.want, strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", "))
+		NewWithT(t).Expect(l.State.Failure.Message).To(ContainSubstring(test.message), name)
 
-		if l.State.Failed() && string(l.Node.Active) != oldConfig {
-			t.Errorf("%s: the node still runs the failed config", name)
+		if l.State.Failed() {
+			check.EqualIn(t, name, oldConfig, string(l.Node.Active))
 		}
 	}
+}
+
+func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *testing.T) {
+	liveChanges{
+		"a valid change is confirmed after the stability period": {
+			eachSecond: restartsThen(serves), want: "Try at 2s, Confirm at 62s, Succeeded",
+		},
+		"an API server may crash for a while after new Kubernetes CAs": {
+			eachSecond: restartsThen(func(l *liveChange) {
+				l.State.Record.Work.Purpose = nodeops.PurposeRotateCA
+				if l.trying() < 90*time.Second {
+					crashes(l)
+				}
+			}),
+			want: "Try at 2s, Confirm at 122s, Succeeded",
+		},
+		"a component that was down must still get the change": {
+			eachSecond: func(l *liveChange) {
+				if l.trying() < 0 {
+					l.fails("kube-apiserver pod", "kube-apiserver is not ready", health.Failing)
+				}
+				restartsThen(serves)(l)
+			},
+			want: "Try at 2s, Confirm at 62s, Succeeded",
+		},
+		"a node that hides its persistent config is still confirmed": {
+			eachSecond: func(l *liveChange) {
+				if l.State.Record.Step == nodeops.StepTry && !l.undoAt.IsZero() {
+					l.Node.Persistent = nil
+				}
+				restartsThen(serves)(l)
+			},
+			want: "Try at 2s, Confirm at 62s, Succeeded",
+		},
+	}.check(t)
+}
+
+func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
+	liveChanges{
+		"the virtual IP moves first": {
+			given: holdsVIP, eachSecond: restartsThen(serves), want: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
+		},
+		"the virtual IP stays on a node that does not serve": {
+			eachSecond: func(l *liveChange) {
+				if l.trying() < 0 {
+					l.Disruption.APIServers[0].NotReady = "it refuses connections"
+				}
+				restartsThen(serves)(l)
+			},
+			given: holdsVIP, want: "Try at 2s, Confirm at 52s, Succeeded",
+		},
+		"nothing starts while another API server is down": {
+			eachSecond: func(l *liveChange) { l.Disruption.APIServers[2].NotReady = "it refuses connections" },
+			want:       "Postponed",
+		},
+	}.check(t)
+}
+
+func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *testing.T) {
+	liveChanges{
+		"an earlier problem is not blamed on the change": {
+			eachSecond: func(l *liveChange) {
+				l.fails("Node", "its Node is not ready", health.Failing)
+				restartsThen(serves)(l)
+			},
+			want: "Try at 2s, Confirm at 62s, Abandoned",
+		},
+		"a change does not wait for a kubelet that was down": {
+			eachSecond: func(l *liveChange) {
+				l.Health[0].Problem = "service kubelet is not running"
+				l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", health.Outdated)
+			},
+			given: holdsVIP, want: "Try at 2s, Confirm at 33s, Abandoned",
+		},
+		"a change whose workloads are unknown proves nothing": {
+			eachSecond: func(l *liveChange) { l.WorkloadsUnknown = true; restartsThen(serves)(l) },
+			want:       "Try at 2s, Confirm at 62s, Abandoned",
+		},
+	}.check(t)
+}
+
+func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
+	liveChanges{
+		"a crashing API server is undone at once": {
+			eachSecond: restartsThen(crashes), want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+		},
+		"a ready pod that never answers is undone": {
+			eachSecond: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
+			want:       "Try at 2s, Undo at 284s, Failed", message: "/readyz returned 500",
+		},
+		"restarts between probes are noticed": {
+			eachSecond: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.trying().Seconds()) / 20) }),
+			want:       "Try at 2s, Undo at 284s, Failed",
+		},
+		"a firewall that cuts off all API servers is undone": {
+			eachSecond: restartsThen(func(l *liveChange) {
+				for i := range l.Disruption.APIServers {
+					l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
+				}
+			}),
+			want: "Try at 2s, Undo at 284s, Failed", message: "no response",
+		},
+		"an unreachable node is left to Talos": {
+			eachSecond: restartsThen(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
+			want:       "Try at 2s, Talos undoes at 303s, Failed", message: "unreachable",
+		},
+		"a change that takes the manager down is not repeated": {
+			eachSecond: func(l *liveChange) { l.managerDown = l.trying() >= 0 },
+			want:       "Try at 2s, Talos undoes at 303s, Failed", message: "did not confirm",
+		},
+		"a missing network plugin does not hide a crash": {
+			eachSecond: func(l *liveChange) {
+				l.fails("Node", "its Node is not ready", health.Failing)
+				restartsThen(crashes)(l)
+			},
+			want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+		},
+		"a kubelet that no longer reaches the API is undone": {
+			eachSecond: func(l *liveChange) {
+				l.Disruption.ControlPlane = false
+				l.Health = append(l.Health, health.Check{Name: "Node", Heartbeat: l.Now.Add(-max(l.trying(), 0)).String()})
+			},
+			want: "Try at 2s, Undo at 284s, Failed", message: "has not reached the Kubernetes API",
+		},
+		"the worst problem is reported, not the last": {
+			eachSecond: restartsThen(func(l *liveChange) {
+				if l.trying() < time.Minute {
+					l.fails("kube-scheduler", "it keeps exiting: unknown flag", health.Restarting)
+				} else {
+					l.fails("kube-scheduler", "kube-scheduler is not running", health.Failing)
+				}
+			}),
+			want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
+		},
+		"a ready API server that fails each write is undone": {
+			eachSecond: restartsThen(func(l *liveChange) {
+				l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated)
+				l.Health = append(l.Health, health.Check{Name: health.ProbeWrites, Problem: "status 500", Probe: true})
+			}),
+			want: "Try at 2s, Undo at 43s, Failed", message: "status 500",
+		},
+		"a start-up sample is not the cause": {
+			eachSecond: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
+			want:       "Try at 2s, Undo at 284s, Failed", message: "its pod is not reported",
+		},
+		"an abort undoes the change": {
+			eachSecond: func(l *liveChange) { l.State.Abort = l.trying() == 5*time.Second; restartsThen(serves)(l) },
+			want:       "Try at 2s, Undo at 8s, Failed", message: "aborted at step Try",
+		},
+	}.check(t)
 }
 
 func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
-	legacy := func(o *steps.Operation) { o.State.Record.Work.Impact = nodeops.ImpactLegacyUpgrade }
+	legacy := impact(nodeops.ImpactLegacyUpgrade)
+	impossible := steps.Result{Error: "no", Rejected: true, Permanent: true}
 	timedOut, rejected := steps.Result{Error: "timed out"}, steps.Result{Error: "no", Rejected: true}
 
-	tests := map[string]struct {
-		step   nodeops.Step
-		action steps.Action
-		result steps.Result
-		events []event
-		want   string
-	}{
-		"a failed pull is postponed":               {"Pull", steps.Pull{}, timedOut, nil, "postponed"},
-		"a lost install is not repeated":           {"Install", steps.Install{}, timedOut, nil, "Install"},
-		"a failed install stops the rollout":       {"Install", steps.Install{}, rejected, nil, "Restore failed"},
-		"a rejected reboot does not drain again":   {"Reboot", steps.Reboot{}, rejected, nil, "Restore failed"},
-		"a rejected legacy upgrade is retried":     {"Reboot", steps.Reboot{}, rejected, []event{legacy}, "Restore postponed"},
-		"an impossible legacy upgrade is not":      {"Reboot", steps.Reboot{}, steps.Result{Error: "no", Rejected: true, Permanent: true}, []event{legacy}, "Restore failed"},
-		"a rejected config stops the rollout":      {"Try", steps.Try{}, rejected, []event{impact(nodeops.ImpactRestart)}, "failed"},
-		"a canary that cannot start is skipped":    {"CanaryBefore", steps.StartCanary{}, timedOut, nil, "Prepare"},
-		"after the change, it is retried":          {"CanaryAfter", steps.StartCanary{}, timedOut, nil, "CanaryAfter"},
-		"a failed uncordon is retried":             {"Restore", steps.Restore{}, timedOut, nil, "Restore"},
-		"an uncordon that keeps failing is stuck":  {"Restore", steps.Restore{}, timedOut, []event{late}, "Restore stuck"},
-		"a manifest sync that keeps failing, too":  {"SyncManifests", steps.SyncManifests{}, timedOut, []event{late}, "SyncManifests stuck"},
-		"the uncordon comes before storage heals":  {"Restore", steps.Restore{}, steps.Result{}, []event{hasStorage}, "Heal"},
-		"a finished install is followed by checks": {"Install", steps.Install{}, steps.Result{}, nil, "Recheck"},
-	}
-
-	for name, test := range tests {
-		o := upgradeAt(test.step, test.events...)
-		after := steps.After(*o, steps.Decision{State: o.State, Action: test.action}, test.result)
-		got, _ := describe(steps.Decision{State: after})
-		check.EqualIn(t, name, test.want, got)
-	}
+	transitions{
+		"a failed pull is postponed":               {from: "Pull", called: steps.Pull{}, result: timedOut, to: idle, postponed: true},
+		"a lost install is not repeated":           {from: "Install", called: steps.Install{}, result: timedOut, to: "Install"},
+		"a failed install stops the rollout":       {from: "Install", called: steps.Install{}, result: rejected, to: "Restore", failed: true},
+		"a rejected reboot does not drain again":   {from: "Reboot", called: steps.Reboot{}, result: rejected, to: "Restore", failed: true},
+		"a rejected legacy upgrade is retried":     {from: "Reboot", called: steps.Reboot{}, result: rejected, given: legacy, to: "Restore", postponed: true},
+		"an impossible legacy upgrade is not":      {from: "Reboot", called: steps.Reboot{}, result: impossible, given: legacy, to: "Restore", failed: true},
+		"a rejected config stops the rollout":      {from: "Try", called: steps.Try{}, result: rejected, given: impact(nodeops.ImpactRestart), to: idle, failed: true},
+		"a canary that cannot start is skipped":    {from: "CanaryBefore", called: steps.StartCanary{}, result: timedOut, to: "Prepare"},
+		"after the change, it is retried":          {from: "CanaryAfter", called: steps.StartCanary{}, result: timedOut, to: "CanaryAfter"},
+		"a failed uncordon is retried":             {from: "Restore", called: steps.Restore{}, result: timedOut, to: "Restore"},
+		"an uncordon that keeps failing is stuck":  {from: "Restore", called: steps.Restore{}, result: timedOut, given: anHourLater, to: "Restore", stuck: true},
+		"a manifest sync that keeps failing, too":  {from: "SyncManifests", called: steps.SyncManifests{}, result: timedOut, given: anHourLater, to: "SyncManifests", stuck: true},
+		"the uncordon comes before storage heals":  {from: "Restore", called: steps.Restore{}, given: hasStorage, to: "Heal"},
+		"a finished install is followed by checks": {from: "Install", called: steps.Install{}, to: "Recheck"},
+	}.check(t, upgradeAt)
 }
 
 // If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can block that call while

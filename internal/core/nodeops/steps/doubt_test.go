@@ -31,8 +31,8 @@ type busyNode struct {
 
 func (n *busyNode) changed() bool { return string(n.Node.Active) == newConfig }
 
-// early reports whether the node has been trying the change for less than some seconds.
-func (n *busyNode) early(seconds int) bool {
+// inFirstSeconds reports whether the node has been trying the change for less than some seconds.
+func (n *busyNode) inFirstSeconds(seconds int) bool {
 	return n.State.Record.Step == nodeops.StepTry && n.Now.Sub(n.State.Record.Since) < time.Duration(seconds)*time.Second
 }
 
@@ -71,11 +71,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 }
 
 func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
-	const (
-		proved   = "Succeeded"
-		unproved = "Abandoned"
-		failed   = "Failed"
-	)
+	const always = true
 
 	lostIf := func(n *busyNode, lost bool) {
 		if lost && n.State.Record.Step == nodeops.StepTry {
@@ -84,7 +80,7 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	}
 	interrupted := func(step nodeops.Step, by func(*busyNode)) func(*busyNode) {
 		return func(n *busyNode) {
-			n.failIf(true, starting(web))
+			n.failIf(always, starting(web))
 
 			if n.State.Record.Step == step {
 				by(n)
@@ -95,71 +91,73 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	abort := func(n *busyNode) { n.State.Abort = true }
 
 	for name, test := range map[string]struct {
-		world    func(*busyNode)
-		attempts int
-		outcome  string
-		stays    bool
-		warning  string
+		given       func(*busyNode)
+		attempts    int
+		outcome     string
+		changeStays bool
+		warning     string
 	}{
-		"a pod is back in time": {func(n *busyNode) { n.failIf(n.early(30), starting(web)) }, 1, proved, true, ""},
-		"pods take turns": {func(n *busyNode) {
-			n.failIf(n.early(30), starting(web))
-			n.failIf(!n.early(30), starting(db))
-		}, 1, proved, true, ""},
-		"a pod is slow in both attempts": {func(n *busyNode) { n.failIf(n.early(200), starting(web)) }, 2, proved, true, ""},
-		"a pod is stalled once":          {func(n *busyNode) { n.failIf(n.attempt == 1 && n.early(30), stalled(web)) }, 2, proved, true, ""},
-		"a pod follows the change":       {func(n *busyNode) { n.failIf(n.changed(), starting(web)) }, 2, failed, false, ""},
-		"an edit is no excuse":           {func(n *busyNode) { n.failIf(n.changed(), nodeops.Outage{Workload: web}) }, 2, failed, false, ""},
+		"a pod is back in time": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(30), starting(web)) }, attempts: 1, outcome: "Succeeded", changeStays: true},
+		"pods take turns": {given: func(n *busyNode) {
+			n.failIf(n.inFirstSeconds(30), starting(web))
+			n.failIf(!n.inFirstSeconds(30), starting(db))
+		}, attempts: 1, outcome: "Succeeded", changeStays: true},
+		"a pod is slow in both attempts": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(200), starting(web)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod is stalled once":          {given: func(n *busyNode) { n.failIf(n.attempt == 1 && n.inFirstSeconds(30), stalled(web)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod follows the change":       {given: func(n *busyNode) { n.failIf(n.changed(), starting(web)) }, attempts: 2, outcome: "Failed"},
+		"an edit is no excuse":           {given: func(n *busyNode) { n.failIf(n.changed(), nodeops.Outage{Workload: web}) }, attempts: 2, outcome: "Failed"},
 		"the symptom returns later": {
-			func(n *busyNode) { n.failIf(n.changed() && (n.attempt == 1 || !n.early(25)), stalled(web)) }, 2, failed, false, "",
+			given: func(n *busyNode) { n.failIf(n.changed() && (n.attempt == 1 || !n.inFirstSeconds(25)), stalled(web)) }, attempts: 2, outcome: "Failed",
 		},
-		"another node has passed meanwhile": {func(n *busyNode) {
+		"another node has passed meanwhile": {given: func(n *busyNode) {
 			if n.attempt == 2 {
 				n.Proven, n.Workloads = true, nil
 			}
 
 			n.failIf(n.changed(), stalled(web))
-		}, 2, failed, false, ""},
-		"a suspect cannot be read without the change": {func(n *busyNode) {
+		}, attempts: 2, outcome: "Failed"},
+		"a suspect cannot be read without the change": {given: func(n *busyNode) {
 			n.failIf(n.changed(), stalled(web))
 			n.failIf(!n.changed(), nodeops.UnreadOutage(web))
-		}, 2, failed, false, ""},
+		}, attempts: 2, outcome: "Failed"},
 		"a pod fails without the change too": {
-			func(n *busyNode) { n.failIf(n.attempt == 1, stalled(web)) }, 2, unproved, true,
-			"Deployment shop/web is not available: it is stalled",
+			given: func(n *busyNode) { n.failIf(n.attempt == 1, stalled(web)) }, attempts: 2, outcome: "Abandoned", changeStays: true,
+			warning: "Deployment shop/web is not available: it is stalled",
 		},
-		"another pod fails in the second attempt": {func(n *busyNode) {
+		"another pod fails in the second attempt": {given: func(n *busyNode) {
 			n.failIf(n.attempt == 1 && n.changed(), stalled(web))
 			n.failIf(n.attempt == 2, stalled(db))
-		}, 2, unproved, true, "StatefulSet shop/db is not available: it is stalled"},
-		"a node agent fails too": {func(n *busyNode) {
+		}, attempts: 2, outcome: "Abandoned", changeStays: true, warning: "StatefulSet shop/db is not available: it is stalled"},
+		"a node agent fails too": {given: func(n *busyNode) {
 			n.failIf(n.changed(), stalled(web))
 			n.failIf(n.changed(), starting(cni))
-		}, 1, failed, false, ""},
-		"a probe fails too": {func(n *busyNode) {
+		}, attempts: 1, outcome: "Failed"},
+		"a probe fails too": {given: func(n *busyNode) {
 			n.failIf(n.changed(), stalled(web))
 
-			if n.changed() && !n.early(10) {
+			if n.changed() && !n.inFirstSeconds(10) {
 				n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "no response"}}
 			}
-		}, 1, failed, false, ""},
+		}, attempts: 1, outcome: "Failed"},
 
-		"a node is lost":                      {func(n *busyNode) { lostIf(n, true) }, 1, failed, false, ""},
-		"an interruptible node is lost once":  {func(n *busyNode) { n.Interruptible = true; lostIf(n, n.attempt == 1) }, 2, proved, true, ""},
-		"an interruptible node is lost twice": {func(n *busyNode) { n.Interruptible = true; lostIf(n, true) }, 2, failed, false, ""},
-		"its node agent fails":                {func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), stalled(cni)) }, 1, failed, false, ""},
+		"a node is lost":                      {given: func(n *busyNode) { lostIf(n, always) }, attempts: 1, outcome: "Failed"},
+		"an interruptible node is lost once":  {given: func(n *busyNode) { n.Interruptible = true; lostIf(n, n.attempt == 1) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"an interruptible node is lost twice": {given: func(n *busyNode) { n.Interruptible = true; lostIf(n, always) }, attempts: 2, outcome: "Failed"},
+		"its node agent fails":                {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), stalled(cni)) }, attempts: 1, outcome: "Failed"},
 
-		"the patch is deleted in try mode":     {interrupted(nodeops.StepTry, withdraw), 1, unproved, false, ""},
-		"the patch is deleted during the test": {interrupted(nodeops.StepCompare, withdraw), 1, unproved, false, ""},
-		"the user insists during the test":     {interrupted(nodeops.StepCompare, func(n *busyNode) { n.Verdict.Insisted = true }), 1, unproved, false, ""},
-		"the user aborts before the test":      {interrupted(nodeops.StepRecover, abort), 1, failed, false, ""},
-		"the user aborts the test":             {interrupted(nodeops.StepCompare, abort), 1, failed, false, ""},
+		"the patch is deleted in try mode":     {given: interrupted(nodeops.StepTry, withdraw), attempts: 1, outcome: "Abandoned"},
+		"the patch is deleted during the test": {given: interrupted(nodeops.StepCompare, withdraw), attempts: 1, outcome: "Abandoned"},
+		"the user insists during the test":     {given: interrupted(nodeops.StepCompare, func(n *busyNode) { n.Verdict.Insisted = true }), attempts: 1, outcome: "Abandoned"},
+		"the user aborts before the test":      {given: interrupted(nodeops.StepRecover, abort), attempts: 1, outcome: "Failed"},
+		"the user aborts the test":             {given: interrupted(nodeops.StepCompare, abort), attempts: 1, outcome: "Failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := rollOut(NewWithT(t), sysctlChange, test.world)
+			n := rollOut(NewWithT(t), sysctlChange, test.given)
 
-			check.Equal(t, []any{test.attempts, test.outcome, test.stays, test.warning},
-				[]any{n.attempt, n.State.Outcome(sysctlChange), n.changed(), n.State.History.Warnings()})
+			check.Equal(t, test.attempts, n.attempt)
+			check.Equal(t, test.outcome, n.State.Outcome(sysctlChange))
+			check.Equal(t, test.changeStays, n.changed())
+			check.Equal(t, test.warning, n.State.History.Warnings())
 		})
 	}
 }
@@ -172,11 +170,11 @@ func TestLostInterruptibleNodeReleasesItsLease(t *testing.T) {
 		after         time.Duration
 		want          nodeops.Step
 	}{
-		"reclaimed":             {true, nodeops.DoubtUndoing, "gone", 61 * time.Second, nodeops.StepEnd},
-		"Talos may yet undo it": {true, nodeops.DoubtUndoing, "gone", time.Minute, nodeops.StepUndo},
-		"it has returned":       {true, nodeops.DoubtUndoing, "", time.Hour, nodeops.StepRecover},
-		"the change has failed": {true, nodeops.DoubtRepeated, "gone", time.Hour, nodeops.StepUndo},
-		"an ordinary node":      {false, nodeops.DoubtUndoing, "gone", time.Hour, nodeops.StepUndo},
+		"reclaimed":             {interruptible: true, phase: nodeops.DoubtUndoing, unreachable: "gone", after: 61 * time.Second, want: nodeops.StepEnd},
+		"Talos may yet undo it": {interruptible: true, phase: nodeops.DoubtUndoing, unreachable: "gone", after: time.Minute, want: nodeops.StepUndo},
+		"it has returned":       {interruptible: true, phase: nodeops.DoubtUndoing, after: time.Hour, want: nodeops.StepRecover},
+		"the change has failed": {interruptible: true, phase: nodeops.DoubtRepeated, unreachable: "gone", after: time.Hour, want: nodeops.StepUndo},
+		"an ordinary node":      {phase: nodeops.DoubtUndoing, unreachable: "gone", after: time.Hour, want: nodeops.StepUndo},
 	} {
 		o := upgradeAt(nodeops.StepUndo)
 		o.State.Record.Work, o.Unreachable, o.Now = sysctlChange, test.unreachable, now.Add(test.after)
@@ -186,69 +184,63 @@ func TestLostInterruptibleNodeReleasesItsLease(t *testing.T) {
 	}
 }
 
-func TestConfirmedChangeInDoubtIsTestedOrStopsTheRollout(t *testing.T) {
+func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T) {
 	type result struct {
 		Step              nodeops.Step
 		Phase             nodeops.DoubtPhase
 		Failed, TakenBack bool
 	}
 
-	const back = nodeops.DoubtTakingBack
+	inDoubt := func(o *steps.Operation) {
+		o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: upgrade.Goal, Doubt: nodeops.Doubt{Phase: nodeops.DoubtTakingBack}}
+	}
 
 	ordered := func(o *steps.Operation) { o.State.History.Trial.Doubt, o.Orders.Doubt = nodeops.Doubt{}, "not ready" }
-	isBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
+	takenBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
 	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" }
 	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }
 	otherGoal := func(o *steps.Operation) { o.State.History.Trial.Goal = "other" }
-	rolloutFailed := func(o *steps.Operation) { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
 
 	for name, test := range map[string]struct {
-		step   nodeops.Step
-		events []event
-		want   result
+		step  nodeops.Step
+		given event
+		want  result
 	}{
-		"the watch orders it":        {"", []event{ordered}, result{Phase: back}},
-		"the change is final":        {"", []event{ordered, final}, result{}},
-		"it waits for its take-back": {"", nil, result{Phase: back}},
-		"it is back":                 {nodeops.StepHeal, []event{isBack}, result{Step: nodeops.StepCompare, Phase: back}},
-		"another stage follows":      {nodeops.StepHeal, nil, result{Phase: back}},
-		"a part stays":               {nodeops.StepHeal, []event{isBack, inPart}, result{Phase: back}},
-		"other work ends":            {nodeops.StepHeal, []event{isBack, otherGoal}, result{Phase: back}},
-		"it was not tested":          {"", []event{isBack}, result{Phase: back, Failed: true, TakenBack: true}},
-		"another node has failed":    {"", []event{isBack, rolloutFailed}, result{Phase: back, TakenBack: true}},
-		"the test ends":              {nodeops.StepCompare, []event{isBack}, result{Phase: nodeops.DoubtUndone, TakenBack: true}},
-		"the test is moot":           {nodeops.StepCompare, []event{isBack, rolloutFailed}, result{Phase: back}},
+		"the watch orders it":        {step: idle, given: ordered, want: result{Phase: nodeops.DoubtTakingBack}},
+		"the change is final":        {step: idle, given: all(ordered, final), want: result{}},
+		"it waits for its take-back": {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
+		"it is back":                 {step: nodeops.StepHeal, given: takenBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
+		"another stage follows":      {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
+		"a part stays":               {step: nodeops.StepHeal, given: all(takenBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
+		"other work ends":            {step: nodeops.StepHeal, given: all(takenBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
+		"it was not tested":          {step: idle, given: takenBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, TakenBack: true}},
+		"another node has failed":    {step: idle, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, TakenBack: true}},
+		"the test ends":              {step: nodeops.StepCompare, given: takenBack, want: result{Phase: nodeops.DoubtUndone, TakenBack: true}},
+		"the test is moot":           {step: nodeops.StepCompare, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
 	} {
-		o := upgradeAt(test.step)
-		o.Granted = ""
-		o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: upgrade.Goal, Doubt: nodeops.Doubt{Phase: back}}
+		s := steps.Next(*upgradeAt(test.step, withoutLease, inDoubt, test.given)).State
 
-		for _, happen := range test.events {
-			happen(o)
-		}
-
-		s := steps.Next(*o).State
-		check.EqualIn(t, name, test.want, result{s.Record.Step, s.History.Trial.Doubt.Phase, s.Failed(), s.History.Trial.TakenBack})
+		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Doubt.Phase, Failed: s.Failed(), TakenBack: s.History.Trial.TakenBack})
 	}
 }
 
 func TestDoubtLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
-		goal            string
-		phase           nodeops.DoubtPhase
-		takenBack, want bool
+		goal                    string
+		phase                   nodeops.DoubtPhase
+		takenBack, staysInDoubt bool
 	}{
-		"the second attempt":  {"goal", nodeops.DoubtUndone, true, true},
-		"its next stage":      {"goal", nodeops.DoubtRepeated, false, true},
-		"a retry by the user": {"goal", nodeops.DoubtRepeated, true, false},
-		"an aborted test":     {"goal", nodeops.DoubtUndoing, false, false},
-		"another change":      {"other", nodeops.DoubtUndone, false, false},
+		"the second attempt":  {goal: "goal", phase: nodeops.DoubtUndone, takenBack: true, staysInDoubt: true},
+		"its next stage":      {goal: "goal", phase: nodeops.DoubtRepeated, staysInDoubt: true},
+		"a retry by the user": {goal: "goal", phase: nodeops.DoubtRepeated, takenBack: true, staysInDoubt: false},
+		"an aborted test":     {goal: "goal", phase: nodeops.DoubtUndoing, staysInDoubt: false},
+		"another change":      {goal: "other", phase: nodeops.DoubtUndone, staysInDoubt: false},
 	} {
 		n := newCanaryNode(kubeletChange)
 		n.State.History.Trial = nodeops.Trial{Goal: test.goal, Time: now, TakenBack: test.takenBack, Contained: true, Doubt: nodeops.Doubt{Phase: test.phase}}
 
 		trial := steps.Next(n.Operation).State.Record.Trial
-		check.EqualIn(t, name, test.want, trial.Doubt.Phase == nodeops.DoubtRepeated)
+		check.EqualIn(t, name, test.staysInDoubt, trial.Doubt.Phase == nodeops.DoubtRepeated)
 		check.EqualIn(t, name, false, trial.Contained)
 	}
 }

@@ -2,7 +2,24 @@
 
 package steps_test
 
-import "github.com/maesh-dev/ichor/test/framework/nodeopstest"
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
 
 var (
 	now            = nodeopstest.Now
@@ -10,4 +27,212 @@ var (
 	upgrade        = nodeopstest.Upgrade
 )
 
+const (
+	// idle is the step of a Machine without an operation.
+	idle = nodeops.StepEnd
+
+	up, down = nodeopstest.Up, nodeopstest.Down
+)
+
 func must[T any](value T, err error) T { return nodeopstest.Must(value, err) }
+
+type event func(*steps.Operation)
+
+func all(events ...event) event {
+	return func(o *steps.Operation) {
+		for _, happen := range events {
+			if happen != nil {
+				happen(o)
+			}
+		}
+	}
+}
+
+func after(delay time.Duration) event { return func(o *steps.Operation) { o.Now = o.Now.Add(delay) } }
+
+func anHourLater(o *steps.Operation)     { o.Now = o.Now.Add(time.Hour) }
+func twoMinutesLater(o *steps.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
+func unhealthy(o *steps.Operation) {
+	o.Health = health.Checks{{Name: "Node", Problem: "its Node is not ready"}}
+}
+func undrained(o *steps.Operation) { o.Undrained = "waiting for pod x" }
+func longhornUnreadable(o *steps.Operation) {
+	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
+}
+func rebooted(o *steps.Operation)    { o.Node.BootID = "second" }
+func unconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
+func installed(o *steps.Operation) {
+	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
+}
+
+func upgraded(o *steps.Operation) {
+	rebooted(o)
+	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
+}
+
+var neverReady = all(upgraded, unhealthy, anHourLater)
+
+func retargeted(o *steps.Operation) {
+	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
+}
+
+func unreachable(o *steps.Operation) {
+	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
+}
+
+// etcdMembers makes the node the first member of an etcd cluster.
+func etcdMembers(states ...nodeopstest.Health) event {
+	return func(o *steps.Operation) {
+		o.Disruption.Machine, o.Disruption.ControlPlane, o.Disruption.Etcd = "cp0", true, nodeopstest.Etcd(states...)
+	}
+}
+
+// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds.
+func healthyAfter(delay time.Duration) event {
+	return func(o *steps.Operation) {
+		o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
+		o.Now = o.Now.Add(delay)
+		o.State = steps.Next(*o).State
+		o.Now = o.Now.Add(10 * time.Second)
+	}
+}
+
+func installing(o *steps.Operation)      { o.Installing = true }
+func aborted(o *steps.Operation)         { o.State.Abort = true }
+func deletionWaits(o *steps.Operation)   { o.DeletionWaits = true }
+func downtimeAllowed(o *steps.Operation) { o.Disruption.Request.AllowDowntime = true }
+
+func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
+	o := &steps.Operation{
+		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
+		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first"},
+		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
+		Disruption: safety.Disruption{Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
+	}
+
+	if step != idle {
+		o.State.Record = nodeops.Record{
+			ID: o.Granted, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true},
+		}
+	}
+
+	all(events...)(o)
+
+	return o
+}
+
+// transitions are named cases of one decision.
+type transitions map[string]struct {
+	from  nodeops.Step
+	given event
+
+	// If called is set, the decision is about the result of that action.
+	called steps.Action
+	result steps.Result
+
+	// The other fields are the expected decision. Only the type of its action and a part of its message are compared.
+	to                       nodeops.Step
+	calls                    steps.Action
+	postponed, stuck, failed bool
+	message                  string
+}
+
+func (tests transitions) check(t *testing.T, operationAt func(nodeops.Step, ...event) *steps.Operation) {
+	t.Helper()
+
+	for name, test := range tests {
+		o := operationAt(test.from, test.given)
+
+		var d steps.Decision
+		if test.called == nil {
+			d = steps.Next(*o)
+		} else {
+			d.State = steps.After(*o, steps.Decision{State: o.State, Action: test.called}, test.result)
+		}
+
+		s := d.State
+		check.EqualIn(t, name, test.to, s.Record.Step)
+		check.EqualIn(t, name, fmt.Sprintf("%T", test.calls), fmt.Sprintf("%T", d.Action))
+		check.EqualIn(t, name+": postponed", test.postponed, s.History.Postponed != nil)
+		check.EqualIn(t, name+": stuck", test.stuck, s.Record.Stuck)
+		check.EqualIn(t, name+": failed", test.failed, s.Failed())
+
+		messages := s.Record.Message + s.Failure.Message + cmp.Or(s.History.Postponed, &nodeops.Postponed{}).Message
+		NewWithT(t).Expect(messages).To(ContainSubstring(test.message), name)
+	}
+}
+
+// changeAt returns kubeletChange at a step, after some events. The node is a healthy worker that still has its old config.
+func changeAt(step nodeops.Step, events ...event) *steps.Operation {
+	o := &newCanaryNode(kubeletChange).Operation
+	o.Settings.Canary = nodeops.CanarySettings{}
+
+	if step != idle {
+		trial := nodeops.Trial{Rollout: "rollout", Goal: kubeletChange.Goal, Previous: nodeops.Hash(o.Node.Active)}
+		o.State.History.Trial = trial
+		o.State.Record = nodeops.Record{
+			ID: o.Granted, Work: kubeletChange, Step: step, Since: now, Trial: &trial, Before: nodeops.Before{BootID: o.Node.BootID, ConfigHash: trial.Previous},
+		}
+	}
+
+	all(events...)(o)
+
+	return o
+}
+
+// Events on the node and in the cluster.
+
+func inTryMode(o *steps.Operation)       { o.Node.Active = []byte(newConfig) }
+func persisted(o *steps.Operation)       { inTryMode(o); o.Node.Persistent = o.Node.Active }
+func takeBackOrdered(o *steps.Operation) { o.Orders.TakeBack = true }
+func rolloutFailed(o *steps.Operation)   { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
+func insisted(o *steps.Operation)        { o.Verdict.Insisted = true }
+func repairing(o *steps.Operation)       { o.Verdict.Repairing = true }
+func urgently(o *steps.Operation)        { o.Orders.Urgent = true }
+func withoutLease(o *steps.Operation)    { o.Granted = "" }
+func corrected(o *steps.Operation)       { o.Assessment.Goals[nodeops.KindConfig] = "other" }
+
+func onControlPlane(o *steps.Operation) {
+	etcdMembers(up, up, up)(o)
+	o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
+}
+
+func reports(result health.Check) event {
+	return func(o *steps.Operation) { o.Health = append(o.Health, result) }
+}
+
+var crashing = reports(health.Check{Name: health.CheckAPIServer, Problem: "it keeps exiting", Severity: health.Crashing})
+
+func suffers(outage nodeops.Outage) event {
+	return func(o *steps.Operation) { o.Outages = append(o.Outages, outage) }
+}
+
+func failedCheck(name string) event {
+	return func(o *steps.Operation) {
+		o.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: kubeletChange.Goal, Rollout: "rollout", Check: name}
+	}
+}
+
+// Events that alter the running work.
+
+func purpose(p nodeops.Purpose) event {
+	return func(o *steps.Operation) { o.State.Record.Work.Purpose = p }
+}
+
+func impact(i nodeops.Impact) event {
+	return func(o *steps.Operation) { o.State.Record.Work.Impact = i }
+}
+
+// needsNext gives the node other work than the running one.
+func needsNext(p nodeops.Purpose) event {
+	return func(o *steps.Operation) { o.Assessment.Work.Purpose, o.Assessment.Work.Key = p, "next" }
+}
+
+// grantedFor gives an idle Machine a lease entry. Only its ID tells whether the work is urgent.
+func grantedFor(p nodeops.Purpose) event {
+	return func(o *steps.Operation) {
+		o.Assessment.Work.Purpose = p
+		o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
+		o.Assessment.Work.SetUrgent(false)
+	}
+}

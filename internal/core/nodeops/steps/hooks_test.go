@@ -39,16 +39,16 @@ func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 	second := func(phase nodeops.JobPhase) event { return jobs(nodeops.JobSucceeded, phase) }
 
 	transitions{
-		"a template is missing": {"BeforeDrainHook", []event{noTemplate}, "BeforeDrainHook", "no such CronJob"},
-		"no first hook":         {"BeforeDrainHook", []event{onlySecond}, "Prepare", ""},
-		"the first starts":      {"BeforeDrainHook", []event{first(nodeops.JobAbsent)}, "BeforeDrainHook StartHook()", ""},
-		"it runs":               {"BeforeDrainHook", []event{first(nodeops.JobRunning)}, "BeforeDrainHook", "waiting for Job a"},
-		"it hangs":              {"BeforeDrainHook", []event{first(nodeops.JobRunning), late}, "BeforeDrainHook stuck", "Job a. Delete the Job"},
-		"it fails":              {"BeforeDrainHook", []event{first(nodeops.JobFailed)}, "BeforeDrainHook stuck", "Job a failed. Delete the Job"},
-		"it cannot be read":     {"BeforeDrainHook", []event{first(nodeops.JobUnknown), late}, "BeforeDrainHook stuck", "Resolve that"},
-		"it succeeds":           {"BeforeDrainHook", []event{first(nodeops.JobSucceeded)}, "Prepare", ""},
-		"it outlasts an abort":  {"AfterRebootHook", []event{first(nodeops.JobRunning)}, "AfterRebootHook StopHook()", ""},
-		"the second fails":      {"AfterRebootHook", []event{second(nodeops.JobFailed)}, "AfterRebootHook stuck", "Job b failed"},
-		"the second succeeds":   {"AfterRebootHook", []event{second(nodeops.JobSucceeded)}, "", ""},
+		"a template is missing": {from: "BeforeDrainHook", given: noTemplate, to: "BeforeDrainHook", message: "no such CronJob"},
+		"no first hook":         {from: "BeforeDrainHook", given: onlySecond, to: "Prepare"},
+		"the first starts":      {from: "BeforeDrainHook", given: first(nodeops.JobAbsent), to: "BeforeDrainHook", calls: steps.StartHook{}},
+		"it runs":               {from: "BeforeDrainHook", given: first(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job a"},
+		"it hangs":              {from: "BeforeDrainHook", given: all(first(nodeops.JobRunning), anHourLater), to: "BeforeDrainHook", stuck: true, message: "Job a. Delete the Job"},
+		"it fails":              {from: "BeforeDrainHook", given: first(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job a failed. Delete the Job"},
+		"it cannot be read":     {from: "BeforeDrainHook", given: all(first(nodeops.JobUnknown), anHourLater), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
+		"it succeeds":           {from: "BeforeDrainHook", given: first(nodeops.JobSucceeded), to: "Prepare"},
+		"it outlasts an abort":  {from: "AfterRebootHook", given: first(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
+		"the second fails":      {from: "AfterRebootHook", given: second(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job b failed"},
+		"the second succeeds":   {from: "AfterRebootHook", given: second(nodeops.JobSucceeded), to: idle},
 	}.check(t, upgradeAt)
 }

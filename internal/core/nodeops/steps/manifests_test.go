@@ -30,13 +30,13 @@ func manifestWorkAt(step nodeops.Step, purpose nodeops.Purpose) *steps.Operation
 	return o
 }
 
-// attemptsSync takes one decision. A sync ends with the given error.
-func attemptsSync(o *steps.Operation, failure string) bool {
+// attemptsSync takes one decision. A sync ends with the given result.
+func attemptsSync(o *steps.Operation, result steps.Result) bool {
 	d := steps.Next(*o)
 
 	attempted := d.Action == steps.SyncManifests{}
 	if attempted {
-		d.State = steps.After(*o, d, steps.Result{Error: failure})
+		d.State = steps.After(*o, d, result)
 	}
 
 	o.State = d.State
@@ -45,15 +45,15 @@ func attemptsSync(o *steps.Operation, failure string) bool {
 }
 
 func TestTakeBackRestoresManifestsBeforeTheNodeIsHealthy(t *testing.T) {
-	for _, check := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} {
+	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} {
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
-		o.Health, o.Now = health.Checks{check}, now.Add(time.Minute)
+		o.Health, o.Now = health.Checks{result}, now.Add(time.Minute)
 
-		g.Expect(attemptsSync(o, "")).To(BeTrue())
+		g.Expect(attemptsSync(o, steps.Result{})).To(BeTrue())
 		g.Expect(o.State.Record).To(And(HaveField("Step", nodeops.StepRecover), HaveField("Since", BeTemporally("==", o.Now))))
 
 		for o.Health = nil; o.State.Running(); o.Now = o.Now.Add(tick) {
-			g.Expect(attemptsSync(o, "")).To(BeFalse())
+			g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse())
 		}
 
 		g.Expect(o.State.History.Sync).To(BeZero())
@@ -65,7 +65,7 @@ func TestPendingSyncOutlivesItsOperation(t *testing.T) {
 	o.Health = health.Checks{{Problem: "its Node is not ready"}}
 
 	for range 200 {
-		attemptsSync(o, "no response")
+		attemptsSync(o, steps.Result{Error: "no response"})
 		o.Now = o.Now.Add(time.Second)
 	}
 
@@ -73,64 +73,59 @@ func TestPendingSyncOutlivesItsOperation(t *testing.T) {
 	g.Expect(o.State.History.Sync).To(And(HaveField("Problem", "no response"), HaveField("ExtraManifests", ConsistOf("99-cni"))))
 
 	o.Assessment.InSync = true // The user has deleted the edit.
-	g.Expect(attemptsSync(o, "")).To(BeTrue())
+	g.Expect(attemptsSync(o, steps.Result{})).To(BeTrue())
 	g.Expect(o.State.History.Sync).To(BeZero())
 	g.Expect(o.State.Record).To(BeZero())
 }
 
-func TestWhenAPendingSyncIsAttempted(t *testing.T) {
-	type edit = func(*steps.Operation)
-
-	at := func(step nodeops.Step, purpose nodeops.Purpose) edit {
+func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
+	at := func(step nodeops.Step, purpose nodeops.Purpose) event {
 		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
 	}
-	later := func(d time.Duration) edit { return func(o *steps.Operation) { o.Now = now.Add(d) } }
-	downloaded := func(digest string) edit {
+	downloaded := func(digest string) event {
 		return func(o *steps.Operation) { o.Manifests.Downloads = map[string]string{"cni": digest} }
 	}
-	own := func(o *steps.Operation) { o.State.History.Sync.Manifests = []string{"05-flannel"} }
+	manifestOfTalos := func(o *steps.Operation) { o.State.History.Sync.Manifests = []string{"05-flannel"} }
 	failed := func(o *steps.Operation) { o.State.Failure.Message = "aborted" }
 	retry := func(o *steps.Operation) { o.State.History.Sync.Retry = now.Add(time.Second) }
 	inStep := at(nodeops.StepSync, nodeops.PurposeUpdate)
 
 	for name, test := range map[string]struct {
-		edits           []edit
+		given           []event
 		attempts, warns bool
 	}{
 		"idle":                          {attempts: true},
-		"nothing is pending":            {edits: []edit{func(o *steps.Operation) { o.State.History.Sync = nodeops.ManifestSync{} }}},
-		"the config is outdated":        {edits: []edit{func(o *steps.Operation) { o.Assessment.InSync = false }}},
-		"the config has failed":         {edits: []edit{failed}},
-		"it was taken back":             {edits: []edit{failed, func(o *steps.Operation) { o.State.History.Trial.TakenBack = true }}, attempts: true},
-		"deleted":                       {edits: []edit{func(o *steps.Operation) { o.Deleting = true }}},
-		"aborted":                       {edits: []edit{func(o *steps.Operation) { o.State.Abort = true }}},
-		"unreachable":                   {edits: []edit{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
-		"locked":                        {edits: []edit{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
-		"before the retry":              {edits: []edit{retry}},
-		"at the retry":                  {edits: []edit{retry, later(time.Second)}, attempts: true},
-		"Talos renders its own":         {edits: []edit{own}},
-		"Talos has rendered them":       {edits: []edit{own, later(10 * time.Second)}, attempts: true},
-		"Talos downloads":               {edits: []edit{downloaded("old")}},
-		"Talos has downloaded":          {edits: []edit{downloaded("new")}, attempts: true},
-		"the content stays":             {edits: []edit{downloaded("old"), later(30 * time.Second)}, attempts: true, warns: true},
-		"a change is being verified":    {edits: []edit{at(nodeops.StepVerify, nodeops.PurposeUpdate)}},
-		"a take-back is being verified": {edits: []edit{at(nodeops.StepVerify, nodeops.PurposeTakeBack)}, attempts: true},
-		"a check is being repeated":     {edits: []edit{at(nodeops.StepRetest, nodeops.PurposeTakeBack)}, attempts: true},
-		"a change is being tried":       {edits: []edit{at(nodeops.StepTry, nodeops.PurposeUpdate)}},
-		"a change has passed":           {edits: []edit{inStep}, attempts: true},
-		"it waits for a download":       {edits: []edit{inStep, downloaded("old")}},
-		"it has waited":                 {edits: []edit{inStep, downloaded("old"), later(30 * time.Second)}, attempts: true, warns: true},
-		"it has failed elsewhere":       {edits: []edit{inStep, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
+		"nothing is pending":            {given: []event{func(o *steps.Operation) { o.State.History.Sync = nodeops.ManifestSync{} }}},
+		"the config is outdated":        {given: []event{func(o *steps.Operation) { o.Assessment.InSync = false }}},
+		"the config has failed":         {given: []event{failed}},
+		"it was taken back":             {given: []event{failed, func(o *steps.Operation) { o.State.History.Trial.TakenBack = true }}, attempts: true},
+		"deleted":                       {given: []event{func(o *steps.Operation) { o.Deleting = true }}},
+		"aborted":                       {given: []event{aborted}},
+		"unreachable":                   {given: []event{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
+		"locked":                        {given: []event{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
+		"before the retry":              {given: []event{retry}},
+		"at the retry":                  {given: []event{retry, after(time.Second)}, attempts: true},
+		"Talos renders its own":         {given: []event{manifestOfTalos}},
+		"Talos has rendered them":       {given: []event{manifestOfTalos, after(10 * time.Second)}, attempts: true},
+		"Talos downloads":               {given: []event{downloaded("old")}},
+		"Talos has downloaded":          {given: []event{downloaded("new")}, attempts: true},
+		"the content stays":             {given: []event{downloaded("old"), after(30 * time.Second)}, attempts: true, warns: true},
+		"a change is being verified":    {given: []event{at(nodeops.StepVerify, nodeops.PurposeUpdate)}},
+		"a take-back is being verified": {given: []event{at(nodeops.StepVerify, nodeops.PurposeTakeBack)}, attempts: true},
+		"a check is being repeated":     {given: []event{at(nodeops.StepRetest, nodeops.PurposeTakeBack)}, attempts: true},
+		"a change is being tried":       {given: []event{at(nodeops.StepTry, nodeops.PurposeUpdate)}},
+		"a change has passed":           {given: []event{inStep}, attempts: true},
+		"it waits for a download":       {given: []event{inStep, downloaded("old")}},
+		"it has waited":                 {given: []event{inStep, downloaded("old"), after(30 * time.Second)}, attempts: true, warns: true},
+		"it has failed elsewhere":       {given: []event{inStep, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
 	} {
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
 		o.State.History.Sync = o.PendingSync()
 		o.State, o.Assessment.InSync = o.State.End(), true
 
-		for _, edit := range test.edits {
-			edit(o)
-		}
+		all(test.given...)(o)
 
-		g.Expect(attemptsSync(o, "")).To(Equal(test.attempts), name)
+		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.attempts), name)
 		g.Expect(o.State.History.Warning != "").To(Equal(test.warns), name)
 	}
 }
@@ -148,7 +143,7 @@ func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 		proven  bool
 		want    nodeops.ManifestSync
 	}{
-		"the first node": {cniObjects, false, nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, Withdrawn: cniObjects}},
+		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, Withdrawn: cniObjects}},
 		"a later node":   {objects: cniObjects, proven: true},
 		"no objects":     {},
 	} {
@@ -159,24 +154,24 @@ func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 
 		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} {
 			o.Manifests.Objects = seen
-			g.Expect(attemptsSync(o, "")).To(BeFalse(), name)
+			g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse(), name)
 			g.Expect(o.PendingSync()).To(BeZero(), name)
 		}
 
 		o.Node.Active, o.State.Record.Step = o.Node.Persistent, nodeops.StepRecover
 		g.Expect(o.PendingSync()).To(Equal(test.want), name)
-		g.Expect(attemptsSync(o, "")).To(Equal(test.want.Pending()), name)
+		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.want.Pending()), name)
 		g.Expect(o.PendingSync()).To(BeZero(), name)
 	}
 }
 
 func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
 	g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
-	g.Expect(attemptsSync(o, "")).To(BeFalse())
+	g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse())
 
 	for _, generation := range []int64{1, 2} {
 		o.Workloads = []nodeops.Workload{{Name: "cni", InManifests: true, Generation: generation}}
-		g.Expect(attemptsSync(o, "rejected")).To(BeTrue())
+		g.Expect(attemptsSync(o, steps.Result{Error: "rejected"})).To(BeTrue())
 		g.Expect(o.State.Record).To(And(HaveField("Message", "rejected"), HaveField("Workloads", ConsistOf(HaveField("Generation", int64(1))))))
 	}
 }
@@ -233,5 +228,26 @@ func TestObjectsOfAChangeInDoubtAreWithdrawnOnlyOnceItHasFailed(t *testing.T) {
 
 		o.Verdict.FailedRollouts = map[string]bool{"rollout": true}
 		g.Expect(o.PendingSync().Withdrawn).To(Equal(cniObjects), name)
+	}
+}
+
+func TestPendingDownloadIsAppliedWithTheNextChangeOnceItsContentIsNew(t *testing.T) {
+	for name, test := range map[string]struct {
+		earlierDownloads map[string]string
+		nextChange       string
+		syncsAtOnce      bool
+	}{
+		"it was added":            {nextChange: "99-crds", syncsAtOnce: true},
+		"its URL had changed":     {earlierDownloads: map[string]string{"add-on": "v1"}, nextChange: "99-crds", syncsAtOnce: true},
+		"its download had failed": {earlierDownloads: map[string]string{"add-on": "v2"}, nextChange: "99-crds", syncsAtOnce: false},
+		"its URL changes again":   {earlierDownloads: map[string]string{"add-on": "v1"}, nextChange: "99-add-on", syncsAtOnce: false},
+	} {
+		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
+		o.Manifests.Downloads = map[string]string{"add-on": "v2"}
+		o.State.Record.Work.ExtraManifests, o.State.Record.Before.Manifests = []string{test.nextChange}, o.Manifests
+		o.State.History.Sync = nodeops.ManifestSync{Since: now, ExtraManifests: []string{"99-add-on"}, Before: nodeops.ManifestState{Downloads: test.earlierDownloads}}
+
+		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.syncsAtOnce), name)
+		g.Expect(o.State.History.Warning).To(BeEmpty(), name)
 	}
 }

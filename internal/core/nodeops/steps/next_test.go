@@ -3,196 +3,122 @@
 package steps_test
 
 import (
-	"errors"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
-	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
-	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-type event func(*steps.Operation)
+func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.T) {
+	grantUsed := func(o *steps.Operation) { o.State.History.Last = o.Granted }
+	upgradedEarlier := func(o *steps.Operation) { o.State.History.Upgraded = upgrade.Goal }
+	runsTarget := func(o *steps.Operation) { o.Assessment.Current = target }
 
-func all(events ...event) event {
-	return func(o *steps.Operation) {
-		for _, happen := range events {
-			happen(o)
-		}
-	}
-}
-
-func after(delay time.Duration) event { return func(o *steps.Operation) { o.Now = o.Now.Add(delay) } }
-
-func late(o *steps.Operation) { o.Now = o.Now.Add(time.Hour) }
-func soon(o *steps.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
-func unhealthy(o *steps.Operation) {
-	o.Health = health.Checks{{Name: "Node", Problem: "its Node is not ready"}}
-}
-func undrained(o *steps.Operation) { o.Undrained = "waiting for pod x" }
-func unreadable(o *steps.Operation) {
-	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
-}
-func rebooted(o *steps.Operation)    { o.Node.BootID = "second" }
-func unconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
-func armed(o *steps.Operation) {
-	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
-}
-
-func upgraded(o *steps.Operation) {
-	rebooted(o)
-	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
-}
-
-func retargeted(o *steps.Operation) {
-	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
-}
-
-func unreachable(o *steps.Operation) {
-	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
-}
-
-// members returns an event that makes the node the first member of an etcd cluster. See nodeopstest.Etcd for states.
-func members(states string) event {
-	return func(o *steps.Operation) {
-		o.Disruption.Machine, o.Disruption.ControlPlane, o.Disruption.Etcd = "cp0", true, nodeopstest.Etcd(states)
-	}
-}
-
-// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds.
-func healthyAfter(delay time.Duration) event {
-	return func(o *steps.Operation) {
-		o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
-		o.Now = o.Now.Add(delay)
-		o.State = steps.Next(*o).State
-		o.Now = o.Now.Add(10 * time.Second)
-	}
-}
-
-func deletionWaits(o *steps.Operation) { o.DeletionWaits = true }
-func downtime(o *steps.Operation)      { o.Disruption.Request.AllowDowntime = true }
-
-func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
-	o := &steps.Operation{
-		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
-		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first"},
-		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
-		Disruption: safety.Disruption{Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
-	}
-
-	if step != "" {
-		o.State.Record = nodeops.Record{
-			ID: o.Granted, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true},
-		}
-	}
-
-	all(events...)(o)
-
-	return o
-}
-
-// describe returns the next step with its action and flags, and all messages.
-func describe(d steps.Decision) (outcome, messages string) {
-	outcome, messages = string(d.State.Record.Step), d.State.Record.Message+d.State.Failure.Message
-
-	if d.Action != nil {
-		outcome += " " + strings.TrimPrefix(fmt.Sprintf("%T()", d.Action), "steps.")
-	}
-
-	if postponed := d.State.History.Postponed; postponed != nil {
-		outcome, messages = outcome+" postponed", messages+postponed.Message
-	}
-
-	outcome += map[bool]string{true: " stuck"}[d.State.Record.Stuck] + map[bool]string{true: " failed"}[d.State.Failed()]
-
-	return strings.TrimSpace(outcome), messages
-}
-
-// transitions are named cases of one decision. want and message are compared with the results of describe.
-type transitions map[string]struct {
-	step          nodeops.Step
-	events        []event
-	want, message string
-}
-
-func (tests transitions) check(t *testing.T, operationAt func(nodeops.Step, ...event) *steps.Operation) {
-	t.Helper()
-
-	for name, test := range tests {
-		got, message := describe(steps.Next(*operationAt(test.step, test.events...)))
-		if got != test.want || !strings.Contains(message, test.message) {
-			t.Errorf("%s: got %q with message %q, want %q and %q", name, got, message, test.want, test.message)
-		}
-	}
-}
-
-func TestOperationAdvancesToItsNextStep(t *testing.T) {
 	transitions{
-		"granted":                {"", nil, "Pull", ""},
-		"granted for other work": {"", []event{retargeted}, "", ""},
-		"grant already used":     {"", []event{func(o *steps.Operation) { o.State.History.Last = o.Granted }}, "", ""},
-		"rolled back later":      {"", []event{func(o *steps.Operation) { o.State.History.Upgraded = upgrade.Goal }}, "failed", "now runs v1.13.9"},
-		"upgraded and still there": {"", []event{func(o *steps.Operation) {
-			o.State.History.Upgraded, o.Granted, o.Assessment.Current = upgrade.Goal, "", target
-		}}, "", ""},
-		"rebooted by other means":    {"Recheck", []event{upgraded}, "Verify", ""},
-		"rebooted during the drain":  {"Drain", []event{upgraded}, "Restore", ""},
-		"withdrawn before reboot":    {"Recheck", []event{retargeted}, "Restore", ""},
-		"healthy just in time":       {"Verify", []event{upgraded, members("+++"), healthyAfter(20*time.Minute - time.Second)}, "Verify", "stays healthy"},
-		"healthy too late":           {"Verify", []event{upgraded, members("+++"), healthyAfter(20*time.Minute + time.Second)}, "Verify stuck", "stays healthy"},
-		"Longhorn unreadable":        {"Prepare", []event{unreadable}, "postponed", "forbidden"},
-		"draining":                   {"Drain", []event{undrained}, "Drain Drain()", "pod x"},
-		"drain times out":            {"Drain", []event{undrained, late}, "Restore postponed", "drain.timeoutSeconds"},
-		"target changes":             {"Drain", []event{retargeted}, "Restore", ""},
-		"lease lost":                 {"Drain", []event{func(o *steps.Operation) { o.Granted = "" }}, "Restore", ""},
-		"drained":                    {"StopStorage", nil, "Install Install()", ""},
-		"already installed":          {"StopStorage", []event{armed}, "Reboot Reboot()", ""},
-		"unsafe keeps storage pods":  {"StopStorage", []event{undrained, unreadable}, "StopStorage", "not safe"},
-		"timeout is no permission":   {"StopStorage", []event{unreadable, late}, "Restore postponed", "drain was undone"},
-		"install may be in flight":   {"Install", nil, "Install", ""},
-		"installer still runs":       {"Install", []event{soon, func(o *steps.Operation) { o.Installing = true }}, "Install", ""},
-		"installer hangs":            {"Install", []event{late, func(o *steps.Operation) { o.Installing = true }}, "Install stuck", "has not ended after 20m"},
-		"stream lost":                {"Install", []event{soon}, "Recheck", ""},
-		"deleted":                    {"Install", []event{func(o *steps.Operation) { o.Deleting = true }}, "Restore", ""},
-		"uncordoned meanwhile":       {"Recheck", []event{func(o *steps.Operation) { o.Uncordoned = true }}, "Drain", ""},
-		"etcd healthy":               {"Recheck", []event{members("+++")}, "Reboot Reboot()", ""},
-		"own member down":            {"Recheck", []event{members("-++")}, "Reboot Reboot()", ""},
-		"other member down":          {"Recheck", []event{armed, members("++++-")}, "Recheck", "the next boot starts Talos v1.14.1"},
-		"two members":                {"Recheck", []event{members("++"), downtime}, "Recheck", "scale the control plane to 3"},
-		"one member":                 {"Recheck", []event{members("+")}, "Recheck", "allowDowntime"},
-		"one member with downtime":   {"Recheck", []event{members("+"), downtime}, "Reboot Reboot()", ""},
-		"manager's only node":        {"Recheck", []event{func(o *steps.Operation) { o.Disruption.SoleHost = true }}, "Recheck", "allowDowntime"},
-		"yields to a deletion":       {"Recheck", []event{members("++-"), soon, deletionWaits}, "Restore postponed", ""},
-		"reboot call lost":           {"Reboot", []event{soon}, "Recheck", ""},
-		"never returns":              {"Reboot", []event{unreachable, late}, "Reboot stuck", "power-cycle it"},
-		"reboot hangs":               {"Reboot", []event{late, func(o *steps.Operation) { o.Node.GoingDown = true }}, "Reboot stuck", "power-cycle"},
-		"verified":                   {"Verify", []event{upgraded}, "Restore", ""},
-		"rolled back":                {"Verify", []event{rebooted}, "Recover failed", "rolled back"},
-		"install call lost":          {"Verify", []event{rebooted, unconfirmed}, "Recover", ""},
-		"not ready yet":              {"Verify", []event{upgraded, unhealthy, soon}, "Verify", "waiting"},
-		"never ready":                {"Verify", []event{upgraded, unhealthy, late}, "Rollback Rollback() failed", "Node is not ready"},
-		"withdrawn while unready":    {"Verify", []event{upgraded, unhealthy, retargeted, soon}, "Rollback Rollback() failed", ""},
-		"health unreadable":          {"Verify", []event{upgraded, late, func(o *steps.Operation) { o.Health = health.Checks{{Problem: "x", Severity: health.Unreadable}} }}, "Verify stuck", ""},
-		"down after the upgrade":     {"Verify", []event{unreachable, late}, "Verify stuck", "power-cycle it"},
-		"wrong schematic":            {"Verify", []event{upgraded, unhealthy, late, func(o *steps.Operation) { o.State.Record.Work.Target.Schematic = "own" }}, "Verify stuck", ""},
-		"same etcd release":          {"Verify", []event{upgraded, unhealthy, late, members("-++"), func(o *steps.Operation) { o.State.Record.Before.System = target }}, "Rollback Rollback() failed", ""},
-		"rollback is not repeated":   {"Rollback", []event{late}, "Rollback stuck", "run talosctl reboot, and talosctl rollback only if"},
-		"uncordon before healing":    {"Restore", []event{hasStorage}, "Restore Restore()", ""},
-		"container cannot reboot":    {"Prepare", []event{func(o *steps.Operation) { o.Node.Platform = "container" }}, "failed", "replace the Machine"},
-		"storage may still heal":     {"Heal", []event{hasStorage, unreadable, soon}, "Heal", "waiting for storage"},
-		"storage never heals":        {"Heal", []event{hasStorage, upgraded, unreadable, late}, "Heal stuck", "abort the operation"},
-		"a deletion may heal it":     {"Heal", []event{hasStorage, upgraded, unreadable, late, deletionWaits}, "failed", "did not recover"},
-		"but it waits for a while":   {"Heal", []event{hasStorage, upgraded, unreadable, soon, deletionWaits}, "Heal", "waiting for storage"},
-		"aborted before uncordoning": {"Restore", []event{func(o *steps.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Restore"},
-		"aborted":                    {"Reboot", []event{func(o *steps.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Reboot"},
-		"desired state unreadable":   {"Recheck", []event{func(o *steps.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }}, "Recheck", "forbidden"},
+		"granted":                  {from: idle, to: "Pull"},
+		"granted for other work":   {from: idle, given: retargeted, to: idle},
+		"grant already used":       {from: idle, given: grantUsed, to: idle},
+		"rolled back later":        {from: idle, given: upgradedEarlier, to: idle, failed: true, message: "now runs v1.13.9"},
+		"upgraded and still there": {from: idle, given: all(upgradedEarlier, withoutLease, runsTarget), to: idle},
+	}.check(t, upgradeAt)
+}
+
+func TestUpgradeRestoresTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
+	failedEarlier := func(o *steps.Operation) { o.State = o.State.WithFailure("the first cause") }
+
+	transitions{
+		"target changes":             {from: "Drain", given: retargeted, to: "Restore"},
+		"withdrawn before reboot":    {from: "Recheck", given: retargeted, to: "Restore"},
+		"lease lost":                 {from: "Drain", given: withoutLease, to: "Restore"},
+		"deleted":                    {from: "Install", given: func(o *steps.Operation) { o.Deleting = true }, to: "Restore"},
+		"aborted":                    {from: "Reboot", given: aborted, to: "Restore", failed: true, message: "aborted at step Reboot"},
+		"aborted before uncordoning": {from: "Restore", given: aborted, to: "Restore", failed: true, message: "aborted at step Restore"},
+		"aborted after a failure":    {from: "Verify", given: all(failedEarlier, aborted), to: "Restore", failed: true, message: "the first cause"},
+		"rebooted during the drain":  {from: "Drain", given: upgraded, to: "Restore"},
+		"rebooted by other means":    {from: "Recheck", given: upgraded, to: "Verify"},
+	}.check(t, upgradeAt)
+}
+
+func TestUpgradeIsInstalledOnlyAfterASafeAndCompleteDrain(t *testing.T) {
+	transitions{
+		"Longhorn unreadable":       {from: "Prepare", given: longhornUnreadable, to: idle, postponed: true, message: "forbidden"},
+		"container cannot reboot":   {from: "Prepare", given: func(o *steps.Operation) { o.Node.Platform = "container" }, to: idle, failed: true, message: "replace the Machine"},
+		"draining":                  {from: "Drain", given: undrained, to: "Drain", calls: steps.Drain{}, message: "pod x"},
+		"drain times out":           {from: "Drain", given: all(undrained, anHourLater), to: "Restore", postponed: true, message: "drain.timeoutSeconds"},
+		"unsafe keeps storage pods": {from: "StopStorage", given: all(undrained, longhornUnreadable), to: "StopStorage", message: "not safe"},
+		"timeout is no permission":  {from: "StopStorage", given: all(longhornUnreadable, anHourLater), to: "Restore", postponed: true, message: "drain was undone"},
+		"drained":                   {from: "StopStorage", to: "Install", calls: steps.Install{}},
+		"already installed":         {from: "StopStorage", given: installed, to: "Reboot", calls: steps.Reboot{}},
+	}.check(t, upgradeAt)
+}
+
+func TestUpgradeWaitsWhileItsInstallOrRebootMayStillRun(t *testing.T) {
+	transitions{
+		"install may be in flight": {from: "Install", to: "Install"},
+		"installer still runs":     {from: "Install", given: all(twoMinutesLater, installing), to: "Install"},
+		"installer hangs":          {from: "Install", given: all(anHourLater, installing), to: "Install", stuck: true, message: "has not ended after 20m"},
+		"stream lost":              {from: "Install", given: twoMinutesLater, to: "Recheck"},
+		"reboot call lost":         {from: "Reboot", given: twoMinutesLater, to: "Recheck"},
+		"never returns":            {from: "Reboot", given: all(unreachable, anHourLater), to: "Reboot", stuck: true, message: "power-cycle it"},
+		"reboot hangs":             {from: "Reboot", given: all(anHourLater, func(o *steps.Operation) { o.Node.GoingDown = true }), to: "Reboot", stuck: true, message: "power-cycle"},
+	}.check(t, upgradeAt)
+}
+
+func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
+	unassessed := func(o *steps.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }
+
+	transitions{
+		"etcd healthy":             {from: "Recheck", given: etcdMembers(up, up, up), to: "Reboot", calls: steps.Reboot{}},
+		"own member down":          {from: "Recheck", given: etcdMembers(down, up, up), to: "Reboot", calls: steps.Reboot{}},
+		"other member down":        {from: "Recheck", given: all(installed, etcdMembers(up, up, up, up, down)), to: "Recheck", message: "the next boot starts Talos v1.14.1"},
+		"two members":              {from: "Recheck", given: all(etcdMembers(up, up), downtimeAllowed), to: "Recheck", message: "scale the control plane to 3"},
+		"one member":               {from: "Recheck", given: etcdMembers(up), to: "Recheck", message: "allowDowntime"},
+		"one member with downtime": {from: "Recheck", given: all(etcdMembers(up), downtimeAllowed), to: "Reboot", calls: steps.Reboot{}},
+		"manager's only node":      {from: "Recheck", given: func(o *steps.Operation) { o.Disruption.SoleHost = true }, to: "Recheck", message: "allowDowntime"},
+		"yields to a deletion":     {from: "Recheck", given: all(etcdMembers(up, up, down), twoMinutesLater, deletionWaits), to: "Restore", postponed: true},
+		"uncordoned meanwhile":     {from: "Recheck", given: func(o *steps.Operation) { o.Uncordoned = true }, to: "Drain"},
+		"desired state unreadable": {from: "Recheck", given: unassessed, to: "Recheck", message: "forbidden"},
+	}.check(t, upgradeAt)
+}
+
+func TestUpgradePassesOnlyIfTheNodeIsHealthyOnTheNewImageInTime(t *testing.T) {
+	transitions{
+		"verified":               {from: "Verify", given: upgraded, to: "Restore"},
+		"not ready yet":          {from: "Verify", given: all(upgraded, unhealthy, twoMinutesLater), to: "Verify", message: "waiting"},
+		"healthy just in time":   {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(20*time.Minute-time.Second)), to: "Verify", message: "stays healthy"},
+		"healthy too late":       {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(20*time.Minute+time.Second)), to: "Verify", stuck: true, message: "stays healthy"},
+		"rolled back":            {from: "Verify", given: rebooted, to: "Recover", failed: true, message: "rolled back"},
+		"install call lost":      {from: "Verify", given: all(rebooted, unconfirmed), to: "Recover"},
+		"down after the upgrade": {from: "Verify", given: all(unreachable, anHourLater), to: "Verify", stuck: true, message: "power-cycle it"},
+	}.check(t, upgradeAt)
+}
+
+func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testing.T) {
+	healthUnreadable := func(o *steps.Operation) { o.Health = health.Checks{{Problem: "x", Severity: health.Unreadable}} }
+	otherSchematic := func(o *steps.Operation) { o.State.Record.Work.Target.Schematic = "own" }
+	sameEtcd := func(o *steps.Operation) { o.State.Record.Before.System = target }
+
+	transitions{
+		"never ready":              {from: "Verify", given: all(neverReady), to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
+		"withdrawn while unready":  {from: "Verify", given: all(upgraded, unhealthy, retargeted, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"same etcd release":        {from: "Verify", given: all(neverReady, etcdMembers(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"health unreadable":        {from: "Verify", given: all(upgraded, anHourLater, healthUnreadable), to: "Verify", stuck: true},
+		"wrong schematic":          {from: "Verify", given: all(neverReady, otherSchematic), to: "Verify", stuck: true},
+		"rollback is not repeated": {from: "Rollback", given: anHourLater, to: "Rollback", stuck: true, message: "run talosctl reboot, and talosctl rollback only if"},
+	}.check(t, upgradeAt)
+}
+
+func TestUncordonedNodeWaitsForStorageToHealUnlessThatHoldsADeletionForLong(t *testing.T) {
+	transitions{
+		"uncordon before healing":  {from: "Restore", given: hasStorage, to: "Restore", calls: steps.Restore{}},
+		"storage may still heal":   {from: "Heal", given: all(hasStorage, longhornUnreadable, twoMinutesLater), to: "Heal", message: "waiting for storage"},
+		"storage never heals":      {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, anHourLater), to: "Heal", stuck: true, message: "abort the operation"},
+		"a deletion may heal it":   {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, anHourLater, deletionWaits), to: idle, failed: true, message: "did not recover"},
+		"but it waits for a while": {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, twoMinutesLater, deletionWaits), to: "Heal", message: "waiting for storage"},
 	}.check(t, upgradeAt)
 }
 
@@ -205,46 +131,27 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	}
 }
 
-func TestEarlierFailureIsKeptWhenTheSameOperationFailsAgain(t *testing.T) {
-	for _, earlier := range []nodeops.Failure{
-		{Kind: nodeops.KindUpgrade, Goal: upgrade.Goal, Message: "earlier"},
-		{Kind: nodeops.KindUpgrade, Goal: "other", Message: "earlier"},
-		{Kind: nodeops.KindConfig, Goal: upgrade.Goal, Message: "earlier"},
-	} {
-		o := upgradeAt(nodeops.StepVerify)
-		o.State.Failure, o.State.Abort = earlier, true
-
-		sameGoal := earlier.Kind == upgrade.Kind && earlier.Goal == upgrade.Goal
-		if got := steps.Next(*o).State.Failure; (got == earlier) != sameGoal {
-			t.Errorf("after %+v: got %+v", earlier, got)
-		}
-	}
-}
-
 func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
 	rejected := func(o *steps.Operation) { o.State.Record.Message = "PodDisruptionBudget web forbids it" }
 
 	transitions{
-		"in time": {"Drain", []event{undrained, rejected}, "Drain Drain()", "pod x"},
-		"overdue": {"Drain", []event{undrained, rejected, late}, "Restore postponed", "PodDisruptionBudget web"},
+		"in time": {from: "Drain", given: all(undrained, rejected), to: "Drain", calls: steps.Drain{}, message: "pod x"},
+		"overdue": {from: "Drain", given: all(undrained, rejected, anHourLater), to: "Restore", postponed: true, message: "PodDisruptionBudget web"},
 	}.check(t, upgradeAt)
 }
 
 func TestStepsSkipTheReadsThatTheyDoNotNeed(t *testing.T) {
-	takenBack := func(o *steps.Operation) {
-		o.Orders.TakeBack, o.Verdict.FailedRollouts = true, map[string]bool{"rollout": true}
-	}
 	withCanary := func(o *steps.Operation) { o.State.Record.Canary.Started = now }
 
-	check.EqualIn(t, "about to be undone", 0, changeAt(nodeops.StepTry, takenBack).Reads())
+	check.EqualIn(t, "about to be undone", 0, changeAt(nodeops.StepTry, takeBackOrdered, rolloutFailed).Reads())
 	check.EqualIn(t, "retest of a probe", false, changeAt(nodeops.StepRetest).Reads().Has(steps.ReadsCanary))
 	check.EqualIn(t, "retest of the canary", true, changeAt(nodeops.StepRetest, withCanary).Reads().Has(steps.ReadsCanary))
 }
 
 func TestPollSufficesOnlyForALightChangeOnAWorker(t *testing.T) {
-	check.EqualIn(t, "a sysctl", true, changeAt("").NeedsOnlyPoll(sysctlChange))
-	check.EqualIn(t, "a restart", false, changeAt("").NeedsOnlyPoll(kubeletChange))
-	check.EqualIn(t, "the control plane", false, changeAt("", onControlPlane).NeedsOnlyPoll(sysctlChange))
+	check.EqualIn(t, "a sysctl", true, changeAt(idle).NeedsOnlyPoll(sysctlChange))
+	check.EqualIn(t, "a restart", false, changeAt(idle).NeedsOnlyPoll(kubeletChange))
+	check.EqualIn(t, "the control plane", false, changeAt(idle, onControlPlane).NeedsOnlyPoll(sysctlChange))
 }
 
 func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
@@ -252,15 +159,78 @@ func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
 	revert := purpose(nodeops.PurposeRevert)
 
 	for name, test := range map[string]struct {
-		events []event
-		want   time.Time
+		events   []event
+		recorded time.Time
 	}{
-		"a change":               {[]event{sent}, now},
+		"a change":               {events: []event{sent}, recorded: now},
 		"it was never sent":      {},
 		"it has not ended":       {events: []event{sent, suffers(starting(web))}},
 		"a live revert":          {events: []event{sent, revert}},
-		"a revert with a reboot": {[]event{sent, revert, impact(nodeops.ImpactReboot)}, now},
+		"a revert with a reboot": {events: []event{sent, revert, impact(nodeops.ImpactReboot)}, recorded: now},
 	} {
-		check.EqualIn(t, name, test.want, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
+		check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
+	}
+}
+
+func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
+	harmRecorded := func(o *steps.Operation) { o.State.Record.Harm.Problem = "unreachable" }
+
+	for _, step := range []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepTry} {
+		for _, offline := range []event{func(o *steps.Operation) { o.NoRoute = true }, func(o *steps.Operation) { o.Verdict.Offline = true }} {
+			overdue := all(harmRecorded, unreachable, anHourLater, offline)
+
+			transitions{"it keeps waiting": {from: step, given: overdue, to: step}}.check(t, upgradeAt)
+			check.Equal(t, nodeops.Harm{}, steps.Next(*upgradeAt(step, overdue)).State.Record.Harm)
+		}
+	}
+}
+
+func TestFailureStopsGrantedWorkUntilItIsResolved(t *testing.T) {
+	failed := failedCheck(health.CheckTalos)
+
+	transitions{
+		"the same change":             {from: idle, given: failed, to: idle, failed: true},
+		"the user insists":            {from: idle, given: all(failed, insisted), to: "Apply"},
+		"the user corrects it":        {from: idle, given: all(failed, corrected), to: "Apply"},
+		"an ordinary revert":          {from: idle, given: all(failed, grantedFor(nodeops.PurposeRevert)), to: idle, failed: true},
+		"a revert that repairs nodes": {from: idle, given: all(failed, grantedFor(nodeops.PurposeRevert), repairing), to: "Apply"},
+		"an urgent revert":            {from: idle, given: all(failed, grantedFor(nodeops.PurposeUrgentRevert)), to: "Revert"},
+	}.check(t, changeAt)
+}
+
+func TestIdleMachineRemembersItsLastOperation(t *testing.T) {
+	o := upgradeAt(idle, withoutLease)
+	o.State.History.Last = "earlier"
+
+	check.Equal(t, steps.Decision{State: o.State}, steps.Next(*o))
+}
+
+func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
+	for notReady, ready := range map[string]bool{"": true, "etcd is not healthy": false} {
+		o := upgradeAt(idle)
+		o.Node.NotReady, o.State.History.Upgraded = notReady, "earlier"
+
+		s := steps.Next(*o).State
+		check.Equal(t, nodeops.Before{System: before, BootID: "first", Ready: ready}, s.Record.Before)
+		check.Equal(t, "", s.History.Upgraded)
+	}
+}
+
+func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsFinal(t *testing.T) {
+	for name, test := range map[string]struct {
+		events        []event
+		probed, final bool
+	}{
+		"a change":                    {probed: true},
+		"the user insists":            {events: []event{insisted}},
+		"a revert that repairs nodes": {events: []event{grantedFor(nodeops.PurposeRevert), repairing}, probed: true, final: true},
+		"an urgent revert":            {events: []event{grantedFor(nodeops.PurposeUrgentRevert)}, final: true},
+	} {
+		o := changeAt(idle, test.events...)
+		o.Assessment.Work.Probes = []string{health.ProbeResolver}
+
+		record := steps.Next(*o).State.Record
+		check.EqualIn(t, name+": probed", test.probed, len(record.Work.Probes) > 0)
+		check.EqualIn(t, name+": final", test.final, record.Final())
 	}
 }

@@ -29,7 +29,7 @@ func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 
 		test.work.Contained = test.contained
 
-		n := newCanaryNode(test.work, "")
+		n := newCanaryNode(test.work, passes)
 		n.Proven, n.ProvenInPool = test.proven, test.inPool
 		n.before = func(n *canaryNode) {
 			settles = settles || n.State.Record.Healthy.Since != time.Time{}
@@ -37,8 +37,10 @@ func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 		}
 		n.run(NewWithT(t))
 
-		check.EqualIn(t, name, []bool{test.settles, test.canaryAndWorkload, test.canaryAndWorkload, test.contained},
-			[]bool{settles, n.started > 0, readsWorkloads, n.State.History.Trial.Contained})
+		check.EqualIn(t, name+": waits for stable health", test.settles, settles)
+		check.EqualIn(t, name+": runs the canary", test.canaryAndWorkload, n.started > 0)
+		check.EqualIn(t, name+": checks workloads", test.canaryAndWorkload, readsWorkloads)
+		check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.Contained)
 	}
 }
 
@@ -61,9 +63,11 @@ func TestChangeThatStrandsAWorkloadStartsOnlyIfTheUserInsists(t *testing.T) {
 		check.EqualIn(t, name, true, n.StartsChange())
 
 		n.State = steps.Next(n.Operation).State
-		check.EqualIn(t, name, []any{test.failure, test.warning, test.failure == "", false},
-			[]any{n.State.Failure.Message, n.State.History.Warning, n.State.Running(), n.StartsChange()})
+		check.EqualIn(t, name, test.failure, n.State.Failure.Message)
+		check.EqualIn(t, name, test.warning, n.State.History.Warning)
+		check.EqualIn(t, name+": runs", test.failure == "", n.State.Running())
+		check.EqualIn(t, name+": starts again", false, n.StartsChange())
 	}
 
-	check.EqualIn(t, "an upgrade", false, upgradeAt("").StartsChange())
+	check.EqualIn(t, "an upgrade", false, upgradeAt(idle).StartsChange())
 }

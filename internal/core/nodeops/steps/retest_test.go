@@ -15,18 +15,18 @@ func TestFailedCheckIsRepeatedWhileItsResultMatters(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 
 	transitions{
-		"nothing has failed":           {"Recover", []event{healthyAfter(0)}, "", ""},
-		"a failure without a check":    {"Recover", []event{failedCheck(""), healthyAfter(0)}, "failed", ""},
-		"a failed check":               {"Recover", []event{failed, healthyAfter(0)}, "Retest failed", ""},
-		"an application is still down": {"Retest", []event{failed, suffers(nodeops.Outage{Workload: web})}, "Retest failed", "shop/web"},
-		"the user retries":             {"Retest", []event{unhealthy}, "", ""},
-		"the user corrects the change": {"Retest", []event{failed, unhealthy, corrected}, "failed", ""},
-		"the user insists":             {"Retest", []event{failed, unhealthy, insisted}, "failed", ""},
+		"nothing has failed":           {from: "Recover", given: healthyAfter(0), to: idle},
+		"a failure without a check":    {from: "Recover", given: all(failedCheck(""), healthyAfter(0)), to: idle, failed: true},
+		"a failed check":               {from: "Recover", given: all(failed, healthyAfter(0)), to: "Retest", failed: true},
+		"an application is still down": {from: "Retest", given: all(failed, suffers(nodeops.Outage{Workload: web})), to: "Retest", failed: true, message: "shop/web"},
+		"the user retries":             {from: "Retest", given: unhealthy, to: idle},
+		"the user corrects the change": {from: "Retest", given: all(failed, unhealthy, corrected), to: idle, failed: true},
+		"the user insists":             {from: "Retest", given: all(failed, unhealthy, insisted), to: idle, failed: true},
 	}.check(t, changeAt)
 }
 
 func TestFailureNamesAWorkloadOnlyIfThatIsItsCause(t *testing.T) {
-	o := changeAt(nodeops.StepTry, inTryMode, suffers(stalled(cni)), late)
+	o := changeAt(nodeops.StepTry, inTryMode, suffers(stalled(cni)), anHourLater)
 	check.Equal(t, cni, steps.Next(*o).State.Failure.Workload)
 
 	crashing(o)
@@ -43,7 +43,7 @@ func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {
 }
 
 func TestRetestReportsACanaryThatDoesNotStart(t *testing.T) {
-	o := changeAt(nodeops.StepRetest, failedCheck(nodeops.CanaryDNS), late)
+	o := changeAt(nodeops.StepRetest, failedCheck(nodeops.CanaryDNS), anHourLater)
 	o.Settings.Canary = defaultCanary
 	o.State.Record.Canary = nodeops.CanaryRecord{Started: now, Result: []nodeops.CanaryCheck{{Name: nodeops.CanaryStart, Problem: "no sandbox"}}}
 

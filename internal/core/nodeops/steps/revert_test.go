@@ -3,8 +3,6 @@
 package steps_test
 
 import (
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,48 +16,35 @@ func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) 
 	for _, step := range []nodeops.Step{nodeops.StepPull, nodeops.StepInstall, nodeops.StepReboot} {
 		o := upgradeAt(step)
 		o.Installing, o.Node.GoingDown = true, step == nodeops.StepReboot
-		soon(o)
+		twoMinutesLater(o)
+		check.EqualIn(t, string(step)+" before its deadline", false, o.Interrupts(steps.Next(*o)))
 
-		if o.Interrupts(steps.Next(*o)) {
-			t.Errorf("%s is interrupted before its deadline", step)
-		}
-
-		late(o)
-
-		if !o.Interrupts(steps.Next(*o)) {
-			t.Errorf("%s continues after its deadline", step)
-		}
+		anHourLater(o)
+		check.EqualIn(t, string(step)+" after its deadline", true, o.Interrupts(steps.Next(*o)))
 	}
 }
 
-func TestChangeUnconfirmedDuringManagerDowntimeDoesNotStopTheRollout(t *testing.T) {
-	l := newLiveChange()
-	l.run(t, func(l *liveChange) bool { return restartsThen(serves)(l) && l.trying() < 25*time.Second })
-
-	if got := l.State.Failure; !strings.Contains(got.Message, "did not confirm") || got.Rollout != "" {
-		t.Errorf("got %+v", got)
+func TestChangeThatTalosUndidWhileTheManagerWasDownStopsNoRollout(t *testing.T) {
+	managerStops := func(l *liveChange) {
+		restartsThen(serves)(l)
+		l.managerDown = l.trying() >= 25*time.Second
 	}
-}
 
-func TestExternalManagerRetriesAChangeUndoneWhileItWasDown(t *testing.T) {
-	l := newLiveChange()
-	l.ExternalManager = true
-	l.run(t, func(l *liveChange) bool { return restartsThen(serves)(l) && l.trying() < 25*time.Second })
+	failure := runLiveChange(t, nil, managerStops).State.Failure
+	check.Contains(t, failure.Message, "did not confirm")
+	check.EqualIn(t, "the failed rollout", "", failure.Rollout)
 
-	if l.State.Failed() || l.State.History.Retries.Count != 1 {
-		t.Errorf("got %+v", l.State)
-	}
+	external := runLiveChange(t, func(o *steps.Operation) { o.ExternalManager = true }, managerStops).State
+	check.EqualIn(t, "an external manager records a failure", false, external.Failed())
+	check.EqualIn(t, "its retries", 1, external.History.Retries.Count)
 }
 
 func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing.T) {
-	for _, proven := range []bool{false, true} {
+	for proven, want := range map[bool][]string{false: {health.ProbeResolver, health.ProbeImagePull}, true: {health.ProbeResolver}} {
 		work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Impact: nodeops.ImpactNetwork, Probes: []string{health.ProbeResolver, health.ProbeImagePull}}
 		o := steps.Operation{Assessment: nodeops.Assessment{Work: work}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
 
-		probes := steps.Next(o).State.Record.Work.Probes
-		if slices.Contains(probes, health.ProbeImagePull) == proven || !slices.Contains(probes, health.ProbeResolver) {
-			t.Errorf("proven %t: got probes %v", proven, probes)
-		}
+		check.Equal(t, want, steps.Next(o).State.Record.Work.Probes)
 	}
 }
 
@@ -81,9 +66,9 @@ func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	revert, network := purpose(nodeops.PurposeUrgentRevert), impact(nodeops.ImpactNetwork)
 
 	transitions{
-		"a revert of the network":    {"Revert", []event{revert, network}, "Try Try()", ""},
-		"another revert":             {"Revert", []event{revert}, "Revert Revert()", ""},
-		"a take-back of the network": {"Revert", []event{purpose(nodeops.PurposeUrgentTakeBack), network}, "Revert Revert()", ""},
+		"a revert of the network":    {from: "Revert", given: all(revert, network), to: "Try", calls: steps.Try{}},
+		"another revert":             {from: "Revert", given: revert, to: "Revert", calls: steps.Revert{}},
+		"a take-back of the network": {from: "Revert", given: all(purpose(nodeops.PurposeUrgentTakeBack), network), to: "Revert", calls: steps.Revert{}},
 	}.check(t, changeAt)
 }
 
@@ -95,33 +80,33 @@ func TestOperationYieldsToWorkThatGoesBack(t *testing.T) {
 	sameWork := func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }
 
 	transitions{
-		"a live change ends":                {"Verify", []event{broken, takeBack}, "", ""},
-		"a drained node stays drained":      {"Verify", []event{broken, drained, takeBack}, "Revert", ""},
-		"an ordinary revert waits":          {"Verify", []event{broken, drained, revert}, "Verify", ""},
-		"an urgent revert does not":         {"Verify", []event{broken, drained, revert, urgently}, "Revert", ""},
-		"urgent work gets time to recover":  {"Recover", []event{broken, goingBack, takeBack}, "Recover", ""},
-		"the uncordon precedes other work":  {"Restore", []event{drained, takeBack}, "Restore Restore()", ""},
-		"the next urgent stage precedes it": {"Restore", []event{goingBack, cordoned, takeBack, urgently}, "Revert", ""},
-		"the same stage is not repeated":    {"Restore", []event{goingBack, cordoned, sameWork, urgently}, "Restore Restore()", ""},
-		"it is after the retry delay":       {"Restore", []event{goingBack, cordoned, sameWork, urgently, late}, "Revert", ""},
-		"workloads delay no urgent revert":  {"AwaitWorkloads", []event{suffers(starting(web)), revert, urgently}, "", ""},
+		"a live change ends":                {from: "Verify", given: all(broken, takeBack), to: idle},
+		"a drained node stays drained":      {from: "Verify", given: all(broken, drained, takeBack), to: "Revert"},
+		"an ordinary revert waits":          {from: "Verify", given: all(broken, drained, revert), to: "Verify"},
+		"an urgent revert does not":         {from: "Verify", given: all(broken, drained, revert, urgently), to: "Revert"},
+		"urgent work gets time to recover":  {from: "Recover", given: all(broken, goingBack, takeBack), to: "Recover"},
+		"the uncordon precedes other work":  {from: "Restore", given: all(drained, takeBack), to: "Restore", calls: steps.Restore{}},
+		"the next urgent stage precedes it": {from: "Restore", given: all(goingBack, cordoned, takeBack, urgently), to: "Revert"},
+		"the same stage is not repeated":    {from: "Restore", given: all(goingBack, cordoned, sameWork, urgently), to: "Restore", calls: steps.Restore{}},
+		"it is after the retry delay":       {from: "Restore", given: all(goingBack, cordoned, sameWork, urgently, anHourLater), to: "Revert"},
+		"workloads delay no urgent revert":  {from: "AwaitWorkloads", given: all(suffers(starting(web)), revert, urgently), to: idle},
 	}.check(t, changeAt)
 }
 
 func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	for name, test := range map[string]struct {
-		events  []event
-		symptom string
-		want    bool
+		events   []event
+		symptom  string
+		repaired bool
 	}{
-		"the node was failing":            {[]event{persisted}, "node", true},
-		"another member was failing":      {[]event{persisted}, "etcd member of cp2", false},
-		"it recovered without the revert": {nil, "node", false},
+		"the node was failing":            {events: []event{persisted}, symptom: "node", repaired: true},
+		"another member was failing":      {events: []event{persisted}, symptom: "etcd member of cp2", repaired: false},
+		"it recovered without the revert": {symptom: "node", repaired: false},
 	} {
 		o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), healthyAfter(0))
 		o.State.History.Trial.Failing = []string{test.symptom}
 
-		check.EqualIn(t, name, test.want, steps.Next(*o).State.History.Trial.Repaired)
+		check.EqualIn(t, name, test.repaired, steps.Next(*o).State.History.Trial.Repaired)
 	}
 }
 

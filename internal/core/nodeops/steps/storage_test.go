@@ -23,28 +23,28 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 		from, to   nodeops.Step
 		action     steps.Action
 		evictsPods bool
-		want       bool
+		readsAgain bool
 	}{
-		"cordon":                       {cached, "Prepare", "Drain", nil, false, true},
-		"replicas are moving":          {cached, "EvictReplicas", "EvictReplicas", steps.EvictReplicas{}, false, false},
-		"evict workloads":              {cached, "Drain", "Drain", steps.Drain{}, true, false},
-		"workloads are gone":           {cached, "Drain", "StopStorage", nil, false, false},
-		"storage blocks":               {cached, "StopStorage", "StopStorage", nil, true, false},
-		"evict storage pods":           {cached, "StopStorage", "StopStorage", steps.Drain{}, true, true},
-		"storage pods are terminating": {cached, "StopStorage", "StopStorage", steps.Drain{}, false, false},
-		"install":                      {cached, "StopStorage", "Install", steps.Install{}, false, true},
-		"reboot":                       {cached, "Recheck", "Reboot", steps.Reboot{}, false, true},
-		"healing":                      {cached, "Heal", "Heal", nil, false, false},
-		"healed":                       {cached, "Heal", "", nil, false, true},
-		"already fresh":                {fresh, "Recheck", "Reboot", steps.Reboot{}, false, false},
-		"storage is not checked":       {nil, "Recheck", "Reboot", steps.Reboot{}, false, false},
+		"cordon":                       {state: cached, from: "Prepare", to: "Drain", readsAgain: true},
+		"replicas are moving":          {state: cached, from: "EvictReplicas", to: "EvictReplicas", action: steps.EvictReplicas{}, readsAgain: false},
+		"evict workloads":              {state: cached, from: "Drain", to: "Drain", action: steps.Drain{}, evictsPods: true, readsAgain: false},
+		"workloads are gone":           {state: cached, from: "Drain", to: "StopStorage", readsAgain: false},
+		"storage blocks":               {state: cached, from: "StopStorage", to: "StopStorage", evictsPods: true, readsAgain: false},
+		"evict storage pods":           {state: cached, from: "StopStorage", to: "StopStorage", action: steps.Drain{}, evictsPods: true, readsAgain: true},
+		"storage pods are terminating": {state: cached, from: "StopStorage", to: "StopStorage", action: steps.Drain{}, readsAgain: false},
+		"install":                      {state: cached, from: "StopStorage", to: "Install", action: steps.Install{}, readsAgain: true},
+		"reboot":                       {state: cached, from: "Recheck", to: "Reboot", action: steps.Reboot{}, readsAgain: true},
+		"healing":                      {state: cached, from: "Heal", to: "Heal", readsAgain: false},
+		"healed":                       {state: cached, from: "Heal", to: idle, readsAgain: true},
+		"already fresh":                {state: fresh, from: "Recheck", to: "Reboot", action: steps.Reboot{}, readsAgain: false},
+		"storage is not checked":       {from: "Recheck", to: "Reboot", action: steps.Reboot{}, readsAgain: false},
 	} {
 		var o steps.Operation
 
 		decision := steps.Decision{Action: test.action}
 		o.Disruption.Longhorn, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
 
-		check.EqualIn(t, name, test.want, o.NeedsFreshStorage(decision, test.evictsPods))
+		check.EqualIn(t, name, test.readsAgain, o.NeedsFreshStorage(decision, test.evictsPods))
 	}
 }
 
@@ -86,12 +86,12 @@ func TestOperationWaitsForLonghornWhileThatCanHelp(t *testing.T) {
 	}
 
 	transitions{
-		"a rebuild advances":            {"Heal", []event{halfCopied, late, rebuilding(60)}, "Heal", "60% copied"},
-		"it can no longer be read":      {"Heal", []event{halfCopied, late, unreadable}, "Heal stuck", "no progress"},
-		"it stalls":                     {"Heal", []event{halfCopied, late}, "Heal stuck", "no progress"},
-		"it starts over":                {"Heal", []event{halfCopied, late, rebuilding(10)}, "Heal stuck", "no progress"},
-		"Longhorn may still start":      {"Heal", []event{notStarted, soon}, "Heal", "waiting for storage"},
-		"it may need the pending work":  {"Heal", []event{notStarted, late}, "failed", "did not recover"},
-		"no node can take the replicas": {"EvictReplicas", []event{evicts, rebuilding(50)}, "Restore postponed", "data"},
+		"a rebuild advances":            {from: "Heal", given: all(halfCopied, anHourLater, rebuilding(60)), to: "Heal", message: "60% copied"},
+		"it can no longer be read":      {from: "Heal", given: all(halfCopied, anHourLater, longhornUnreadable), to: "Heal", stuck: true, message: "no progress"},
+		"it stalls":                     {from: "Heal", given: all(halfCopied, anHourLater), to: "Heal", stuck: true, message: "no progress"},
+		"it starts over":                {from: "Heal", given: all(halfCopied, anHourLater, rebuilding(10)), to: "Heal", stuck: true, message: "no progress"},
+		"Longhorn may still start":      {from: "Heal", given: all(notStarted, twoMinutesLater), to: "Heal", message: "waiting for storage"},
+		"it may need the pending work":  {from: "Heal", given: all(notStarted, anHourLater), to: idle, failed: true, message: "did not recover"},
+		"no node can take the replicas": {from: "EvictReplicas", given: all(evicts, rebuilding(50)), to: "Restore", postponed: true, message: "data"},
 	}.check(t, upgradeAt)
 }

@@ -15,19 +15,17 @@ import (
 func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	outdated := reports(health.Check{Name: "kube-apiserver pod", Problem: "it has its previous config", Severity: health.Outdated})
 	revert := purpose(nodeops.PurposeRevert)
-	ordered := func(o *steps.Operation) { o.Orders.TakeBack = true }
-	rolloutFailed := func(o *steps.Operation) { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
 
 	transitions{
-		"a crash":                          {"Try", []event{inTryMode, crashing}, "Undo failed", "it keeps exiting"},
-		"a crash with the old config":      {"Try", []event{inTryMode, crashing, outdated}, "Try", ""},
-		"a crash just after a revert":      {"Try", []event{inTryMode, crashing, revert}, "Try", ""},
-		"a crash long after a revert":      {"Try", []event{inTryMode, crashing, revert, soon}, "Undo failed", ""},
-		"insisting leaves time to restart": {"Try", []event{inTryMode, crashing, insisted, soon}, "Try", ""},
-		"insisting confirms after that":    {"Try", []event{inTryMode, crashing, insisted, after(3 * time.Minute)}, "Try Confirm()", ""},
-		"unhealthy past the timeout":       {"Try", []event{inTryMode, unhealthy, late}, "Undo failed", "its Node is not ready"},
-		"it has failed on another node":    {"Try", []event{inTryMode, ordered, rolloutFailed}, "Undo", ""},
-		"orders for an earlier rollout":    {"Try", []event{inTryMode, ordered}, "Try", ""},
+		"a crash":                          {from: "Try", given: all(inTryMode, crashing), to: "Undo", failed: true, message: "it keeps exiting"},
+		"a crash with the old config":      {from: "Try", given: all(inTryMode, crashing, outdated), to: "Try"},
+		"a crash just after a revert":      {from: "Try", given: all(inTryMode, crashing, revert), to: "Try"},
+		"a crash long after a revert":      {from: "Try", given: all(inTryMode, crashing, revert, twoMinutesLater), to: "Undo", failed: true},
+		"insisting leaves time to restart": {from: "Try", given: all(inTryMode, crashing, insisted, twoMinutesLater), to: "Try"},
+		"insisting confirms after that":    {from: "Try", given: all(inTryMode, crashing, insisted, after(3*time.Minute)), to: "Try", calls: steps.Confirm{}},
+		"unhealthy past the timeout":       {from: "Try", given: all(inTryMode, unhealthy, anHourLater), to: "Undo", failed: true, message: "its Node is not ready"},
+		"it has failed on another node":    {from: "Try", given: all(inTryMode, takeBackOrdered, rolloutFailed), to: "Undo"},
+		"orders for an earlier rollout":    {from: "Try", given: all(inTryMode, takeBackOrdered), to: "Try"},
 	}.check(t, changeAt)
 }
 
@@ -43,10 +41,10 @@ func TestFailingProbeCountsUnlessAnotherProblemExplainsIt(t *testing.T) {
 	notServing := func(o *steps.Operation) { o.Disruption.APIServers[0].NotReady = "it is starting" }
 
 	transitions{
-		"the only problem":                  {"Try", []event{inTryMode, resolver}, "Undo failed", "no response"},
-		"the Node is not ready":             {"Try", []event{inTryMode, onControlPlane, unhealthy, acceptsWrites, resolver}, "Try", ""},
-		"a ready API server rejects writes": {"Try", []event{inTryMode, onControlPlane, unhealthy, writes}, "Undo failed", ""},
-		"a starting one rejects writes":     {"Try", []event{inTryMode, onControlPlane, notServing, writes}, "Try", ""},
+		"the only problem":                  {from: "Try", given: all(inTryMode, resolver), to: "Undo", failed: true, message: "no response"},
+		"the Node is not ready":             {from: "Try", given: all(inTryMode, onControlPlane, unhealthy, acceptsWrites, resolver), to: "Try"},
+		"a ready API server rejects writes": {from: "Try", given: all(inTryMode, onControlPlane, unhealthy, writes), to: "Undo", failed: true},
+		"a starting one rejects writes":     {from: "Try", given: all(inTryMode, onControlPlane, notServing, writes), to: "Try"},
 	}.check(t, changeAt)
 }
 
@@ -54,21 +52,20 @@ func TestLiveChangeFollowsTheConfigThatTheNodeReports(t *testing.T) {
 	bootedFromDisk := func(o *steps.Operation) { o.Node.Persistent = nil }
 
 	transitions{
-		"canceled before the call":       {"Apply", []event{withoutLease}, "", ""},
-		"canceled, but already applied":  {"Apply", []event{withoutLease, persisted}, "Verify", ""},
-		"the call may be in flight":      {"Try", nil, "Try", ""},
-		"the call was lost":              {"Try", []event{after(30 * time.Second)}, "postponed", "did not reach the node"},
-		"Talos has undone a change":      {"Try", []event{onControlPlane, late}, "Undo failed", "did not confirm"},
-		"Talos has undone a revert":      {"Try", []event{onControlPlane, late, purpose(nodeops.PurposeRevert)}, "Undo", ""},
-		"the previous config is known":   {"Undo", []event{inTryMode}, "Undo Undo()", ""},
-		"the previous config is unknown": {"Undo", []event{inTryMode, bootedFromDisk}, "Undo", "waiting for Talos"},
-		"a confirmation has arrived":     {"Undo", []event{persisted}, "Recover", ""},
+		"canceled before the call":       {from: "Apply", given: withoutLease, to: idle},
+		"canceled, but already applied":  {from: "Apply", given: all(withoutLease, persisted), to: "Verify"},
+		"the call may be in flight":      {from: "Try", to: "Try"},
+		"the call was lost":              {from: "Try", given: after(30 * time.Second), to: idle, postponed: true, message: "did not reach the node"},
+		"Talos has undone a change":      {from: "Try", given: all(onControlPlane, anHourLater), to: "Undo", failed: true, message: "did not confirm"},
+		"Talos has undone a revert":      {from: "Try", given: all(onControlPlane, anHourLater, purpose(nodeops.PurposeRevert)), to: "Undo"},
+		"the previous config is known":   {from: "Undo", given: inTryMode, to: "Undo", calls: steps.Undo{}},
+		"the previous config is unknown": {from: "Undo", given: all(inTryMode, bootedFromDisk), to: "Undo", message: "waiting for Talos"},
+		"a confirmation has arrived":     {from: "Undo", given: persisted, to: "Recover"},
 	}.check(t, changeAt)
 }
 
 func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
-	o := changeAt(nodeops.StepMoveVIP, onControlPlane)
-	o.HoldsVIP = true
+	o := changeAt(nodeops.StepMoveVIP, onControlPlane, holdsVIP)
 
 	for _, want := range []steps.Action{steps.MoveVIP{}, steps.MoveVIP{WithLeadership: true}, nil} {
 		d := steps.Next(*o)
@@ -78,4 +75,19 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 	}
 
 	check.Contains(t, o.State.Failure.Message, "no other node takes the virtual IP")
+}
+
+func TestPassWithSeveralComponentsBlamesTheOneThatFails(t *testing.T) {
+	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
+	o := changeAt(nodeops.StepTry, onControlPlane, inTryMode, reports(inUse))
+	o.State.Record.Work.Component, o.State.Record.Work.Along = health.CheckAPIServer, []string{"kube-scheduler", health.CheckKubelet}
+
+	o.State = steps.Next(*o).State
+	check.EqualIn(t, "the previous API server may hold the port", nodeops.StepTry, o.State.Record.Step)
+
+	o.Health = health.Checks{{Name: health.CheckAPIServer, Problem: "unknown flag", Severity: health.Crashing}}
+	check.EqualIn(t, "any other crash is undone at once", nodeops.StepUndo, steps.Next(*o).State.Record.Step)
+
+	o.Health, o.Now = health.Checks{{Name: "kube-scheduler", Problem: "it is not ready"}}, now.Add(290*time.Second)
+	check.EqualIn(t, "the excused crash is not blamed later", "kube-scheduler", steps.Next(*o).State.Failure.Check)
 }

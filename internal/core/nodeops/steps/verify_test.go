@@ -16,10 +16,10 @@ func TestNodeMustStayHealthyForLongerIfStaticPodsRestart(t *testing.T) {
 	staticPod := func(o *steps.Operation) { o.State.Record.Workloads = []nodeops.Workload{{Kind: nodeops.KindStaticPod}} }
 
 	transitions{
-		"a worker":                   {"Try", []event{inTryMode}, "Try", "healthy for 10s"},
-		"a worker with a static pod": {"Try", []event{inTryMode, staticPod}, "Try", "healthy for 30s"},
-		"a control-plane node":       {"Try", []event{inTryMode, onControlPlane}, "Try", "healthy for 30s"},
-		"an urgent revert on it":     {"Try", []event{inTryMode, onControlPlane, purpose(nodeops.PurposeUrgentRevert)}, "Try", "healthy for 10s"},
+		"a worker":                   {from: "Try", given: inTryMode, to: "Try", message: "healthy for 10s"},
+		"a worker with a static pod": {from: "Try", given: all(inTryMode, staticPod), to: "Try", message: "healthy for 30s"},
+		"a control-plane node":       {from: "Try", given: all(inTryMode, onControlPlane), to: "Try", message: "healthy for 30s"},
+		"an urgent revert on it":     {from: "Try", given: all(inTryMode, onControlPlane, purpose(nodeops.PurposeUrgentRevert)), to: "Try", message: "healthy for 10s"},
 	}.check(t, changeAt)
 }
 
@@ -28,12 +28,12 @@ func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
 	noEndpoint := func(o *steps.Operation) { o.Verdict.EndpointFails = true }
 
 	transitions{
-		"a slow node":                       {"Verify", []event{notReady}, "Verify", ""},
-		"a crash":                           {"Verify", []event{notReady, crashing}, "Verify stuck failed", "it keeps exiting"},
-		"a crash, but the user insists":     {"Verify", []event{notReady, crashing, insisted}, "Verify", ""},
-		"no endpoint, on the control plane": {"Verify", []event{notReady, noEndpoint, onControlPlane}, "Verify stuck failed", ""},
-		"no endpoint, on a worker":          {"Verify", []event{notReady, noEndpoint}, "Verify", ""},
-		"the change is corrected":           {"Verify", []event{notReady, corrected}, "failed", "did not become ready"},
+		"a slow node":                       {from: "Verify", given: notReady, to: "Verify"},
+		"a crash":                           {from: "Verify", given: all(notReady, crashing), to: "Verify", stuck: true, failed: true, message: "it keeps exiting"},
+		"a crash, but the user insists":     {from: "Verify", given: all(notReady, crashing, insisted), to: "Verify"},
+		"no endpoint, on the control plane": {from: "Verify", given: all(notReady, noEndpoint, onControlPlane), to: "Verify", stuck: true, failed: true},
+		"no endpoint, on a worker":          {from: "Verify", given: all(notReady, noEndpoint), to: "Verify"},
+		"the change is corrected":           {from: "Verify", given: all(notReady, corrected), to: idle, failed: true, message: "did not become ready"},
 	}.check(t, changeAt)
 }
 
@@ -45,8 +45,8 @@ func TestOperationSyncsManifestsOnlyIfTheAPIIsReachable(t *testing.T) {
 	}
 
 	transitions{
-		"reachable":   {"Try", []event{persisted, manifest, reports(health.Check{Name: "Node"})}, "SyncManifests", ""},
-		"unreachable": {"Try", []event{persisted, manifest, neverReachable}, "", ""},
+		"reachable":   {from: "Try", given: all(persisted, manifest, reports(health.Check{Name: "Node"})), to: "SyncManifests"},
+		"unreachable": {from: "Try", given: all(persisted, manifest, neverReachable), to: idle},
 	}.check(t, changeAt)
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 func TestWarningEndsWithItsCause(t *testing.T) {
-	g, o := NewWithT(t), changeAt("", withoutLease)
+	g, o := NewWithT(t), changeAt(idle, withoutLease)
 	o.State = o.State.Awaiting(nodeops.Outages{stalled(web)})
 	o.State.History.Warning, o.State.History.Warned = "no canary", now
 

@@ -23,7 +23,7 @@ func losing(work nodeops.Work, outage nodeops.Outage, lasts time.Duration) *cana
 
 	outage.Workload, outage.Cause = cni, "it fails"
 
-	n := newCanaryNode(work, "")
+	n := newCanaryNode(work, passes)
 	n.before = func(n *canaryNode) {
 		n.Workloads, n.Outages = []nodeops.Workload{cni}, nil
 
@@ -47,8 +47,6 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 	const notBack = "DaemonSet kube-system/cni is not available: it fails"
 
 	elsewhere, starting, stalled := nodeops.Outage{}, nodeops.Outage{Blamed: true}, nodeops.Outage{Blamed: true, Stalled: true}
-	light := kubeletChange
-	light.Impact = nodeops.ImpactLight
 
 	for name, test := range map[string]struct {
 		work             nodeops.Work
@@ -60,7 +58,7 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		"a pod is slow after the kubelet's restart": {work: kubeletChange, outage: starting, lasts: time.Minute, confirmed: true},
 		"a pod never becomes ready":                 {work: kubeletChange, outage: starting, lasts: time.Hour, failure: "failed to change it: " + cniIsDown},
 		"no pod can start":                          {work: kubeletChange, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + cniIsDown},
-		"a change that restarts nothing":            {work: light, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + cniIsDown},
+		"a change that restarts nothing":            {work: sysctlChange, outage: stalled, lasts: 20 * time.Second, failure: "failed to change it: " + cniIsDown},
 		"a workload cannot be read":                 {work: upgrade, outage: nodeops.UnreadOutage(cni), lasts: time.Hour, warning: notBack},
 		"a drained workload is slow":                {work: upgrade, outage: stalled, lasts: 4 * time.Minute},
 		"a drained workload fails elsewhere":        {work: upgrade, outage: elsewhere, lasts: time.Hour, warning: notBack},
@@ -104,7 +102,7 @@ func TestFailedProbeIsRepeatedWithThePreviousConfig(t *testing.T) {
 		{Problem: "a pod does not respond"}: {Problem: "a pod does not respond"},
 		{Problem: "the check could not be repeated: pod traffic: no baseline"}: {Skipped: "no baseline"},
 	} {
-		g, n := NewWithT(t), newCanaryNode(kubeletChange, "")
+		g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
 		n.before = func(n *canaryNode) {
 			n.Health = nil
 
@@ -122,9 +120,9 @@ func TestFailedProbeIsRepeatedWithThePreviousConfig(t *testing.T) {
 }
 
 func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
-	for want, runs := range map[nodeops.Retest][]string{
-		{Passed: true}:         {"", "dns", "dns", "dns", "dns", "dns", "log"},
-		{Problem: "dns fails"}: {"", "dns"},
+	for want, runs := range map[nodeops.Retest][]canaryRun{
+		{Passed: true}:         {passes, fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("log")},
+		{Problem: "dns fails"}: {passes, fails("dns")},
 	} {
 		g, n := NewWithT(t), newCanaryNode(kubeletChange, runs...)
 		n.run(g)
@@ -152,12 +150,12 @@ func TestLostWorkloadStopsOnlyAChangeThatCanBeTakenBack(t *testing.T) {
 	unrelated := suffers(nodeops.Outage{Workload: web})
 
 	transitions{
-		"no workloads":                       {"Try", []event{persisted}, "", ""},
-		"an unrelated outage in a take-back": {"Try", []event{inTryMode, takeBack, unrelated, healthyAfter(0)}, "Try Confirm()", ""},
-		"it may return":                      {"AwaitWorkloads", []event{lost}, "AwaitWorkloads", "kube-system/cni"},
-		"a correction may repair it":         {"AwaitWorkloads", []event{lost, corrected}, "", ""},
-		"it does not return":                 {"AwaitWorkloads", []event{lost, late}, "failed", "kube-system/cni"},
-		"the user insists":                   {"AwaitWorkloads", []event{lost, late, insisted}, "", ""},
-		"a take-back":                        {"AwaitWorkloads", []event{lost, late, takeBack}, "", ""},
+		"no workloads":                       {from: "Try", given: persisted, to: idle},
+		"an unrelated outage in a take-back": {from: "Try", given: all(inTryMode, takeBack, unrelated, healthyAfter(0)), to: "Try", calls: steps.Confirm{}},
+		"it may return":                      {from: "AwaitWorkloads", given: lost, to: "AwaitWorkloads", message: "kube-system/cni"},
+		"a correction may repair it":         {from: "AwaitWorkloads", given: all(lost, corrected), to: idle},
+		"it does not return":                 {from: "AwaitWorkloads", given: all(lost, anHourLater), to: idle, failed: true, message: "kube-system/cni"},
+		"the user insists":                   {from: "AwaitWorkloads", given: all(lost, anHourLater, insisted), to: idle},
+		"a take-back":                        {from: "AwaitWorkloads", given: all(lost, anHourLater, takeBack), to: idle},
 	}.check(t, changeAt)
 }
