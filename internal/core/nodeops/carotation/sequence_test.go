@@ -106,7 +106,7 @@ func (w *caWorld) trust() map[string]carotation.Trust {
 
 // pass starts the granted operations in try mode, and stores the next phase if it is due.
 func (w *caWorld) pass() {
-	c := schedule.Input{Cluster: nodeops.Cluster{Now: now}}
+	c := schedule.Input{Cluster: nodeops.Cluster{Now: nodeopstest.Now}}
 	for _, n := range w.nodes {
 		c.Machines = append(c.Machines, w.machineOf(n))
 	}
@@ -120,7 +120,7 @@ func (w *caWorld) pass() {
 	rotation := &carotation.Rotation{State: w.rotation, Request: w.request, TalosconfigDue: w.talosconfig != w.stored, Trust: w.trust}
 	if carotation.Decide(&c, rotation).Advance {
 		w.secret = nodeopstest.NextCAPhase(w.secret, w.request)
-		w.rotation = must(secrets.CARotationOf(w.secret))
+		w.rotation = nodeopstest.Must(secrets.CARotationOf(w.secret))
 		w.cached, w.stored = w.stored, caPairOf(w.secret)
 	}
 }

@@ -18,10 +18,9 @@ import (
 
 func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	f := newFleet()
-	f.needs("", nodeops.Work{})
-	f.get("cp2").Assessment.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "the install disk")
-	f.get("a1").Assessment.Problem = f.get("cp2").Assessment.Problem
-	f.get("b1").Assessment.Current = before
+	f.Get("cp2").Assessment.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "the install disk")
+	f.Get("a1").Assessment.Problem = f.Get("cp2").Assessment.Problem
+	f.Get("b1").Assessment.Current = before
 
 	plan := schedule.NewPlan(schedule.Admit(f.Input))
 	if !slices.Equal(plan.Unapplied, []string{"cp2"}) || plan.UpToDate != 4 || plan.TalosVersion != before.Version {
@@ -36,9 +35,9 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 		machine nodeops.Machine
 		want    nodeops.System
 	}{
-		"down":                 {nodeops.Machine{State: running}, before},
-		"back":                 {nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, target},
-		"without an operation": {nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, target},
+		"down":                 {machine: nodeops.Machine{State: running}, want: before},
+		"back":                 {machine: nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, want: target},
+		"without an operation": {machine: nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, want: target},
 	} {
 		check.EqualIn(t, name, test.want, schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current)
 	}
@@ -47,42 +46,39 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
 	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Current: nodeops.System{Version: "v1.12.11"}, UsesISCSI: true}}
-	warnings := func() []string { return schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{worker}).Warnings }
+	warnings := func(m nodeops.Machine) []string {
+		return schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{m}).Warnings
+	}
 
-	g.Expect(warnings()).To(BeEmpty(), "a built-in hop is known to be bad")
+	g.Expect(warnings(worker)).To(BeEmpty(), "a built-in hop is known to be bad")
 
 	j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.8"}
-	g.Expect(warnings()).To(ConsistOf(MatchRegexp(`^Talos v1.13.8 .*no longer attach.*extensions/issues/1182`)))
+	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`^Talos v1.13.8 .*no longer attach.*extensions/issues/1182`)))
+
+	waiting := worker
+	waiting.Assessment.Target = waiting.Assessment.Current
+	g.Expect(warnings(waiting)).To(ConsistOf(HavePrefix("Talos v1.13.8")), "a node that has reached its hop")
 
 	worker.Assessment.UsesISCSI, worker.Unavailable = false, true
-	g.Expect(warnings()).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)))
+	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)))
 
 	j.Spec.Version = "v1.35.4"
-	g.Expect(warnings()).To(BeEmpty())
+	g.Expect(warnings(worker)).To(BeEmpty())
 
 	j.Spec.NodeOperations.UpgradePath.Mode = ""
 	worker.Assessment.UsesISCSI, worker.Assessment.Target.Version = true, "v1.13.8"
-	g.Expect(warnings()).To(ConsistOf(HavePrefix("Talos v1.13.8")))
-}
-
-func TestPlanWarnsANodeThatHasReachedItsHopOfALaterBadRelease(t *testing.T) {
-	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
-	j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.8"}
-	current := nodeops.System{Version: "v1.12.11"}
-	workers := []nodeops.Machine{{Name: "w", Assessment: nodeops.Assessment{Current: current, Target: current, UsesISCSI: true}}}
-
-	NewWithT(t).Expect(schedule.Plan{}.WithPath(j.Path(), workers).Warnings).To(ConsistOf(HavePrefix("Talos v1.13.8")))
+	g.Expect(warnings(worker)).To(ConsistOf(HavePrefix("Talos v1.13.8")))
 }
 
 func TestPlanOmitsTheWarningsOfDeletedMachines(t *testing.T) {
-	f := newFleet()
-	f.each("a", func(m *nodeops.Machine) { m.State.History.Warning = "no canary" })
-	f.get("a2").Deleting = true
+	f := newFleet(workersNeed(upgrade))
+	f.Each("a", func(m *nodeops.Machine) { m.State.History.Warning = "no canary" })
+	f.Get("a2").Deleting = true
 
 	check.Equal(t, []string{"Machine a1: no canary"}, schedule.NewPlan(schedule.Admit(f.Input)).Warnings)
 }
 
-func TestPlanSummarizesTheCluster(t *testing.T) {
+func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T) {
 	const (
 		upToDate = controlplanev1.PlanUpToDateReason
 		running  = controlplanev1.PlanOperationRunningReason
@@ -90,43 +86,42 @@ func TestPlanSummarizesTheCluster(t *testing.T) {
 
 	work := nodeops.Work{Kind: nodeops.KindConfig, Summary: "change it"}
 	failedAt := func(step nodeops.Step) func(*fleet) {
-		return func(f *fleet) { f.runs("a1", work).Step, f.get("a1").State.Failure.Message = step, "it broke" }
+		return func(f *fleet) { f.runs("a1", work).Step, f.Get("a1").State.Failure.Message = step, "it broke" }
 	}
 
 	for name, test := range map[string]struct {
 		change          func(*fleet)
 		reason, message string
 	}{
-		"no work":              {func(*fleet) {}, upToDate, "All nodes are up to date"},
-		"no Machines":          {func(f *fleet) { f.Machines = nil }, controlplanev1.NodesUnknownReason, "The Cluster has no Machines"},
-		"granted":              {func(f *fleet) { f.needs("a1", work) }, running, "Machine a1: change it"},
-		"undoing a doubt":      {func(f *fleet) { f.runs("a1", work).Step = nodeops.StepUndo }, running, "Machine a1: change it, step Undo"},
-		"undoing a failure":    {failedAt(nodeops.StepUndo), controlplanev1.OperationFailedReason, "Machine a1: it broke. Waiting for the node to recover"},
-		"uncordoning after it": {failedAt(nodeops.StepRestore), running, "Machine a1: change it, step Restore"},
+		"no work":              {change: unchanged, reason: upToDate, message: "All nodes are up to date"},
+		"no Machines":          {change: func(f *fleet) { f.Machines = nil }, reason: controlplanev1.NodesUnknownReason, message: "The Cluster has no Machines"},
+		"granted":              {change: func(f *fleet) { f.needs("a1", work) }, reason: running, message: "Machine a1: change it"},
+		"undoing a doubt":      {change: func(f *fleet) { f.runs("a1", work).Step = nodeops.StepUndo }, reason: running, message: "Machine a1: change it, step Undo"},
+		"undoing a failure":    {change: failedAt(nodeops.StepUndo), reason: controlplanev1.OperationFailedReason, message: "Machine a1: it broke. Waiting for the node to recover"},
+		"uncordoning after it": {change: failedAt(nodeops.StepRestore), reason: running, message: "Machine a1: change it, step Restore"},
 		"an unhealthy node": {
-			func(f *fleet) { f.get("a1").Unhealthy = "not ready" }, upToDate, "All nodes are up to date, but not all are healthy: Machine a1: not ready",
+			change: func(f *fleet) { f.Get("a1").Unhealthy = "not ready" }, reason: upToDate, message: "All nodes are up to date, but not all are healthy: Machine a1: not ready",
 		},
 		"no endpoint": {
-			func(f *fleet) { f.Verdict.EndpointDown = "it is down" }, controlplanev1.EndpointDownReason, "All nodes are up to date. However, it is down",
+			change: func(f *fleet) { f.Verdict.EndpointDown = "it is down" }, reason: controlplanev1.EndpointDownReason, message: "All nodes are up to date. However, it is down",
 		},
 	} {
-		f := newFleet()
-		f.needs("", nodeops.Work{})
-		test.change(f)
+		f := newFleet(test.change)
 
 		plan := schedule.NewPlan(schedule.Admit(f.Input)).WithHealth(&f.Input)
-		check.EqualIn(t, name, []string{test.reason, test.message}, []string{plan.Reason, plan.Message})
+		check.EqualIn(t, name, test.reason, plan.Reason)
+		check.EqualIn(t, name, test.message, plan.Message)
 	}
 }
 
 func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
-		"Ichor undid the change, and the node passes its checks again": func(*fleet) {},
+		"Ichor undid the change, and the node passes its checks again": unchanged,
 		"Ichor undid the change in part, and the node passes its checks again. Machine a1 cannot take back a volume": func(f *fleet) {
-			f.each("a", func(m *nodeops.Machine) { m.State.History.Trial.Stays = "a volume" })
+			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Stays = "a volume" })
 		},
 		"The previous config is back, but at the last check DNS fails": func(f *fleet) {
-			f.get("a1").State.Failure.Retest = nodeops.Retest{Problem: "DNS fails"}
+			f.Get("a1").State.Failure.Retest = nodeops.Retest{Problem: "DNS fails"}
 		},
 		"The previous config is back, but its Node is not ready": func(f *fleet) {
 			f.Verdict.Symptoms = rolloutwatch.Symptoms{{Name: "node", Machine: "a1"}: {Problem: "its Node is not ready"}}
@@ -136,10 +131,10 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 			f.runs("a1", restart).Step = nodeops.StepRetest
 		},
 	} {
-		f := newFleet()
+		f := newFleet(workersNeed(upgrade))
 		f.Verdict.FailedRollouts = map[string]bool{"rollout": true}
-		f.each("a", func(m *nodeops.Machine) { m.State.History.Trial.Rollout = "rollout" })
-		f.get("a1").State.Failure.Retest.Passed = true
+		f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Rollout = "rollout" })
+		f.Get("a1").State.Failure.Retest.Passed = true
 		change(f)
 
 		check.Equal(t, want, schedule.Plan{}.WithHealth(&f.Input).Aftermath)
@@ -150,7 +145,7 @@ func TestPlanCountsADeletionAndReportsItsCause(t *testing.T) {
 	f := newFleet()
 	f.only("a", upgrade)
 
-	draining, held := f.get("a1"), f.get("a2")
+	draining, held := f.Get("a1"), f.Get("a2")
 	draining.Deleting, draining.Deletion = true, nodeops.Blocked(controlplanev1.PlanMachineDeletingReason, "draining")
 	held.Deleting, held.Deletion = true, nodeops.Blocked(controlplanev1.StorageEvacuationBlockedReason, "a volume blocks it")
 
@@ -158,4 +153,25 @@ func TestPlanCountsADeletionAndReportsItsCause(t *testing.T) {
 	check.Equal(t, len(f.Machines), plan.Total)
 	check.Equal(t, plan.Total-2, plan.UpToDate)
 	check.Equal(t, "Machine a2 is being deleted: a volume blocks it", plan.Message)
+}
+
+func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
+	const pending = "its manifests are still to be applied: no response"
+
+	g, input := NewWithT(t), &schedule.Input{Cluster: nodeops.Cluster{Revision: "1f", Machines: []nodeops.Machine{{Name: "cp1"}}}}
+	m := &input.Machines[0]
+	plan := func() schedule.Plan { return schedule.NewPlan([]schedule.Admission{{Machine: m}}).WithHealth(input) }
+
+	m.State.History.Sync = nodeops.ManifestSync{Since: now, Problem: "no response"}
+	g.Expect(plan()).To(And(HaveField("Reason", controlplanev1.OperationPostponedReason), HaveField("Message", "Machine cp1: "+pending)))
+
+	m.State.Failure = nodeops.Failure{Message: "the cause", Retest: nodeops.Retest{Passed: true}}
+	input.Verdict.FailedRollouts = map[string]bool{"rollout": true}
+
+	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", "1f")))
+	g.Expect(plan().Nodes).To(ConsistOf(And(HaveField("Failure", "the cause"), HaveField("Recovery", ""))))
+
+	m.Leased, m.State.Record.Step = true, nodeops.StepRecover
+
+	g.Expect(plan().Nodes).To(ConsistOf(HaveField("Recovery", "Waiting for the node to recover: no response")))
 }

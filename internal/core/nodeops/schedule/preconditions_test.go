@@ -3,26 +3,29 @@
 package schedule_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
 
-	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
+	const earlierGeneration, currentGeneration = 1, 2
 	const waiting = "the schematics of TalosClusterConfig c are being registered"
 
 	config := func(status metav1.ConditionStatus, generation int64) *bootstrapv1.TalosClusterConfig {
-		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: 2}}
+		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: currentGeneration}}
 		config.Spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tools"}
 
 		if status != "" {
@@ -35,17 +38,17 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 	}
 
 	for name, test := range map[string]struct {
-		config *bootstrapv1.TalosClusterConfig
-		want   string
+		config  *bootstrapv1.TalosClusterConfig
+		blocker string
 	}{
-		"no TalosClusterConfig":   {nil, ""},
-		"no schematic":            {&bootstrapv1.TalosClusterConfig{}, ""},
-		"no condition yet":        {config("", 0), waiting},
-		"earlier list registered": {config(metav1.ConditionTrue, 1), waiting},
-		"rejected by the factory": {config(metav1.ConditionFalse, 2), "TalosClusterConfig c: no such extension"},
-		"current list registered": {config(metav1.ConditionTrue, 2), ""},
+		"no TalosClusterConfig":   {},
+		"no schematic":            {config: &bootstrapv1.TalosClusterConfig{}},
+		"no condition yet":        {config: config("", 0), blocker: waiting},
+		"earlier list registered": {config: config(metav1.ConditionTrue, earlierGeneration), blocker: waiting},
+		"rejected by the factory": {config: config(metav1.ConditionFalse, currentGeneration), blocker: "TalosClusterConfig c: no such extension"},
+		"current list registered": {config: config(metav1.ConditionTrue, currentGeneration)},
 	} {
-		check.EqualIn(t, name, test.want, schedule.CheckSchematics(test.config).Message)
+		check.EqualIn(t, name, test.blocker, schedule.CheckSchematics(test.config).Message)
 	}
 }
 
@@ -56,86 +59,71 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	deleted.Purpose, takenBack.Purpose = nodeops.PurposeRevert, nodeops.PurposeTakeBack
 
 	for name, test := range map[string]struct {
-		work   nodeops.Work
-		openAt time.Time
-		want   string
+		work    nodeops.Work
+		openAt  time.Time
+		granted []string
 	}{
-		"the patch is deleted":           {deleted, now.Add(-time.Minute), "b2"},
-		"the change is taken back":       {takenBack, now.Add(-time.Minute), "b2"},
-		"another change":                 {withReboot, now.Add(-time.Minute), ""},
-		"the gates have been open since": {deleted, now.Add(time.Minute), ""},
-		"the gates have no record":       {deleted, time.Time{}, ""},
+		"the patch is deleted":           {work: deleted, openAt: now.Add(-time.Minute), granted: []string{"b2"}},
+		"the change is taken back":       {work: takenBack, openAt: now.Add(-time.Minute), granted: []string{"b2"}},
+		"another change":                 {work: withReboot, openAt: now.Add(-time.Minute), granted: nil},
+		"the gates have been open since": {work: deleted, openAt: now.Add(time.Minute), granted: nil},
+		"the gates have no record":       {work: deleted, granted: nil},
 	} {
 		f := newFleet()
-		f.needs("", test.work)
-		f.get("a1").State.History.Changed, f.get("b2").State.History.Changed = now.Add(-time.Hour), now
+		f.needs(everyMachine, test.work)
+		f.Get("a1").State.History.Changed, f.Get("b2").State.History.Changed = now.Add(-time.Hour), now
 		f.GatesOpenAt, f.Checks.Gates = test.openAt, nodeops.Blocked("GateClosed", "Ceph is not healthy")
 
-		check.EqualIn(t, name, test.want, strings.Join(grantedIn(schedule.Admit(f.Input)), " "))
+		check.EqualIn(t, name, test.granted, f.granted())
 	}
 }
 
 func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
-	g := NewWithT(t)
-	granted := func(change func(*nodeops.Machine)) []string {
-		f := newFleet()
-		f.Spec.MaxUnavailableWorkers = new(intstr.FromString("100%"))
-		f.each("", func(m *nodeops.Machine) { m.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}) })
-		f.each("a1", change)
-
-		return grantedIn(schedule.Admit(f.Input))
-	}
-	running := func(canary nodeops.CanaryRecord) func(*nodeops.Machine) {
-		return func(m *nodeops.Machine) {
-			m.Leased, m.State.Record = true, nodeops.Record{ID: "id", Work: upgrade, Step: nodeops.StepDrain, Canary: canary}
+	running := func(canary nodeops.CanaryRecord) func(*fleet) {
+		return func(f *fleet) {
+			record := f.runs("a1", upgrade)
+			record.Step, record.Canary = nodeops.StepDrain, canary
 		}
 	}
+	passed := func(f *fleet) {
+		f.Get("a1").State.History.Verified = map[nodeops.Kind]string{upgrade.Kind: upgrade.Signature}
+	}
 
-	g.Expect(granted(func(*nodeops.Machine) {})).To(ConsistOf("a1", "b1"))
-	g.Expect(granted(running(nodeops.CanaryRecord{Started: now}))).To(ConsistOf("b1"))
-	g.Expect(granted(running(nodeops.CanaryRecord{}))).To(ConsistOf("a2", "b1"), "a canary that cannot run holds nothing up")
-	g.Expect(granted(func(m *nodeops.Machine) {
-		m.State.History.Verified = map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Signature}
-	})).To(ConsistOf("a1", "a2", "b1"))
+	grants{
+		"no node has started":      {given: unchanged, granted: []string{"a1", "b1"}},
+		"a1 runs the canary":       {given: running(nodeops.CanaryRecord{Started: now}), granted: []string{"b1"}},
+		"a1 cannot run the canary": {given: running(nodeops.CanaryRecord{}), granted: []string{"a2", "b1"}},
+		"a1 has passed":            {given: passed, granted: []string{"a1", "a2", "b1"}},
+	}.check(t, func(f *fleet) {
+		workersNeed(upgrade)(f)
+		f.maxUnavailable("100%")
+		f.Each(everyMachine, func(m *nodeops.Machine) { m.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}) })
+	})
 }
 
-func TestWorkersGetCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
-	for _, controlPlaneDone := range []bool{false, true} {
-		f := newFleet()
+func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
+	grants{
+		"cp2 lacks them": {given: unchanged, granted: nil},
+		"cp2 has them":   {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = true }, granted: []string{"a1"}},
+	}.check(t, func(f *fleet) {
 		f.only("a1", nodeops.Work{Kind: nodeops.KindConfig, Signature: "cas", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA})
-		f.get("a1").Unavailable = true
-		f.get("cp1").Assessment.InSync = true
-		f.get("cp2").Assessment.InSync = controlPlaneDone
-
-		for _, admission := range schedule.Admit(f.Input) {
-			if admission.Machine.Name == "a1" && admission.Granted != controlPlaneDone {
-				t.Errorf("control plane done %t: granted %t: %s", controlPlaneDone, admission.Granted, admission.Blocker.Message)
-			}
-		}
-	}
+		f.Get("a1").Unavailable = true
+		f.Get("cp1").Assessment.InSync = true
+	})
 }
 
 func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
-	closed := nodeops.Blocked("GateClosed", "Ceph is not healthy")
-
-	for name, test := range map[string]struct {
-		change func(*fleet)
-		want   string
-	}{
-		"all workers have them":       {func(*fleet) {}, "cp1"},
-		"a worker lacks them":         {func(f *fleet) { f.get("a1").Assessment.InSync = false }, ""},
-		"a worker is being checked":   {func(f *fleet) { f.get("a1").Leased = true }, ""},
-		"a deleted worker lacks them": {func(f *fleet) { f.get("a1").Assessment.InSync, f.get("a1").Deleting = false, true }, "cp1"},
-		"a gate holds the first node": {func(f *fleet) { f.Checks.Gates = closed }, ""},
-		"a gate holds no later node":  {func(f *fleet) { f.Checks.Gates, f.get("cp2").Assessment.InSync = closed, true }, "cp1"},
-	} {
-		f := newFleet()
+	grants{
+		"all workers have them":       {given: unchanged, granted: []string{"cp1"}},
+		"a worker lacks them":         {given: func(f *fleet) { f.Get("a1").Assessment.InSync = false }, granted: nil},
+		"a worker is being checked":   {given: func(f *fleet) { f.Get("a1").Leased = true }, granted: nil},
+		"a deleted worker lacks them": {given: func(f *fleet) { f.Get("a1").Assessment.InSync, f.Get("a1").Deleting = false, true }, granted: []string{"cp1"}},
+		"a gate holds the first node": {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil},
+		"a gate holds no later node":  {given: func(f *fleet) { f.Checks.Gates, f.Get("cp2").Assessment.InSync = blocked, true }, granted: []string{"cp1"}},
+	}.check(t, func(f *fleet) {
 		f.onlyConfig("cp1", nodeops.PurposeRotateCA, nodeops.ImpactRestart)
-		f.each("", func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane })
-		test.change(f)
-
-		check.EqualIn(t, name, test.want, f.granted())
-	}
+		f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane })
+	})
 }
 
 // The work of a1 was postponed. The other work, on b1, is postponed for another hour.
@@ -147,57 +135,50 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 		impact    nodeops.Impact
 		postponed nodeops.Postponed
 		other     nodeops.Work
-		want      string
+		granted   []string
 	}{
 		"before the retry":               {postponed: waiting},
-		"a live change ignores a reboot": {postponed: due, other: reboot, want: "a1"},
+		"a live change ignores a reboot": {postponed: due, other: reboot, granted: []string{"a1"}},
 		"a reboot waits for another":     {impact: nodeops.ImpactReboot, postponed: due, other: reboot},
-		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: restart, want: "a1"},
-		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: waiting, want: "a1"},
+		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: restart, granted: []string{"a1"}},
+		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: waiting, granted: []string{"a1"}},
 		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: waiting.Until, Urgent: true}},
 	} {
 		f := newFleet()
 		f.onlyConfig("a1", test.purpose, test.impact)
 		f.needs("b1", test.other)
-		f.get("a1").State.History.Postponed = &test.postponed
-		f.get("b1").State.History.Postponed = &nodeops.Postponed{Until: now.Add(time.Hour)}
+		f.Get("a1").State.History.Postponed = &test.postponed
+		f.Get("b1").State.History.Postponed = &nodeops.Postponed{Until: now.Add(time.Hour)}
 
-		check.EqualIn(t, name, test.want, f.granted())
+		check.EqualIn(t, name, test.granted, f.granted())
 	}
 }
 
 func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
-	f := newFleet()
+	f := newFleet(workersNeed(upgrade))
 	old := nodeops.System{Version: "v1.13.0"}
-	f.get("cp2").Assessment = nodeops.Assessment{Current: old, Target: old}
+	f.Get("cp2").Assessment = nodeops.Assessment{Current: old, Target: old}
 
-	check.Equal(t, "a1", f.granted())
+	check.Equal(t, []string{"a1"}, f.granted())
 }
 
 func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testing.T) {
-	for name, test := range map[string]struct {
-		change func(*fleet)
-		want   string
-	}{
-		"neither has started":    {func(*fleet) {}, "cp2"},
-		"the change has started": {func(f *fleet) { f.runs("a1", restart) }, ""},
-		"the reboot has started": {func(f *fleet) { f.runs("cp2", reboot) }, ""},
-		"the reboot is stuck":    {func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, "a1"},
-		"the reboot is held":     {func(f *fleet) { f.get("cp2").Settings.Hold = nodeops.Queued("locked") }, "a1"},
-	} {
-		f := newFleet()
+	grants{
+		"neither has started":    {given: unchanged, granted: []string{"cp2"}},
+		"the change has started": {given: func(f *fleet) { f.runs("a1", restart) }, granted: nil},
+		"the reboot has started": {given: func(f *fleet) { f.runs("cp2", reboot) }, granted: nil},
+		"the reboot is stuck":    {given: func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, granted: []string{"a1"}},
+		"the reboot is held":     {given: func(f *fleet) { f.Get("cp2").Settings.Hold = nodeops.Queued("locked") }, granted: []string{"a1"}},
+	}.check(t, func(f *fleet) {
 		f.Machines = f.Machines[1:]
 		f.only("cp2", reboot)
 		f.needs("a1", restart)
-		test.change(f)
-
-		check.EqualIn(t, name, test.want, f.granted())
-	}
+	})
 }
 
 func TestGatesAreAwaitedFromAChangeUntilTheyAreOpen(t *testing.T) {
 	f := newFleet()
-	f.get("a1").State.History.Changed = now
+	f.Get("a1").State.History.Changed = now
 	check.EqualIn(t, "no gates", false, f.AwaitsOpenGates())
 
 	f.Spec.Gates = []controlplanev1.Gate{{Name: "ceph"}}
@@ -205,4 +186,35 @@ func TestGatesAreAwaitedFromAChangeUntilTheyAreOpen(t *testing.T) {
 
 	f.GatesOpenAt = now.Add(time.Second)
 	check.EqualIn(t, "open since", false, f.AwaitsOpenGates())
+}
+
+// The gates are read from the examples in docs/how-to/upgrade-controls.md.
+func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
+	_, recipes, _ := strings.Cut(string(nodeopstest.Must(os.ReadFile("../../../../docs/how-to/upgrade-controls.md"))), "```yaml\ngates:")
+	recipes, _, _ = strings.Cut(recipes, "```")
+
+	var gates []controlplanev1.Gate
+
+	nodeopstest.Must(0, yaml.UnmarshalStrict([]byte(recipes), &gates))
+
+	const healthy = "spec: {instances: 3}\nstatus: {phase: Cluster in healthy state, readyInstances: 3, currentPrimary: a, targetPrimary: a}"
+
+	for _, test := range []struct {
+		objects []string
+		open    bool
+	}{
+		{objects: []string{healthy, healthy}, open: true},
+		{objects: []string{healthy, strings.Replace(healthy, "readyInstances: 3", "readyInstances: 2", 1)}, open: false},
+		{objects: []string{strings.Replace(healthy, "targetPrimary: a", "targetPrimary: b", 1)}, open: false},
+		{open: false},
+	} {
+		objects := make([]unstructured.Unstructured, len(test.objects))
+		for i, text := range test.objects {
+			nodeopstest.Must(0, yaml.Unmarshal([]byte("kind: Any\n"+text), &objects[i]))
+		}
+
+		if got := schedule.CheckGate(gates[0], objects); got.Blocks() == test.open {
+			t.Errorf("gate %s on %q: got %q", gates[0].Name, test.objects, got.Message)
+		}
+	}
 }

@@ -4,6 +4,7 @@ package schedule_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 // newQueue returns a fleet in which a proven light change has filled all slots, and the queue of the other workers.
@@ -25,7 +27,7 @@ func newQueue() (*fleet, *schedule.Queue) {
 
 	f.only("w", sysctl)
 	f.finished("a1", sysctl)
-	f.each("w", func(m *nodeops.Machine) {
+	f.Each("w", func(m *nodeops.Machine) {
 		m.Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "now", Cron: now.UTC().Format("4 15 * * *"), DurationMinutes: 60}}
 	})
 
@@ -40,39 +42,44 @@ func newQueue() (*fleet, *schedule.Queue) {
 
 func (f *fleet) lease(admissions []schedule.Admission) {
 	for _, name := range grantedIn(admissions) {
-		f.get(name).Leased = true
+		f.Get(name).Leased = true
 	}
 }
 
-// events happen to a Machine during a rollout. The first one is the normal end of its operation.
-var events = []func(*fleet, *nodeops.Machine){
-	func(f *fleet, m *nodeops.Machine) { f.finished(m.Name, sysctl); m.Leased = false },
-	func(_ *fleet, m *nodeops.Machine) { m.Leased = false },
-	func(_ *fleet, m *nodeops.Machine) { m.Deleting = true },
-	func(_ *fleet, m *nodeops.Machine) { m.Unavailable = true },
-	func(_ *fleet, m *nodeops.Machine) { m.Unhealthy = "under pressure" },
-	func(_ *fleet, m *nodeops.Machine) { m.Assessment.Problem = nodeops.Blocked("Reason", "a problem") },
-	func(_ *fleet, m *nodeops.Machine) {
-		m.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Message: "failed"}
-	},
-	func(_ *fleet, m *nodeops.Machine) {
-		m.State.Record = nodeops.Record{ID: "id", Work: sysctl, Stuck: true}
-	},
+func (f *fleet) finish(m *nodeops.Machine) {
+	f.finished(m.Name, sysctl)
+	m.Leased = false
+}
+
+// setbacks can happen to a Machine during a rollout.
+var setbacks = map[string]func(*nodeops.Machine){
+	"lease lost":  func(m *nodeops.Machine) { m.Leased = false },
+	"deleted":     func(m *nodeops.Machine) { m.Deleting = true },
+	"unavailable": func(m *nodeops.Machine) { m.Unavailable = true },
+	"unhealthy":   func(m *nodeops.Machine) { m.Unhealthy = "under pressure" },
+	"blocked":     func(m *nodeops.Machine) { m.Assessment.Problem = blocked },
+	"in doubt":    func(m *nodeops.Machine) { m.State.History.Trial.Doubt.Phase = nodeops.DoubtUndoing },
+	"failed":      func(m *nodeops.Machine) { m.State.Failure = nodeops.Failure{Kind: sysctl.Kind, Message: "failed"} },
+	"stuck":       func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: sysctl, Stuck: true} },
 }
 
 func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
-	for i, event := range events {
+	for name, setback := range setbacks {
 		f, queue := newQueue()
-		event(f, f.get("w00"))
-		NewWithT(t).Expect(queue.Update(f.get("w00"))).To(Equal(i == 0), "event %d", i)
+		setback(f.Get("w00"))
+		check.EqualIn(t, name, false, queue.Update(f.Get("w00")))
 	}
 
 	f, queue := newQueue()
-	f.get("a2").Leased = true
+	f.finish(f.Get("w01"))
+	f.Get("a2").Leased = true
 
-	for name, valid := range map[string]bool{"w00": true, "a1": true, "w47": false, "a2": false, "cp1": false} {
-		NewWithT(t).Expect(queue.Update(f.get(name))).To(Equal(valid), name)
-	}
+	check.EqualIn(t, "a worker still runs", true, queue.Update(f.Get("w00")))
+	check.EqualIn(t, "a worker has just finished", true, queue.Update(f.Get("w01")))
+	check.EqualIn(t, "a worker had finished before", true, queue.Update(f.Get("a1")))
+	check.EqualIn(t, "a queued worker changes", false, queue.Update(f.Get("w47")))
+	check.EqualIn(t, "another worker takes the lease", false, queue.Update(f.Get("a2")))
+	check.EqualIn(t, "a control-plane Machine changes", false, queue.Update(f.Get("cp1")))
 }
 
 func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
@@ -81,11 +88,11 @@ func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 		f, queue := newQueue()
 
 		for valid := true; valid; {
-			m, event := &f.Machines[random.IntN(len(f.Machines))], events[0]
+			m, event := &f.Machines[random.IntN(len(f.Machines))], f.finish
 
 			switch rare := random.IntN(100); {
 			case rare == 0:
-				event = events[random.IntN(len(events))]
+				event = setbacks[slices.Sorted(maps.Keys(setbacks))[random.IntN(len(setbacks))]]
 			case rare == 1:
 				f.Now = f.Now.Add(time.Hour)
 			case rare == 2:
@@ -94,14 +101,14 @@ func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 				continue
 			}
 
-			if event(f, m); !queue.Update(m) {
+			if event(m); !queue.Update(m) {
 				break
 			}
 
 			var granted []schedule.Admission
 
 			granted, valid = queue.Admit(f.Now, f.Checks.Gates)
-			g.Expect(grantedIn(granted)).To(Equal(grantedIn(schedule.Admit(f.Input))), "seed %d", seed)
+			g.Expect(grantedIn(granted)).To(Equal(f.granted()), "seed %d", seed)
 			f.lease(granted)
 		}
 	}

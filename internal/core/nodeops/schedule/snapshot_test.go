@@ -15,13 +15,9 @@ func TestPreUpgradeEtcdSnapshotCoversOnlyItsOwnUpgradeAndExpiresInAnHour(t *test
 	record := schedule.SnapshotRecord{Upgrade: "first"}
 	record.LastSuccessTime.Time = now
 
-	for _, test := range []struct {
-		upgrade string
-		age     time.Duration
-		want    bool
-	}{{"first", time.Minute, true}, {"first", time.Hour, false}, {"second", time.Minute, false}} {
-		check.EqualIn(t, test.upgrade+" after "+test.age.String(), test.want, record.Covers(test.upgrade, now.Add(test.age)))
-	}
+	check.EqualIn(t, "its upgrade", true, record.Covers("first", now.Add(time.Minute)))
+	check.EqualIn(t, "an hour later", false, record.Covers("first", now.Add(time.Hour)))
+	check.EqualIn(t, "another upgrade", false, record.Covers("second", now.Add(time.Minute)))
 }
 
 func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
@@ -34,21 +30,19 @@ func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
 	}
 }
 
-func TestEtcdSnapshotsBeforeAnUpgradeAreRetained(t *testing.T) {
+func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 	var record schedule.SnapshotRecord
-
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 	for _, taken := range []struct {
 		name, upgrade string
 		pinned        []string
 	}{
-		{"a", "", nil},
-		{"b", "first", []string{"b"}},
-		{"c", "", []string{"b"}},
-		{"d", "first", []string{"b", "d"}},
-		{"e", "first", []string{"b", "e"}},
-		{"f", "second", []string{"f"}},
+		{name: "a"},
+		{name: "b", upgrade: "first", pinned: []string{"b"}},
+		{name: "c", pinned: []string{"b"}},
+		{name: "d", upgrade: "first", pinned: []string{"b", "d"}},
+		{name: "e", upgrade: "first", pinned: []string{"b", "e"}},
+		{name: "f", upgrade: "second", pinned: []string{"f"}},
 	} {
 		record = record.With(taken.name, now, taken.upgrade)
 

@@ -16,14 +16,13 @@ import (
 
 // cp1 is restarting, and another Machine has to go back urgently.
 func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
-	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.each("cp1", change) } }
+	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.Each("cp1", change) } }
 	at := func(step nodeops.Step, age time.Duration) func(*fleet) {
 		return holder(func(m *nodeops.Machine) { m.State.Record.Step, m.State.Record.Since = step, now.Add(-age) })
 	}
-	nothing := func(*fleet) {}
 	notServing := func(f *fleet) { f.Vitals.APIServers[0].NotReady = "down" }
 	light := holder(func(m *nodeops.Machine) { m.State.Record.Work = sysctl })
-	deleted := func(f *fleet) { light(f); f.get("cp1").Deleting = true }
+	deleted := func(f *fleet) { light(f); f.Get("cp1").Deleting = true }
 	endpointDown := func(f *fleet) { f.Verdict.EndpointDown = "down" }
 	noRoute := func(f *fleet) {
 		f.Vitals.APIServers[0] = health.APIServer{Machine: "cp2", PodReady: true, NotReady: "timeout"}
@@ -35,58 +34,49 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 		change  func(*fleet)
 		granted bool
 	}{
-		"a serving node":                  {"cp2", nodeops.ImpactRestart, nothing, false},
-		"a light change":                  {"cp2", nodeops.ImpactLight, nothing, true},
-		"a node that is down":             {"cp2", nodeops.ImpactRestart, notServing, true},
-		"its reboot":                      {"cp2", nodeops.ImpactReboot, notServing, false},
-		"a ready pod":                     {"cp2", nodeops.ImpactRestart, noRoute, false},
-		"a ready pod without an endpoint": {"cp2", nodeops.ImpactRestart, func(f *fleet) { noRoute(f); endpointDown(f) }, true},
-		"a worker":                        {"a1", nodeops.ImpactReboot, nothing, true},
-		"a worker without the API":        {"a1", nodeops.ImpactReboot, func(f *fleet) { f.Disconnected = true }, false},
-		"a live change without the API":   {"a1", nodeops.ImpactRestart, func(f *fleet) { f.Disconnected = true }, true},
+		"a serving node":                  {machine: "cp2", impact: nodeops.ImpactRestart, change: unchanged, granted: false},
+		"a light change":                  {machine: "cp2", impact: nodeops.ImpactLight, change: unchanged, granted: true},
+		"a node that is down":             {machine: "cp2", impact: nodeops.ImpactRestart, change: notServing, granted: true},
+		"its reboot":                      {machine: "cp2", impact: nodeops.ImpactReboot, change: notServing, granted: false},
+		"a ready pod":                     {machine: "cp2", impact: nodeops.ImpactRestart, change: noRoute, granted: false},
+		"a ready pod without an endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { noRoute(f); endpointDown(f) }, granted: true},
+		"a worker":                        {machine: "a1", impact: nodeops.ImpactReboot, change: unchanged, granted: true},
+		"a worker without the API":        {machine: "a1", impact: nodeops.ImpactReboot, change: func(f *fleet) { f.Disconnected = true }, granted: false},
+		"a live change without the API":   {machine: "a1", impact: nodeops.ImpactRestart, change: func(f *fleet) { f.Disconnected = true }, granted: true},
 		"a worker after the control plane": {
-			"a1", nodeops.ImpactReboot, holder(func(m *nodeops.Machine) { m.State.Record.Work.Purpose = nodeops.PurposeUrgentTakeBack }), false,
+			machine: "a1", impact: nodeops.ImpactReboot, change: holder(func(m *nodeops.Machine) { m.State.Record.Work.Purpose = nodeops.PurposeUrgentTakeBack }), granted: false,
 		},
-		"the holder restarts nothing":     {"cp2", nodeops.ImpactReboot, light, true},
-		"the holder is about to start":    {"cp2", nodeops.ImpactRestart, holder(func(m *nodeops.Machine) { m.State = nodeops.State{} }), false},
-		"the holder has passed":           {"cp2", nodeops.ImpactRestart, at(nodeops.StepWorkloads, 0), true},
-		"the holder takes long":           {"cp2", nodeops.ImpactRestart, at(nodeops.StepVerify, time.Hour), false},
-		"the holder may still recover":    {"cp2", nodeops.ImpactRestart, at(nodeops.StepRecover, 5*time.Minute), false},
-		"the holder does not recover":     {"cp2", nodeops.ImpactRestart, at(nodeops.StepRecover, 6*time.Minute), true},
-		"the holder is being deleted":     {"cp2", nodeops.ImpactRestart, deleted, false},
-		"the endpoint is down":            {"cp2", nodeops.ImpactRestart, endpointDown, false},
-		"the deletion needs the endpoint": {"cp2", nodeops.ImpactRestart, func(f *fleet) { deleted(f); endpointDown(f) }, true},
+		"the holder restarts nothing":     {machine: "cp2", impact: nodeops.ImpactReboot, change: light, granted: true},
+		"the holder is about to start":    {machine: "cp2", impact: nodeops.ImpactRestart, change: holder(func(m *nodeops.Machine) { m.State = nodeops.State{} }), granted: false},
+		"the holder has passed":           {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepWorkloads, 0), granted: true},
+		"the holder takes long":           {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepVerify, time.Hour), granted: false},
+		"the holder may still recover":    {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepRecover, 5*time.Minute), granted: false},
+		"the holder does not recover":     {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepRecover, 6*time.Minute), granted: true},
+		"the holder is being deleted":     {machine: "cp2", impact: nodeops.ImpactRestart, change: deleted, granted: false},
+		"the endpoint is down":            {machine: "cp2", impact: nodeops.ImpactRestart, change: endpointDown, granted: false},
+		"the deletion needs the endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { deleted(f); endpointDown(f) }, granted: true},
 	} {
 		f := newFleet()
 		f.only(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
 		f.Timing, f.Vitals.APIServers = nodeops.DefaultTiming(), health.APIServers{{Machine: "cp2", Responded: true}}
 		f.Verdict.Orders = map[string]rolloutwatch.Orders{test.machine: {Urgent: true}}
-		f.get("cp1").Leased, f.get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: restart, Step: nodeops.StepTry, Since: now}
+		f.Get("cp1").Leased, f.Get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: restart, Step: nodeops.StepTry, Since: now}
 		test.change(f)
 
-		check.EqualIn(t, name, test.granted, slices.Contains(grantedIn(schedule.Admit(f.Input)), test.machine))
+		check.EqualIn(t, name, test.granted, slices.Contains(f.granted(), test.machine))
 	}
 }
 
 func TestSecondAttemptPrecedesOtherNodes(t *testing.T) {
 	f := newFleet()
 	f.only("b", restart)
-	f.get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone
+	f.Get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone
 
-	check.Equal(t, []string{"b2"}, grantedIn(schedule.Admit(f.Input)))
-}
-
-func TestDoubtEndsTheQueue(t *testing.T) {
-	_, queue := newQueue()
-	m := &nodeops.Machine{Name: "w00", Leased: true}
-	check.Equal(t, true, queue.Update(m))
-
-	m.State.History.Trial.Doubt.Phase = nodeops.DoubtUndoing
-	check.Equal(t, false, queue.Update(m))
+	check.Equal(t, []string{"b2"}, f.granted())
 }
 
 func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
-	f := newFleet()
+	f := newFleet(workersNeed(upgrade))
 	f.Verdict.Orders = map[string]rolloutwatch.Orders{"a1": {TakeBack: true}}
 	check.Equal(t, false, schedule.Plan{}.WithHealth(&f.Input).TakingBack)
 
@@ -98,29 +88,29 @@ func TestFailedChangeStopsRevertsUnlessItHasCutItsNodeOff(t *testing.T) {
 	for name, test := range map[string]struct {
 		failed               nodeops.Kind
 		unreachable, reverts bool
-		want                 string
+		granted              []string
 	}{
 		"a change has failed":           {failed: nodeops.KindConfig},
-		"a change has cut its node off": {failed: nodeops.KindConfig, unreachable: true, want: "a1"},
+		"a change has cut its node off": {failed: nodeops.KindConfig, unreachable: true, granted: []string{"a1"}},
 		"a revert has cut its node off": {failed: nodeops.KindConfig, unreachable: true, reverts: true},
-		"an upgrade has failed":         {failed: nodeops.KindUpgrade, want: "a1"},
+		"an upgrade has failed":         {failed: nodeops.KindUpgrade, granted: []string{"a1"}},
 	} {
 		f := newFleet()
 		f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart)
 
-		other := f.get("b1")
+		other := f.Get("b1")
 		other.State.Failure.Kind, other.State.History.Trial.Reverts = test.failed, test.reverts
 
 		if test.unreachable {
 			other.Assessment = nodeops.Assessment{}
 		}
 
-		check.EqualIn(t, name, test.want, f.granted())
+		check.EqualIn(t, name, test.granted, f.granted())
 	}
 }
 
 func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
-	workerDown := func(f *fleet) { f.get("b1").Unavailable = true }
+	workerDown := func(f *fleet) { f.Get("b1").Unavailable = true }
 	workerBusy := func(f *fleet) { f.runs("b1", reboot) }
 	workerStuck := func(f *fleet) { f.runs("b1", reboot).Stuck = true }
 	gateClosed := func(f *fleet) { f.Checks.Gates = nodeops.Blocked("GateClosed", "Ceph is not healthy") }
@@ -130,23 +120,23 @@ func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
 		purpose  nodeops.Purpose
 		impact   nodeops.Impact
 		obstacle func(*fleet)
-		want     string
+		granted  []string
 	}{
-		"a take-back passes a lost worker":      {nodeops.PurposeTakeBack, nodeops.ImpactReboot, workerDown, "a1"},
-		"an urgent revert passes a lost worker": {nodeops.PurposeUrgentRevert, nodeops.ImpactReboot, workerDown, "a1"},
-		"a live revert passes a lost worker":    {nodeops.PurposeRevert, nodeops.ImpactRestart, workerDown, "a1"},
-		"a revert with a reboot waits for it":   {nodeops.PurposeRevert, nodeops.ImpactReboot, workerDown, ""},
-		"an urgent reboot waits for another":    {nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerBusy, ""},
-		"an urgent reboot passes a stuck one":   {nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerStuck, "a1"},
-		"urgent live work passes a reboot":      {nodeops.PurposeUrgentTakeBack, nodeops.ImpactRestart, workerBusy, "a1"},
-		"a live revert passes a gate":           {nodeops.PurposeRevert, nodeops.ImpactRestart, gateClosed, "a1"},
-		"a take-back passes a symptom":          {nodeops.PurposeTakeBack, nodeops.ImpactRestart, suspected, "a1"},
-		"the change waits during a symptom":     {nodeops.PurposeUpdate, nodeops.ImpactRestart, suspected, ""},
+		"a take-back passes a lost worker":      {purpose: nodeops.PurposeTakeBack, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: []string{"a1"}},
+		"an urgent revert passes a lost worker": {purpose: nodeops.PurposeUrgentRevert, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: []string{"a1"}},
+		"a live revert passes a lost worker":    {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactRestart, obstacle: workerDown, granted: []string{"a1"}},
+		"a revert with a reboot waits for it":   {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: nil},
+		"an urgent reboot waits for another":    {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactReboot, obstacle: workerBusy, granted: nil},
+		"an urgent reboot passes a stuck one":   {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactReboot, obstacle: workerStuck, granted: []string{"a1"}},
+		"urgent live work passes a reboot":      {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactRestart, obstacle: workerBusy, granted: []string{"a1"}},
+		"a live revert passes a gate":           {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactRestart, obstacle: gateClosed, granted: []string{"a1"}},
+		"a take-back passes a symptom":          {purpose: nodeops.PurposeTakeBack, impact: nodeops.ImpactRestart, obstacle: suspected, granted: []string{"a1"}},
+		"the change waits during a symptom":     {purpose: nodeops.PurposeUpdate, impact: nodeops.ImpactRestart, obstacle: suspected, granted: nil},
 	} {
 		f := newFleet()
 		f.onlyConfig("a1", test.purpose, test.impact)
 		test.obstacle(f)
 
-		check.EqualIn(t, name, test.want, f.granted())
+		check.EqualIn(t, name, test.granted, f.granted())
 	}
 }
