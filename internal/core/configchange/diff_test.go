@@ -65,26 +65,24 @@ func vary(format, from, to string) edit {
 	return edit{from: fmt.Sprintf(format, from), to: fmt.Sprintf(format, to)}
 }
 
-func TestDiffListsChangedPaths(t *testing.T) {
-	tests := map[string]struct {
+func TestDiffListsEachChangeWithItsTypePathAndEffect(t *testing.T) {
+	for name, test := range map[string]struct {
 		edit
 		want string
 	}{
-		"formatting": {edit{from: "machine: {network: {}, type: worker} # comment", to: "machine:\n  type: 'worker'"}, ""},
-		"field":      {edit{to: "machine: {sysctls: {a/b: x}}"}, "Added Config:/machine/sysctls/a~1b Immediate"},
-		"list":       {edit{from: "machine: {files: [{path: /var/x}]}"}, "Removed Config:/machine/files Reboot"},
-		"document":   {edit{to: "---{kind: NetworkRuleConfig, name: x}"}, "Added NetworkRuleConfig/x Try"},
-		"authorizer order": {edit{
+		"formatting": {edit: edit{from: "machine: {network: {}, type: worker} # comment", to: "machine:\n  type: 'worker'"}, want: ""},
+		"field":      {edit: edit{to: "machine: {sysctls: {a/b: x}}"}, want: "Added Config:/machine/sysctls/a~1b Immediate"},
+		"list":       {edit: edit{from: "machine: {files: [{path: /var/x}]}"}, want: "Removed Config:/machine/files Reboot"},
+		"document":   {edit: edit{to: "---{kind: NetworkRuleConfig, name: x}"}, want: "Added NetworkRuleConfig/x Try"},
+		"authorizer order": {edit: edit{
 			from: "---{kind: KubeAuthorizerConfig, name: a}---{kind: KubeAuthorizerConfig, name: b}",
 			to:   "---{kind: KubeAuthorizerConfig, name: b}---{kind: KubeAuthorizerConfig, name: a}",
-		}, "Reordered KubeAuthorizerConfig/a Restart"},
+		}, want: "Reordered KubeAuthorizerConfig/a Restart"},
 		"default beside a change": {
-			vary("---{kind: KubeSchedulerConfig, %s}", "image: a", "image: b, enabled: true"),
-			"Added KubeSchedulerConfig:/enabled None\nModified KubeSchedulerConfig:/image Restart",
+			edit: vary("---{kind: KubeSchedulerConfig, %s}", "image: a", "image: b, enabled: true"),
+			want: "Added KubeSchedulerConfig:/enabled None\nModified KubeSchedulerConfig:/image Restart",
 		},
-	}
-
-	for name, test := range tests {
+	} {
 		var got []string
 		for _, change := range test.diff(t) {
 			got = append(got, fmt.Sprintf("%s %s %s", change.Type, change, change.Effect))
@@ -210,7 +208,7 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	}
 }
 
-func TestEncryptionKeyChangesAreClassified(t *testing.T) {
+func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testing.T) {
 	const (
 		first, second, rotated = "{slot: 0, static: {passphrase: hunter1}}", "{slot: 1, tpm: {}}", "{slot: 0, static: {passphrase: hunter2}}"
 		both, lockedOut        = first + "," + second, "add the new key in another slot"
@@ -290,24 +288,22 @@ func TestChangesToAnUnloadableConfigAreClassifiedAsRebootOrImpossible(t *testing
 func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.T) {
 	const manifest = "---{kind: KubeInlineManifestConfig, name: m, manifest: %s}"
 
-	tests := map[string]struct {
+	for name, test := range map[string]struct {
 		edit
 		want string
 	}{
-		"Flannel off":        {edit{from: "---{kind: KubeFlannelCNIConfig}"}, "Flannel DaemonSet stays"},
-		"legacy Flannel off": {vary("cluster: {network: {%s}}", "dnsDomain: a", "dnsDomain: a, cni: {name: none}"), "Flannel DaemonSet stays"},
-		"kube-proxy off":     {vary("cluster: {proxy: {image: a, %s}}", "", "disabled: true"), "kube-proxy DaemonSet stays"},
-		"CoreDNS off":        {vary("---{kind: KubeCoreDNSConfig, enabled: %s}", "true", "false"), "CoreDNS Deployment stays"},
-		"Talos API off":      {edit{from: "---{kind: KubeTalosAPIAccessConfig}"}, "service accounts"},
-		"KubePrism port":     {vary("---{kind: KubePrismConfig, port: %s}", "7445", "7446"), "keep their API server address"},
-		"node CIDR size":     {vary("---{kind: KubeNetworkConfig, nodeCIDRMaskSizeIPv4: %s}", "24", "25"), "keep their pod CIDRs"},
-		"kubelet's labels":   {edit{to: "machine: {kubelet: {extraArgs: {node-labels: a=b}}}"}, "registered with"},
-		"new manifest":       {edit{to: fmt.Sprintf(manifest, "a")}, ""},
-		"kube-proxy mode":    {vary("---{kind: KubeProxyConfig, mode: %s}", "ipvs", "nftables"), ""},
-		"worker":             {vary("machine: {type: worker}\ncluster: {proxy: {disabled: %s}}", "false", "true"), ""},
-	}
-
-	for name, test := range tests {
+		"Flannel off":        {edit: edit{from: "---{kind: KubeFlannelCNIConfig}"}, want: "Flannel DaemonSet stays"},
+		"legacy Flannel off": {edit: vary("cluster: {network: {%s}}", "dnsDomain: a", "dnsDomain: a, cni: {name: none}"), want: "Flannel DaemonSet stays"},
+		"kube-proxy off":     {edit: vary("cluster: {proxy: {image: a, %s}}", "", "disabled: true"), want: "kube-proxy DaemonSet stays"},
+		"CoreDNS off":        {edit: vary("---{kind: KubeCoreDNSConfig, enabled: %s}", "true", "false"), want: "CoreDNS Deployment stays"},
+		"Talos API off":      {edit: edit{from: "---{kind: KubeTalosAPIAccessConfig}"}, want: "service accounts"},
+		"KubePrism port":     {edit: vary("---{kind: KubePrismConfig, port: %s}", "7445", "7446"), want: "keep their API server address"},
+		"node CIDR size":     {edit: vary("---{kind: KubeNetworkConfig, nodeCIDRMaskSizeIPv4: %s}", "24", "25"), want: "keep their pod CIDRs"},
+		"kubelet's labels":   {edit: edit{to: "machine: {kubelet: {extraArgs: {node-labels: a=b}}}"}, want: "registered with"},
+		"new manifest":       {edit: edit{to: fmt.Sprintf(manifest, "a")}, want: ""},
+		"kube-proxy mode":    {edit: vary("---{kind: KubeProxyConfig, mode: %s}", "ipvs", "nftables"), want: ""},
+		"worker":             {edit: vary("machine: {type: worker}\ncluster: {proxy: {disabled: %s}}", "false", "true"), want: ""},
+	} {
 		if got := strings.Join(test.diff(t).Notes(), "\n"); !strings.Contains(cmp.Or(got, "no note"), cmp.Or(test.want, "no note")) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}

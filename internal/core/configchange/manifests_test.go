@@ -12,11 +12,12 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestChangedManifestsAndTheirNotes(t *testing.T) {
+func TestManifestIsAppliedAndNotedOnlyIfItsObjectsOrItsURLChange(t *testing.T) {
 	const (
 		a       = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: apps}}"
 		editedA = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: apps}, data: {k: v}}"
 		b       = "{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: Service, metadata: {name: b}}]}"
+		prunes  = false
 		stay    = " stay in the cluster, unless nodeOperations.pruneManifests is set"
 	)
 
@@ -26,52 +27,46 @@ func TestChangedManifestsAndTheirNotes(t *testing.T) {
 	legacy := func(cluster string) string { return "cluster: {" + cluster + "}" }
 
 	for name, tc := range map[string]struct {
-		talos, from, to string
-		ids, notes      []string
+		talos      version.Talos
+		from, to   string
+		ids, notes []string
 	}{
 		"edited": {
-			"v1.14.1", inline("m", a, b), inline("m", editedA, b),
-			[]string{"99-m"},
-			[]string{"manifest m is applied to the cluster, with changes to ConfigMap apps/a"},
+			talos: talos114, from: inline("m", a, b), to: inline("m", editedA, b),
+			ids:   []string{"99-m"},
+			notes: []string{"manifest m is applied to the cluster, with changes to ConfigMap apps/a"},
 		},
 		"removed": {
-			"v1.14.1", inline("m", a, b) + inline("other", b), inline("other", b),
-			[]string{"99-m"},
-			[]string{"objects that leave manifest m" + stay + ": ConfigMap apps/a"},
+			talos: talos114, from: inline("m", a, b) + inline("other", b), to: inline("other", b),
+			ids:   []string{"99-m"},
+			notes: []string{"objects that leave manifest m" + stay + ": ConfigMap apps/a"},
 		},
-		"added": {"v1.14.1", "", inline("m", b), []string{"99-m"}, []string{"manifest m is applied to the cluster, with changes to Service b"}},
+		"added": {talos: talos114, to: inline("m", b), ids: []string{"99-m"}, notes: []string{"manifest m is applied to the cluster, with changes to Service b"}},
 		"new URL": {
-			"v1.14.1", legacy("extraManifests: [u1]"), legacy("extraManifests: [u2]"),
-			[]string{"99-u2", "99-u1"},
-			[]string{"manifest u2 is applied to the cluster", "objects that only u1 has" + stay},
+			talos: talos114, from: legacy("extraManifests: [u1]"), to: legacy("extraManifests: [u2]"),
+			ids:   []string{"99-u2", "99-u1"},
+			notes: []string{"manifest u2 is applied to the cluster", "objects that only u1 has" + stay},
 		},
-		"CNI of Talos 1.13": {"v1.13.9", "", legacy("network: {cni: {urls: [u]}}"), []string{"05-u"}, []string{"manifest u is applied to the cluster"}},
-		"CNI of Talos 1.14": {"v1.14.1", "", legacy("network: {cni: {urls: [u]}}"), []string{"99-u"}, []string{"manifest u is applied to the cluster"}},
+		"CNI of Talos 1.13": {talos: talos113, to: legacy("network: {cni: {urls: [u]}}"), ids: []string{"05-u"}, notes: []string{"manifest u is applied to the cluster"}},
+		"CNI of Talos 1.14": {talos: talos114, to: legacy("network: {cni: {urls: [u]}}"), ids: []string{"99-u"}, notes: []string{"manifest u is applied to the cluster"}},
 		"moved to a document": {
-			talos: "v1.14.1", from: legacy(fmt.Sprintf("inlineManifests: [{name: m, contents: %q}]", "# none\n---\n"+a)), to: inline("m", a),
+			talos: talos114, from: legacy(fmt.Sprintf("inlineManifests: [{name: m, contents: %q}]", "# none\n---\n"+a)), to: inline("m", a),
 		},
-		"URL moved to a document": {talos: "v1.14.1", from: legacy("extraManifests: [u]"), to: "{kind: KubeExternalManifestConfig, name: a, url: u}"},
-		"renamed":                 {talos: "v1.14.1", from: inline("m", a), to: inline("other", a)},
-		"other headers":           {talos: "v1.14.1", from: legacy("extraManifests: [u]"), to: legacy("extraManifests: [u], extraManifestHeaders: {a: b}")},
-		"worker":                  {talos: "v1.14.1", from: "machine: {type: worker}", to: "machine: {type: worker}" + inline("m", a)},
+		"URL moved to a document": {talos: talos114, from: legacy("extraManifests: [u]"), to: "{kind: KubeExternalManifestConfig, name: a, url: u}"},
+		"renamed":                 {talos: talos114, from: inline("m", a), to: inline("other", a)},
+		"other headers":           {talos: talos114, from: legacy("extraManifests: [u]"), to: legacy("extraManifests: [u], extraManifestHeaders: {a: b}")},
+		"worker":                  {talos: talos114, from: "machine: {type: worker}", to: "machine: {type: worker}" + inline("m", a)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			talos, err := version.ParseTalos(tc.talos)
-			check.NoError(t, err)
-
-			from, err := configchange.Parse([]byte(tc.from))
-			check.NoError(t, err)
-
-			to, err := configchange.Parse([]byte(tc.to))
-			check.NoError(t, err)
+			from, to := must(configchange.Parse([]byte(tc.from))), must(configchange.Parse([]byte(tc.to)))
 
 			var ids []string
-			for _, change := range configchange.ChangedManifests(from, to, talos) {
+			for _, change := range configchange.ChangedManifests(from, to, tc.talos) {
 				ids = append(ids, change.ID)
 			}
 
 			check.Equal(t, tc.ids, ids)
-			check.Equal(t, tc.notes, configchange.ManifestNotes(from, to, talos, false))
+			check.Equal(t, tc.notes, configchange.ManifestNotes(from, to, tc.talos, prunes))
 		})
 	}
 }

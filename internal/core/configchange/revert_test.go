@@ -21,20 +21,18 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 
 	// In each case, edit is the config change to revert. reverted names the location that the revert restores, and staying the one that it
 	// cannot.
-	tests := map[string]struct {
+	for name, test := range map[string]struct {
 		edit
 		reverted, staying string
 	}{
-		"a sysctl":                   {edit{to: "machine: {sysctls: {a: b}}"}, "Config:/machine/sysctls/a", ""},
-		"a sysctl beside a volume":   {edit{to: "machine: {sysctls: {a: b}}" + volume}, "Config:/machine/sysctls/a", "UserVolumeConfig/data"},
-		"a Kubernetes patch version": {vary(apiServer, "v1.35.3", "v1.35.4"), "Config:/cluster/apiServer/image", ""},
-		"a Kubernetes minor version": {vary(apiServer, "v1.35.4", "v1.36.1"), "", "Config:/cluster/apiServer/image"},
-		"an added disk key":          {vary(keys, oldKey, oldKey+", "+newKey), "VolumeConfig/EPHEMERAL:/encryption/keys", ""},
-		"a removed disk key":         {vary(keys, oldKey+", "+newKey, newKey), "", "VolumeConfig/EPHEMERAL:/encryption/keys"},
-		"kernel arguments":           {edit{to: "machine: {install: {extraKernelArgs: [x]}}"}, "", "Config:/machine/install/extraKernelArgs"},
-	}
-
-	for name, test := range tests {
+		"a sysctl":                   {edit: edit{to: "machine: {sysctls: {a: b}}"}, reverted: "Config:/machine/sysctls/a"},
+		"a sysctl beside a volume":   {edit: edit{to: "machine: {sysctls: {a: b}}" + volume}, reverted: "Config:/machine/sysctls/a", staying: "UserVolumeConfig/data"},
+		"a Kubernetes patch version": {edit: vary(apiServer, "v1.35.3", "v1.35.4"), reverted: "Config:/cluster/apiServer/image"},
+		"a Kubernetes minor version": {edit: vary(apiServer, "v1.35.4", "v1.36.1"), staying: "Config:/cluster/apiServer/image"},
+		"an added disk key":          {edit: vary(keys, oldKey, oldKey+", "+newKey), reverted: "VolumeConfig/EPHEMERAL:/encryption/keys"},
+		"a removed disk key":         {edit: vary(keys, oldKey+", "+newKey, newKey), staying: "VolumeConfig/EPHEMERAL:/encryption/keys"},
+		"kernel arguments":           {edit: edit{to: "machine: {install: {extraKernelArgs: [x]}}"}, staying: "Config:/machine/install/extraKernelArgs"},
+	} {
 		running := parse(test.to)
 		target, staying := configchange.Revert(running, parse(test.from), talos114, test.node)
 		reverted := configchange.Diff(running, target, talos114, test.node)
@@ -52,22 +50,20 @@ func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 		second = "---{kind: KubeAuthorizerConfig, name: b}"
 	)
 
-	tests := map[string]struct {
+	for name, test := range map[string]struct {
 		edit
 		previous string
-		want     bool
+		restores bool
 	}{
-		"the last patch":            {edit{from: rule}, "", true},
-		"an earlier patch":          {edit{from: "machine: {sysctls: {a: b}}" + rule, to: "machine: {sysctls: {a: b}}"}, "", true},
-		"beside a new installer":    {edit{from: "machine: {install: {image: a}}" + rule, to: "machine: {install: {image: b}}"}, "", true},
-		"beside a new setting":      {edit{from: rule, to: "machine: {sysctls: {a: b}}"}, "", false},
-		"a value that is new":       {vary("machine: {sysctls: {a: '%s'}}", "2", "3"), "machine: {sysctls: {a: '1'}}", false},
-		"a setting that was always": {edit{from: rule}, rule, false},
-		"the previous order":        {edit{from: second + first, to: first + second}, first + second, true},
-		"a new order":               {edit{from: first + second, to: second + first}, first + second, false},
-	}
-
-	for name, test := range tests {
-		check.EqualIn(t, name, test.want, test.diff(t).Restore(parse(test.to), parse(test.previous)))
+		"the last patch":            {edit: edit{from: rule}, restores: true},
+		"an earlier patch":          {edit: edit{from: "machine: {sysctls: {a: b}}" + rule, to: "machine: {sysctls: {a: b}}"}, restores: true},
+		"beside a new installer":    {edit: edit{from: "machine: {install: {image: a}}" + rule, to: "machine: {install: {image: b}}"}, restores: true},
+		"beside a new setting":      {edit: edit{from: rule, to: "machine: {sysctls: {a: b}}"}, restores: false},
+		"a value that is new":       {edit: vary("machine: {sysctls: {a: '%s'}}", "2", "3"), previous: "machine: {sysctls: {a: '1'}}", restores: false},
+		"a setting that was always": {edit: edit{from: rule}, previous: rule, restores: false},
+		"the previous order":        {edit: edit{from: second + first, to: first + second}, previous: first + second, restores: true},
+		"a new order":               {edit: edit{from: first + second, to: second + first}, previous: first + second, restores: false},
+	} {
+		check.EqualIn(t, name, test.restores, test.diff(t).Restore(parse(test.to), parse(test.previous)))
 	}
 }

@@ -4,10 +4,10 @@ package assess_test
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"testing"
 
+	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,7 +20,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
+
+var (
+	now            = nodeopstest.Now
+	before, target = nodeopstest.Before, nodeopstest.Target
+	bundle         = must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
+)
+
+func must[T any](value T, err error) T { return nodeopstest.Must(value, err) }
 
 // upToDate returns a bare-metal worker that runs its desired config.
 func upToDate(bundle *secrets.Bundle) *assess.Subject {
@@ -42,11 +52,11 @@ func upToDate(bundle *secrets.Bundle) *assess.Subject {
 	return s
 }
 
-// raise requests the upgrade of Talos to the target version.
-func raise(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
+// raiseTalos requests the upgrade of Talos to the target version.
+func raiseTalos(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
 
-// record annotates the Machine as running the active config, rendered from the current inputs.
-func record(s *assess.Subject) {
+// recordAsRendered annotates the Machine as running the active config, rendered from the current inputs.
+func recordAsRendered(s *assess.Subject) {
 	s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
 }
 
@@ -59,65 +69,68 @@ func patch(documents string) func(*assess.Subject) {
 	}
 }
 
-func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
-	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
+func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *testing.T) {
 	own := strings.Repeat("a", 64)
 
-	differ := func(s *assess.Subject) {
+	runOtherConfig := func(s *assess.Subject) {
 		s.Node.Active = withDebug(s.Node.Active)
 		s.Node.Persistent = s.Node.Active
 	}
 
-	tests := map[string]struct {
+	for name, test := range map[string]struct {
 		change        func(*assess.Subject)
 		work, problem string
 	}{
-		"up to date":            {func(*assess.Subject) {}, "", ""},
-		"renderer changed":      {func(s *assess.Subject) { differ(s); record(s) }, "", ""},
-		"inputs changed":        {func(s *assess.Subject) { differ(s); record(s); s.Fingerprint = "new" }, "apply config changes at Config:/debug", ""},
-		"drift":                 {func(s *assess.Subject) { record(s); differ(s) }, "repair config drift at Config:/debug", ""},
-		"upgrade":               {raise, "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1", ""},
-		"config before upgrade": {func(s *assess.Subject) { raise(s); differ(s) }, "apply config changes", ""},
-		"unknown extensions":    {func(s *assess.Subject) { raise(s); s.Node.Extensions = []string{"tailscale"} }, "", "set spec.talos.schematic or schematicID"},
-		"kubelet too old":       {func(s *assess.Subject) { raise(s); s.KubeletVersion = "v1.31.0" }, "", "v1.31.0"},
-		"unsupported release":   {func(s *assess.Subject) { raise(s); s.Node.Version = "v1.9.5" }, "", "runs an unsupported release"},
-		"unreadable config":     {func(s *assess.Subject) { raise(s); s.Node.Active = []byte("{") }, "", "failed to read the node's config"},
-		"own image":             {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1" }, "r.example/own:v1.14.1", ""},
-		"outdated own image":    {func(s *assess.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9" }, "", "not tagged v1.14.1"},
-		"install disk":          {func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, "", "/machine/install/disk cannot be changed"},
-		"kernel arguments":      {func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }, ":v1.13.9", ""},
-		"kernel arguments on a UKI": {func(s *assess.Subject) {
+		"up to date":            {change: func(*assess.Subject) {}},
+		"renderer changed":      {change: func(s *assess.Subject) { runOtherConfig(s); recordAsRendered(s) }},
+		"inputs changed":        {change: func(s *assess.Subject) { runOtherConfig(s); recordAsRendered(s); s.Fingerprint = "new" }, work: "apply config changes at Config:/debug"},
+		"drift":                 {change: func(s *assess.Subject) { recordAsRendered(s); runOtherConfig(s) }, work: "repair config drift at Config:/debug"},
+		"upgrade":               {change: raiseTalos, work: "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1"},
+		"config before upgrade": {change: func(s *assess.Subject) { raiseTalos(s); runOtherConfig(s) }, work: "apply config changes"},
+		"unknown extensions":    {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Extensions = []string{"tailscale"} }, problem: "set spec.talos.schematic or schematicID"},
+		"kubelet too old":       {change: func(s *assess.Subject) { raiseTalos(s); s.KubeletVersion = "v1.31.0" }, problem: "v1.31.0"},
+		"unsupported release":   {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Version = "v1.9.5" }, problem: "runs an unsupported release"},
+		"unreadable config":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Active = []byte("{") }, problem: "failed to read the node's config"},
+		"own image": {change: func(s *assess.Subject) {
+			raiseTalos(s)
+			s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1"
+		}, work: "r.example/own:v1.14.1"},
+		"outdated own image": {change: func(s *assess.Subject) {
+			raiseTalos(s)
+			s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9"
+		}, problem: "not tagged v1.14.1"},
+		"install disk":     {change: func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, problem: "/machine/install/disk cannot be changed"},
+		"kernel arguments": {change: func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }, work: ":v1.13.9"},
+		"kernel arguments on a UKI": {change: func(s *assess.Subject) {
 			s.Input.TalosConfig.Spec.Install.ExtraKernelArgs, s.Node.UKI = []string{"quiet"}, true
-		}, "", "move the arguments to the schematic"},
-		"Secure Boot with own keys": {func(s *assess.Subject) { raise(s); s.Node.SecureBoot = true }, "", "signed with those keys"},
-		"Secure Boot with own keys and image": {func(s *assess.Subject) {
-			raise(s)
+		}, problem: "move the arguments to the schematic"},
+		"Secure Boot with own keys": {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"},
+		"Secure Boot with own keys and image": {change: func(s *assess.Subject) {
+			raiseTalos(s)
 			s.Node.SecureBoot, s.Input.TalosConfig.Spec.Install.Image = true, "r.example/own:v1.14.1"
-		}, "r.example/own:v1.14.1", ""},
-		"Secure Boot with own keys and registry": {func(s *assess.Subject) {
-			raise(s)
+		}, work: "r.example/own:v1.14.1"},
+		"Secure Boot with own keys and registry": {change: func(s *assess.Subject) {
+			raiseTalos(s)
 			s.Node.SecureBoot, s.Input.ClusterConfig.Spec.Talos.Installer.Registry = true, "r.example"
-		}, "r.example/metal-installer-secureboot", ""},
-		"another spelling": {func(s *assess.Subject) {
+		}, work: "r.example/metal-installer-secureboot"},
+		"another spelling": {change: func(s *assess.Subject) {
 			s.Node.Active = bytes.Replace(s.Node.Active, []byte("wipe: false"), []byte("legacyBIOSSupport: false"), 1)
 			s.Node.Persistent = s.Node.Active
-		}, "", ""},
-		"objects stay": {func(s *assess.Subject) {
+		}},
+		"objects stay": {change: func(s *assess.Subject) {
 			s.Input.Machine.ControlPlane = true
-			s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+			boot(s)
 			s.Input.ClusterConfig.Spec.Network.KubeProxy = bootstrapv1.Disabled
-		}, "(the existing kube-proxy DaemonSet stays until you delete it)", ""},
-		"node keeps its image's properties": {func(s *assess.Subject) {
-			raise(s)
+		}, work: "(the existing kube-proxy DaemonSet stays until you delete it)"},
+		"node keeps its image's properties": {change: func(s *assess.Subject) {
+			raiseTalos(s)
 			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, own
-		}, "nocloud-installer-secureboot/" + own, ""},
-		"upgrade before a config that needs it": {func(s *assess.Subject) {
-			raise(s)
+		}, work: "nocloud-installer-secureboot/" + own},
+		"upgrade before a config that needs it": {change: func(s *assess.Subject) {
+			raiseTalos(s)
 			s.Input.Machine.KubernetesVersion = "v1.37.0"
-		}, "upgrade Talos", "failed to render the config for Talos v1.13.9"},
-	}
-
-	for name, test := range tests {
+		}, work: "upgrade Talos", problem: "failed to render the config for Talos v1.13.9"},
+	} {
 		subject := upToDate(bundle)
 		test.change(subject)
 
@@ -132,65 +145,50 @@ func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 	}
 }
 
-func TestProcedureIsChosenForEachKindOfChange(t *testing.T) {
-	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
-
+func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 	raiseWithKernelArguments := func(s *assess.Subject) {
 		s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
-		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
-		raise(s)
+		boot(s)
+		raiseTalos(s)
 	}
 	requestReboot := func(s *assess.Subject) { s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "once"} }
 
-	tests := map[string]struct {
-		change             func(*assess.Subject)
-		procedure, summary string
+	for name, test := range map[string]struct {
+		change  func(*assess.Subject)
+		impact  nodeops.Impact
+		summary string
 	}{
-		"sysctl": {patch(`{kind: Config, config: {machine: {sysctls: {vm.swappiness: "1"}}}}`), "light", "/sysctls/vm.swappiness"},
+		"sysctl": {change: patch(`{kind: Config, config: {machine: {sysctls: {vm.swappiness: "1"}}}}`), impact: nodeops.ImpactLight, summary: "/sysctls/vm.swappiness"},
 		"firewall": {
-			patch(`{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: accept}}, {kind: NetworkRuleConfig, networkRuleConfig:
-{name: kubelet, portSelector: {ports: [10250], protocol: tcp}, ingress: [{subnet: 10.0.0.0/8}]}}`), "try", "",
+			change: patch(`{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: accept}}, {kind: NetworkRuleConfig, networkRuleConfig:
+{name: kubelet, portSelector: {ports: [10250], protocol: tcp}, ingress: [{subnet: 10.0.0.0/8}]}}`), impact: nodeops.ImpactNetwork,
 		},
-		"file":                    {patch(`{kind: Config, config: {machine: {files: [{path: /var/x, op: create, content: x}]}}}`), "reboot", " with a reboot"},
-		"upgrade":                 {raise, "reboot", "upgrade Talos from v1.13.9 to v1.14.1"},
-		"with kernel arguments":   {raiseWithKernelArguments, "reboot legacy", ""},
-		"which a UKI ignores":     {func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, "reboot", ""},
-		"of the same schematic":   {func(s *assess.Subject) { raise(s); s.Node.Schematic = strings.Repeat("a", 64) }, "reboot", "from v1.13.9 to v1.14.1"},
-		"requested reboot":        {requestReboot, "reboot", "reboot on request"},
-		"a request served before": {func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }, "", ""},
-	}
-
-	for name, test := range tests {
+		"file":                    {change: patch(`{kind: Config, config: {machine: {files: [{path: /var/x, op: create, content: x}]}}}`), impact: nodeops.ImpactReboot, summary: " with a reboot"},
+		"upgrade":                 {change: raiseTalos, impact: nodeops.ImpactReboot, summary: "upgrade Talos from v1.13.9 to v1.14.1"},
+		"with kernel arguments":   {change: raiseWithKernelArguments, impact: nodeops.ImpactLegacyUpgrade},
+		"which a UKI ignores":     {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
+		"of the same schematic":   {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
+		"requested reboot":        {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
+		"a request served before": {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
+	} {
 		subject := upToDate(bundle)
 		test.change(subject)
 
 		got := assess.Assess(*subject)
 
-		var flags []string
-
-		for flag, set := range map[string]bool{"light": got.Work.Light(), "try": got.Work.Impact == nodeops.ImpactNetwork, "reboot": got.Work.Reboots(), "legacy": got.Work.Impact == nodeops.ImpactLegacyUpgrade} {
-			if set {
-				flags = append(flags, flag)
-			}
-		}
-
-		sameFlags := slices.Equal(slices.Sorted(slices.Values(flags)), slices.Sorted(strings.FieldsSeq(test.procedure)))
-		if !sameFlags || !strings.HasSuffix(got.Work.Summary, test.summary) {
-			t.Errorf("%s: got %v to %q with problem %q, want %q", name, flags, got.Work.Summary, got.Problem.Message, test.procedure)
-		}
+		check.EqualIn(t, name, test.impact, got.Work.Impact)
+		NewWithT(t).Expect(got.Work.Summary).To(HaveSuffix(test.summary), name)
 	}
 }
 
 func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
-	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
-
 	for _, test := range []struct {
-		volume              string
-		appliedLive, enroll bool
+		volume                       string
+		appliedLive, rebootsToEnroll bool
 	}{
 		{volume: "EPHEMERAL"},
-		{volume: "EPHEMERAL", appliedLive: true, enroll: true},
-		{volume: "STATE", enroll: true},
+		{volume: "EPHEMERAL", appliedLive: true, rebootsToEnroll: true},
+		{volume: "STATE", rebootsToEnroll: true},
 	} {
 		s := upToDate(bundle)
 		setKeys := func(keys string) {
@@ -198,7 +196,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 		}
 
 		setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")
-		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+		boot(s)
 		setKeys("{slot: 1, tpm: {}}")
 
 		if test.appliedLive {
@@ -206,7 +204,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 		}
 
 		first := assess.Assess(*s)
-		if keepsKeys := bytes.Equal(first.Config, s.Node.Active); !first.Work.Reboots() || keepsKeys != test.enroll {
+		if keepsKeys := bytes.Equal(first.Config, s.Node.Active); !first.Work.Reboots() || keepsKeys != test.rebootsToEnroll {
 			t.Errorf("%+v: first work is %q", test, first.Work.Summary)
 		}
 

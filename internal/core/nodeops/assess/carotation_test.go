@@ -19,13 +19,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+const onControlPlane, onWorker = true, false
+
 // subjectAt returns a node that runs the config of a bundle Secret.
 func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
 	bundle, rotation := nodeopstest.OpenBundle(secret)
 
 	s := upToDate(bundle)
 	s.Input.CARotation, s.Input.Machine.ControlPlane = rotation, controlPlane
-	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+	boot(s)
 
 	return s
 }
@@ -58,7 +60,7 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 
 func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
-	s := subjectAt(secret, true)
+	s := subjectAt(secret, onControlPlane)
 	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, "1"), "1"))
 
 	if got := assess.Assess(*s); got.Work.Pending() || got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
@@ -72,7 +74,7 @@ func withDebug(config []byte) []byte {
 
 func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
-	s := subjectAt(secret, false)
+	s := subjectAt(secret, onWorker)
 	s.Node.Active = withDebug(s.Node.Active)
 	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, "1"))
 
@@ -90,9 +92,9 @@ func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
 
 func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), "1")
-	lastGood := withDebug(subjectAt(accepting, true).Node.Active)
+	lastGood := withDebug(subjectAt(accepting, onControlPlane).Node.Active)
 
-	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), true)
+	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), onControlPlane)
 	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
 	s.Kept, s.TakeBack = keeping(lastGood), true
 
@@ -118,6 +120,8 @@ func kubernetesPhases() []*corev1.Secret {
 }
 
 func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *testing.T) {
+	const initial, accept, issue, drop = 0, 1, 2, 3
+
 	phases := kubernetesPhases()
 
 	for _, talos := range []string{"v1.13.9", "v1.14.1"} {
@@ -132,19 +136,18 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 				return s
 			}
 
-			// A worker trusts the same CAs in phases 1 and 2. Only one that joins in phase 2 has its config.
-			moves := [][2]int{{0, 1}, {1, 2}, {2, 3}}
+			// A worker trusts the same CAs in accept and issue. Only one that joins in issue has its config.
+			next := map[int]int{initial: accept, accept: issue, issue: drop}
 			if !controlPlane {
-				moves[1] = [2]int{1, 3}
+				next[accept] = drop
 			}
 
-			if inSync := assess.Assess(*between(1, 2)).InSync; inSync == controlPlane {
+			if inSync := assess.Assess(*between(accept, issue)).InSync; inSync == controlPlane {
 				t.Errorf("%s, control plane %t: in sync with phase 2: %t", talos, controlPlane, inSync)
 			}
 
-			for _, move := range moves {
-				phase := move[1]
-				got := assess.Assess(*between(move[0], phase))
+			for running, phase := range next {
+				got := assess.Assess(*between(running, phase))
 				complete := bytes.Equal(got.Config, between(phase, phase).Node.Active)
 
 				if work := got.Work; !work.RotatesKubernetesCA() || work.Impact != nodeops.ImpactRestart || work.SyncsManifests() || !complete {
@@ -152,11 +155,11 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 				}
 			}
 
-			if got := assess.Assess(*between(0, 3)); got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
+			if got := assess.Assess(*between(initial, drop)); got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
 				t.Errorf("%s, control plane %t: skips phases with %q", talos, controlPlane, got.Work.Summary)
 			}
 
-			s, lastGood := between(3, 3), withDebug(between(1, 1).Node.Active)
+			s, lastGood := between(drop, drop), withDebug(between(accept, accept).Node.Active)
 			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
 			s.Kept, s.TakeBack = keeping(lastGood), true
 

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -23,7 +21,7 @@ const hostLabel = "node.cluster.x-k8s.io/esxi-host"
 
 // onTalos returns a worker with a Talos version and its contract.
 func onTalos(talos string) *assess.Subject {
-	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	s := upToDate(bundle)
 	s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
 	s.Input.Contract = must(version.ParseTalos(talos)).Contract()
 	boot(s)
@@ -91,11 +89,11 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	const id, placeholder = "tinkerbell://tink/host-1.lab", "PROVIDER_ID"
 
 	for name, test := range map[string]struct{ machine, node, want string }{
-		"provisioned":                   {id, id, id},
-		"booting":                       {"", id, id},
-		"edited by hand":                {id, "tinkerbell://tink/other", id},
-		"damaged by an earlier release": {id, placeholder, placeholder},
-		"another provider":              {"vsphere://1", "edited", placeholder},
+		"provisioned":                   {machine: id, node: id, want: id},
+		"booting":                       {machine: "", node: id, want: id},
+		"edited by hand":                {machine: id, node: "tinkerbell://tink/other", want: id},
+		"damaged by an earlier release": {machine: id, node: placeholder, want: placeholder},
+		"another provider":              {machine: "vsphere://1", node: "edited", want: placeholder},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, s := NewWithT(t), onTalos(before.Version)
@@ -132,24 +130,24 @@ func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
 		change func(*assess.Subject)
 		starts bool
 	}{
-		"dropped":               {func(*assess.Subject) {}, false},
-		"no extensions":         {byID(machineconfig.VanillaSchematic), false},
-		"own image without any": {pin, false},
-		"another one allowed":   {allow("tailscale"), false},
-		"allowed":               {allow(agent), true},
-		"listed": {func(s *assess.Subject) {
+		"dropped":               {change: func(*assess.Subject) {}, starts: false},
+		"no extensions":         {change: byID(machineconfig.VanillaSchematic), starts: false},
+		"own image without any": {change: pin, starts: false},
+		"another one allowed":   {change: allow("tailscale"), starts: false},
+		"allowed":               {change: allow(agent), starts: true},
+		"listed": {change: func(s *assess.Subject) {
 			s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions[0] = "siderolabs/" + agent
-		}, true},
-		"same schematic":    {byID(""), true},
-		"unknown schematic": {byID(strings.Repeat("b", 64)), true},
-		"never had it":      {func(s *assess.Subject) { s.Node.Extensions = nil }, true},
-		"another provider":  {func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, true},
+		}, starts: true},
+		"same schematic":    {change: byID(""), starts: true},
+		"unknown schematic": {change: byID(strings.Repeat("b", 64)), starts: true},
+		"never had it":      {change: func(s *assess.Subject) { s.Node.Extensions = nil }, starts: true},
+		"another provider":  {change: func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, starts: true},
 	} {
 		s := onTalos(before.Version)
 		s.Node.Schematic, s.Node.Extensions = strings.Repeat("a", 64), []string{agent}
 		s.Input.Cluster.Spec.InfrastructureRef.Kind = "VSphereCluster"
 		s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{Extensions: []string{"siderolabs/iscsi-tools"}}
-		raise(s)
+		raiseTalos(s)
 		test.change(s)
 
 		if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {

@@ -7,15 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
-
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 )
 
 func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
-	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	s := upToDate(bundle)
 	good := withDebug(s.Node.Active)
 
 	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(good)}

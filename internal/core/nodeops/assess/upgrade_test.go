@@ -51,7 +51,7 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 }
 
 func TestNewInstallerImageAfterAnUpgradeIsNotWatched(t *testing.T) {
-	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	s := upToDate(bundle)
 	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10"
 
 	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Node: s.Node, Assessment: assess.Assess(*s)}

@@ -32,14 +32,10 @@ func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 	}
 
 	for annotation := range wanted.Versions {
-		if got := withStale(annotation); got.Severity != health.Outdated {
-			t.Errorf("a ready pod with an old %s gives %+v", annotation, got)
-		}
+		check.EqualIn(t, annotation, health.Outdated, withStale(annotation).Severity)
 	}
 
-	if got := withStale("kubernetes.io/config.hash"); got.Problem != "" {
-		t.Errorf("a current pod gives %+v", got)
-	}
+	check.EqualIn(t, "an annotation that is not from Talos", "", withStale("kubernetes.io/config.hash").Problem)
 }
 
 func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {

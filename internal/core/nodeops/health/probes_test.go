@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+const onControlPlane = true
+
 func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	change := func(kind string, path ...string) configchange.Change {
 		return configchange.Change{Kind: kind, Path: path, Effect: configchange.Restart}
@@ -26,13 +28,13 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 		"a label":                       {change: change("KubeNodeConfig", "labels", "a"), controlPlane: true},
 		"another spelling of a value":   {change: configchange.Change{Kind: "KubeletConfig", Effect: configchange.None}},
 		"the API server, on a worker":   {change: change("Config", "cluster", "apiServer", "certSANs")},
-		"an API server flag":            {change("KubeAPIServerConfig", "extraArgs", "a"), true, apiServer},
-		"the legacy API server port":    {change("Config", "cluster", "controlPlane", "localAPIServerPort"), true, append([]string{health.ProbeAPIPort}, apiServer...)},
-		"the node IP":                   {change("KubeNodeConfig", "nodeIP", "validSubnets"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
-		"the document with the node IP": {change("KubeNodeConfig"), false, []string{health.ProbePressure, health.ProbeKubeletSpec}},
+		"an API server flag":            {change: change("KubeAPIServerConfig", "extraArgs", "a"), controlPlane: true, want: apiServer},
+		"the legacy API server port":    {change: change("Config", "cluster", "controlPlane", "localAPIServerPort"), controlPlane: true, want: append([]string{health.ProbeAPIPort}, apiServer...)},
+		"the node IP":                   {change: change("KubeNodeConfig", "nodeIP", "validSubnets"), want: []string{health.ProbePressure, health.ProbeKubeletSpec}},
+		"the document with the node IP": {change: change("KubeNodeConfig"), want: []string{health.ProbePressure, health.ProbeKubeletSpec}},
 		"a proxy":                       {change: change("EnvironmentConfig", "variables", "https_proxy"), want: []string{health.ProbeImagePull}},
-		"a legacy mirror":               {change("Config", "machine", "registries", "mirrors", "*"), false, []string{health.ProbeImagePull}},
-		"a worker's firewall":           {change("NetworkRuleConfig"), false, []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
+		"a legacy mirror":               {change: change("Config", "machine", "registries", "mirrors", "*"), want: []string{health.ProbeImagePull}},
+		"a worker's firewall":           {change: change("NetworkRuleConfig"), want: []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
 	} {
 		check.EqualIn(t, name, c.want, health.RiskOf(configchange.Changes{c.change}, c.controlPlane).Probes)
 	}
@@ -44,7 +46,7 @@ func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	document := func(kind string) configchange.Change {
 		return configchange.Change{Kind: kind, Effect: configchange.Immediate}
 	}
-	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, true) }
+	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, onControlPlane) }
 
 	check.Equal(t, health.Risk{}, riskOf())
 	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label))
@@ -74,6 +76,6 @@ func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
 		"KubeAdmissionControlConfig":  {"kube-controller-manager"},
 		"KubeletConfig":               nil,
 	} {
-		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, true).Elected)
+		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).Elected)
 	}
 }

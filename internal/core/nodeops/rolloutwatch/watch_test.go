@@ -10,30 +10,41 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+var now = nodeopstest.Now
+
+// afterAMinute returns the verdict on a cluster whose symptoms have lasted for a minute.
+func afterAMinute(c nodeops.Cluster) rolloutwatch.Verdict {
+	first := rolloutwatch.Watch(c, nil)
+	c.Now = now.Add(time.Minute)
+
+	return rolloutwatch.Watch(c, first.Symptoms)
+}
+
 func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
-	for silent, culprit := range map[bool]string{false: "cp", true: ""} {
+	for nothingResponds, blamed := range map[bool]string{false: "cp", true: ""} {
 		m := nodeops.Machine{Name: "cp", ControlPlane: true, Unhealthy: "unreachable"}
 		m.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
 
-		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{m}, Vitals: nodeops.Vitals{Endpoint: "timeout", NoResponse: silent}}
-		before := rolloutwatch.Watch(c, nil)
-		c.Now = now.Add(time.Minute)
+		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{m}, Vitals: nodeops.Vitals{Endpoint: "timeout", NoResponse: nothingResponds}}
 
-		NewWithT(t).Expect(rolloutwatch.Watch(c, before.Symptoms).BlamedMachine).To(Equal(culprit))
+		NewWithT(t).Expect(afterAMinute(c).BlamedMachine).To(Equal(blamed))
 	}
 }
 
 // Three workers have a change, and the first has been unreachable for a minute.
-func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
+func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)
 		result struct {
-			blamed              string
-			holds, doubts, back bool
+			blamed                               string
+			holdsRollout, raisesDoubt, takesBack bool
 		}
 	)
+
+	const w1, w2 = 0, 1
 
 	trials := func(change func(*nodeops.Trial)) edit {
 		return func(c *nodeops.Cluster) {
@@ -47,17 +58,18 @@ func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
 			c.Machines[i].State.History.Trial.Doubt = nodeops.Doubt{Phase: phase, Unexplained: lost}
 		}
 	}
-	runs := func(step nodeops.Step, stuck bool) edit {
+	runs := func(step nodeops.Step) edit {
 		return func(c *nodeops.Cluster) {
-			c.Machines[0].State.Record = nodeops.Record{ID: "id", Step: step, Stuck: stuck, Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}}
+			c.Machines[w1].State.Record = nodeops.Record{ID: "id", Step: step, Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}}
 		}
 	}
-	label, spot := trials(func(t *nodeops.Trial) { t.Contained = true }), trials(func(t *nodeops.Trial) { t.Interruptible = true })
-	responds := func(c *nodeops.Cluster) { c.Machines[0].Assessment.Current.Version = "v1.14.1" }
-	healthy := func(c *nodeops.Cluster) { responds(c); c.Machines[0].Unhealthy = "" }
+	contained, interruptible := trials(func(t *nodeops.Trial) { t.Contained = true }), trials(func(t *nodeops.Trial) { t.Interruptible = true })
+	stuck := func(c *nodeops.Cluster) { c.Machines[w1].State.Record.Stuck = true }
+	responds := func(c *nodeops.Cluster) { c.Machines[w1].Assessment.Current.Version = "v1.14.1" }
+	healthy := func(c *nodeops.Cluster) { responds(c); c.Machines[w1].Unhealthy = "" }
 	manifest := func(c *nodeops.Cluster) {
-		c.Machines[0].Interruptible, c.Machines[0].State = true, nodeops.State{}
-		c.Machines[1].State.History.Trial.Manifests.Since = now
+		c.Machines[w1].Interruptible, c.Machines[w1].State = true, nodeops.State{}
+		c.Machines[w2].State.History.Trial.Manifests.Since = now
 	}
 	insists := func(c *nodeops.Cluster) { c.Insist, c.Revision = "1", "1" }
 
@@ -65,25 +77,25 @@ func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
 		edits []edit
 		want  result
 	}{
-		"an ordinary node":                {nil, result{blamed: "w1"}},
-		"a label":                         {[]edit{label}, result{}},
-		"a label with an explicit period": {[]edit{label, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, result{blamed: "w1"}},
-		"a label on only that node":       {[]edit{func(c *nodeops.Cluster) { c.Machines[0].State.History.Trial.Contained = true }}, result{}},
-		"a reclaimed node":                {[]edit{spot}, result{}},
-		"the only changed node":           {[]edit{spot, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, result{}},
-		"reclaimed in its reboot":         {[]edit{spot, runs(nodeops.StepReboot, true)}, result{}},
-		"most nodes are lost":             {[]edit{spot, func(c *nodeops.Cluster) { c.Machines[1].Unhealthy = "gone" }}, result{blamed: "w1"}},
-		"the node still responds":         {[]edit{spot, responds}, result{holds: true, doubts: true}},
-		"the node fails again":            {[]edit{spot, doubt(0, nodeops.DoubtRepeated)}, result{blamed: "w1"}},
-		"reclaimed after a manifest":      {[]edit{manifest}, result{}},
-		"not ready after a manifest":      {[]edit{manifest, responds}, result{blamed: "w2"}},
-		"a test runs":                     {[]edit{healthy, doubt(0, nodeops.DoubtUndoing), runs(nodeops.StepCompare, false)}, result{holds: true}},
-		"a test is stuck":                 {[]edit{healthy, doubt(0, nodeops.DoubtUndoing), runs(nodeops.StepUndo, true)}, result{}},
-		"a test is due":                   {[]edit{healthy, doubt(0, nodeops.DoubtTakingBack)}, result{holds: true, back: true}},
-		"its node is gone":                {[]edit{spot, doubt(0, nodeops.DoubtTakingBack)}, result{back: true}},
-		"the user insists":                {[]edit{healthy, doubt(0, nodeops.DoubtTakingBack), insists}, result{}},
-		"two workloads are lost":          {[]edit{healthy, doubt(0, nodeops.DoubtRepeated, "web"), doubt(1, nodeops.DoubtUndone, "db")}, result{}},
-		"one is lost twice":               {[]edit{healthy, doubt(0, nodeops.DoubtRepeated, "web"), doubt(1, nodeops.DoubtUndone, "web")}, result{blamed: "w2"}},
+		"an ordinary node":                {want: result{blamed: "w1"}},
+		"a label":                         {edits: []edit{contained}, want: result{}},
+		"a label with an explicit period": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
+		"a label on only that node":       {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
+		"a reclaimed node":                {edits: []edit{interruptible}, want: result{}},
+		"the only changed node":           {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
+		"reclaimed in its reboot":         {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
+		"most nodes are lost":             {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
+		"the node still responds":         {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
+		"the node fails again":            {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
+		"reclaimed after a manifest":      {edits: []edit{manifest}, want: result{}},
+		"not ready after a manifest":      {edits: []edit{manifest, responds}, want: result{blamed: "w2"}},
+		"a comparison runs":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
+		"a comparison is stuck":           {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
+		"a comparison is due":             {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
+		"its node is gone":                {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
+		"the user insists":                {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
+		"two workloads are lost":          {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
+		"one is lost twice":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
 	} {
 		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
 		trials(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
@@ -92,10 +104,28 @@ func TestWatchWeighsASymptomByTheChangeAndTheNode(t *testing.T) {
 			change(&c)
 		}
 
-		before := rolloutwatch.Watch(c, nil)
-		c.Now = now.Add(time.Minute)
-		v := rolloutwatch.Watch(c, before.Symptoms)
+		v := afterAMinute(c)
+		got := result{blamed: v.BlamedMachine, holdsRollout: v.Suspect != "", raisesDoubt: v.Orders["w1"].Doubt != "", takesBack: v.Orders["w1"].TakeBack}
+		NewWithT(t).Expect(got).To(Equal(test.want), name)
+	}
+}
 
-		NewWithT(t).Expect(result{v.BlamedMachine, v.Suspect != "", v.Orders["w1"].Doubt != "", v.Orders["w1"].TakeBack}).To(Equal(test.want), name)
+func TestManifestIsBlamedForAWorkerThatWasHealthyBefore(t *testing.T) {
+	for name, test := range map[string]struct {
+		manifests nodeops.ManifestTrial
+		created   time.Time
+		blamed    string
+	}{
+		"a manifest":         {manifests: nodeops.ManifestTrial{Since: now}, blamed: "cp1"},
+		"another change":     {},
+		"it was unhealthy":   {manifests: nodeops.ManifestTrial{Since: now, Unhealthy: []string{"w1"}}},
+		"it was added later": {manifests: nodeops.ManifestTrial{Since: now}, created: now.Add(time.Second)},
+	} {
+		cluster := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{
+			{Name: "cp1", ControlPlane: true}, {Name: "w1", Created: test.created, Unhealthy: "its Node is not ready"},
+		}}
+		cluster.Machines[0].State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now, Manifests: test.manifests}
+
+		NewWithT(t).Expect(afterAMinute(cluster).BlamedMachine).To(Equal(test.blamed), name)
 	}
 }

@@ -20,45 +20,45 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 	for name, test := range map[string]struct {
 		runs, wants upgradepath.Versions
 		change      func(*nodeopstest.Journey)
-		want        string
+		path        string // a regular expression
 	}{
-		"up to date":  {newest, newest, nil, `^$`},
-		"no opt-in":   {recent, newest, func(j *nodeopstest.Journey) { j.Spec.NodeOperations.UpgradePath.Mode = "" }, `^$`},
-		"Talos first": {recent, newest, nil, `^Talos v1.13.9 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
-		"interleaved": {old, modest, nil, `^Kubernetes v1.31.14 -> Talos v1.13.9 -> Kubernetes v1.32.11 -> Talos v1.14.1 -> Kubernetes v1.33.1$`},
-		"explicit releases": {recent, newest, func(j *nodeopstest.Journey) {
+		"up to date":  {runs: newest, wants: newest, path: `^$`},
+		"no opt-in":   {runs: recent, wants: newest, change: func(j *nodeopstest.Journey) { j.Spec.NodeOperations.UpgradePath.Mode = "" }, path: `^$`},
+		"Talos first": {runs: recent, wants: newest, path: `^Talos v1.13.9 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
+		"interleaved": {runs: old, wants: modest, path: `^Kubernetes v1.31.14 -> Talos v1.13.9 -> Kubernetes v1.32.11 -> Talos v1.14.1 -> Kubernetes v1.33.1$`},
+		"explicit releases": {runs: recent, wants: newest, change: func(j *nodeopstest.Journey) {
 			j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.4", "v1.14.0"}
 			j.Spec.NodeOperations.UpgradePath.KubernetesVersions = []string{"1.36.1"}
-		}, `^Talos v1.13.4 -> Talos v1.14.1 -> Kubernetes v1.36.1 -> Kubernetes v1.37.0$`},
-		"a begun Kubernetes hop goes first": {nodeopstest.Versions("v1.13.9", "v1.35.4"), newest, func(j *nodeopstest.Journey) {
-			j.ControlPlane.Entering = must(version.ParseKubernetes("v1.36.3"))
-		}, `^Kubernetes v1.36.3 -> Talos v1.14.1 -> Kubernetes v1.37.0$`},
-		"etcd is too old for Talos 1.14": {nodeopstest.Versions("v1.13.0", "v1.33.1"), modest, nil, `^Talos v1.13.9 -> Talos v1.14.1$`},
-		"a worker has no etcd": {nodeopstest.Versions("v1.13.1", "v1.33.1"), modest, func(j *nodeopstest.Journey) {
+		}, path: `^Talos v1.13.4 -> Talos v1.14.1 -> Kubernetes v1.36.1 -> Kubernetes v1.37.0$`},
+		"a begun Kubernetes hop goes first": {runs: nodeopstest.Versions("v1.13.9", "v1.35.4"), wants: newest, change: func(j *nodeopstest.Journey) {
+			j.ControlPlane.Entering = nodeopstest.Must(version.ParseKubernetes("v1.36.3"))
+		}, path: `^Kubernetes v1.36.3 -> Talos v1.14.1 -> Kubernetes v1.37.0$`},
+		"etcd is too old for Talos 1.14": {runs: nodeopstest.Versions("v1.13.0", "v1.33.1"), wants: modest, path: `^Talos v1.13.9 -> Talos v1.14.1$`},
+		"a worker has no etcd": {runs: nodeopstest.Versions("v1.13.1", "v1.33.1"), wants: modest, change: func(j *nodeopstest.Journey) {
 			j.Worker.Runs = nodeopstest.Versions("v1.13.0", "v1.33.1")
-		}, `^Talos v1.14.1$`},
-		"a hop whose etcd is too old": {recent, nodeopstest.Versions("v1.14.1", "v1.35.4"), func(j *nodeopstest.Journey) {
+		}, path: `^Talos v1.14.1$`},
+		"a hop whose etcd is too old": {runs: recent, wants: nodeopstest.Versions("v1.14.1", "v1.35.4"), change: func(j *nodeopstest.Journey) {
 			j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.0"}
-		}, `blocked: .*talosVersions: the etcd of Talos v1.13.0`},
-		"workers catch up": {nodeopstest.Versions("v1.14.1", "v1.36.3"), newest, func(j *nodeopstest.Journey) {
+		}, path: `blocked: .*talosVersions: the etcd of Talos v1.13.0`},
+		"workers catch up": {runs: nodeopstest.Versions("v1.14.1", "v1.36.3"), wants: newest, change: func(j *nodeopstest.Journey) {
 			j.Worker.Runs.Kubernetes = recent.Kubernetes
-		}, `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
+		}, path: `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
 		"Talos does not support the target": {
-			recent, nodeopstest.Versions("v1.13.9", "v1.37.0"), nil,
-			`^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: cp: .*only supports Kubernetes 1.31 to 1.36`,
+			runs: recent, wants: nodeopstest.Versions("v1.13.9", "v1.37.0"),
+			path: `^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: cp: .*only supports Kubernetes 1.31 to 1.36`,
 		},
-		"a worker lags too far": {nodeopstest.Versions("v1.14.1", "v1.33.1"), newest, func(j *nodeopstest.Journey) {
+		"a worker lags too far": {runs: nodeopstest.Versions("v1.14.1", "v1.33.1"), wants: newest, change: func(j *nodeopstest.Journey) {
 			j.Worker.Wants = j.Worker.Runs
-		}, `Kubernetes v1.36.3 -> blocked: w: kubelet v1.33.1 is too old`},
-		"a worker asks for more than the control plane": {modest, modest, func(j *nodeopstest.Journey) { j.Worker.Wants = newest }, `^blocked: w: .*raise spec.version`},
-		"replacements would skip Talos hops":            {old, modest, func(j *nodeopstest.Journey) { j.Spec.Rollout.Strategy.Type = "" }, `^blocked: .*to InPlace$`},
+		}, path: `Kubernetes v1.36.3 -> blocked: w: kubelet v1.33.1 is too old`},
+		"a worker asks for more than the control plane": {runs: modest, wants: modest, change: func(j *nodeopstest.Journey) { j.Worker.Wants = newest }, path: `^blocked: w: .*raise spec.version`},
+		"replacements would skip Talos hops":            {runs: old, wants: modest, change: func(j *nodeopstest.Journey) { j.Spec.Rollout.Strategy.Type = "" }, path: `^blocked: .*to InPlace$`},
 	} {
 		j := nodeopstest.NewJourney(test.runs, test.wants)
 		if test.change != nil {
 			test.change(j)
 		}
 
-		NewWithT(t).Expect(j.Path().String()).To(MatchRegexp(test.want), name)
+		NewWithT(t).Expect(j.Path().String()).To(MatchRegexp(test.path), name)
 	}
 }
 
@@ -76,8 +76,8 @@ func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
 func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
 
-	controlPlane, _ := j.Path().TalosFor(j.ControlPlane.Runs.Talos, "v1.14.1", true)
-	_, workerWaits := j.Path().TalosFor(j.Worker.Runs.Talos, "v1.14.1", false)
+	controlPlane, _ := j.Path().TalosFor(j.ControlPlane.Runs.Talos, "v1.14.1", j.ControlPlane.ControlPlane)
+	_, workerWaits := j.Path().TalosFor(j.Worker.Runs.Talos, "v1.14.1", j.Worker.ControlPlane)
 
 	g.Expect(controlPlane).To(Equal("v1.13.9"))
 	g.Expect(workerWaits).To(BeTrue())

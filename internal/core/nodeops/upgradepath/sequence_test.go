@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// traveler is a node on an upgrade path, with its Machine.
-type traveler struct {
+// node is on an upgrade path, with its Machine.
+type node struct {
 	upgradepath.Versions
 
 	// apiServer is zero on a worker.
@@ -36,15 +36,15 @@ type traveler struct {
 	finish func()
 }
 
-// trip models a 3 + 2 cluster whose nodes each take whatever the path allows, in any order. The path is derived from the Machines for
+// model is a 3 + 2 cluster whose nodes each take whatever the path allows, in any order. The path is derived from the Machines for
 // each decision, as if the manager restarted before it.
-type trip struct {
+type model struct {
 	*testing.T
 
-	random    *rand.Rand
-	tcp       controlplanev1.TalosControlPlane
-	config    bootstrapv1.TalosClusterConfig
-	travelers []*traveler
+	random *rand.Rand
+	tcp    controlplanev1.TalosControlPlane
+	config bootstrapv1.TalosClusterConfig
+	nodes  []*node
 
 	// route is the path as it was predicted, and hop the index of the last one that a node has begun.
 	route []upgradepath.Hop
@@ -53,46 +53,46 @@ type trip struct {
 
 func TestRandomSequencesOfUpgradePathsStaySupportedAndArrive(t *testing.T) {
 	for seed := range tier.Pick[uint64](30, 1000) {
-		t.Run(fmt.Sprint(seed+1), func(t *testing.T) { newTrip(t, seed+1).run() })
+		t.Run(fmt.Sprint(seed+1), func(test *testing.T) {
+			const faultySteps, allSteps = 600, 5000
+
+			t := newModel(test, seed+1)
+
+			for step := range allSteps {
+				n := t.nodes[t.random.IntN(len(t.nodes))]
+
+				switch event := t.random.IntN(40); {
+				case event == 0 && step < faultySteps:
+					t.move()
+				case event == 1 && step < faultySteps:
+					t.fail(n)
+				case event < 14:
+					n.report()
+				default:
+					t.advance(n)
+				}
+
+				nodeopstest.Must(0, n.state.Store(n.machine.Annotations))
+				t.requireSupportedVersions()
+
+				if t.arrived() {
+					return
+				}
+			}
+
+			t.Fatalf("the cluster did not arrive: %s", t.path())
+		})
 	}
 }
 
-func (t *trip) never(violated bool, format string, args ...any) {
+func (t *model) never(violated bool, format string, args ...any) {
 	if violated {
 		t.Fatalf(format, args...)
 	}
 }
 
-func (t *trip) run() {
-	const faultySteps, allSteps = 600, 5000
-
-	for step := range allSteps {
-		n := t.travelers[t.random.IntN(len(t.travelers))]
-
-		switch event := t.random.IntN(40); {
-		case event == 0 && step < faultySteps:
-			t.move()
-		case event == 1 && step < faultySteps:
-			t.fail(n)
-		case event < 14:
-			n.report()
-		default:
-			t.advance(n)
-		}
-
-		must(0, n.state.Store(n.machine.Annotations))
-		t.checkVersions()
-
-		if t.arrived() {
-			return
-		}
-	}
-
-	t.Fatalf("the cluster did not arrive: %s", t.path())
-}
-
-func newTrip(test *testing.T, seed uint64) *trip {
-	t := &trip{T: test, random: rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The runs must be reproducible.
+func newModel(test *testing.T, seed uint64) *model {
+	t := &model{T: test, random: rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The runs must be reproducible.
 
 	from := 30 + t.random.IntN(6)
 	start := nodeopstest.Versions("v1.12.3", fmt.Sprintf("v1.%d.1", from))
@@ -101,7 +101,7 @@ func newTrip(test *testing.T, seed uint64) *trip {
 	t.config.Spec.Talos.Version = "v1.14.1"
 
 	for _, name := range []string{"cp1", "cp2", "cp3", "w1", "w2"} {
-		n := &traveler{Versions: start}
+		n := &node{Versions: start}
 		n.machine.Name, n.machine.Annotations = name, map[string]string{}
 		n.machine.Spec.ProviderID, n.machine.Spec.Version = name, t.tcp.Spec.Version
 		n.machine.Spec.Bootstrap.ConfigRef.APIGroup, n.machine.Spec.Bootstrap.ConfigRef.Kind = bootstrapv1.GroupVersion.Group, machineconfig.KindTalosConfig
@@ -112,7 +112,7 @@ func newTrip(test *testing.T, seed uint64) *trip {
 		}
 
 		n.report()
-		t.travelers = append(t.travelers, n)
+		t.nodes = append(t.nodes, n)
 	}
 
 	t.route = t.path().Hops
@@ -120,9 +120,9 @@ func newTrip(test *testing.T, seed uint64) *trip {
 	return t
 }
 
-func (t *trip) path() *upgradepath.Path {
-	machines := make([]clusterv1.Machine, len(t.travelers))
-	for i, n := range t.travelers {
+func (t *model) path() *upgradepath.Path {
+	machines := make([]clusterv1.Machine, len(t.nodes))
+	for i, n := range t.nodes {
 		machines[i] = n.machine
 	}
 
@@ -130,28 +130,28 @@ func (t *trip) path() *upgradepath.Path {
 }
 
 // report lets the Machine's status catch up with the node.
-func (n *traveler) report() {
+func (n *node) report() {
 	n.machine.Status.NodeInfo = &corev1.NodeSystemInfo{OSImage: "Talos (" + n.Talos.String() + ")", KubeletVersion: n.Kubernetes.String()}
 }
 
 // move drops all status, as clusterctl move does.
-func (t *trip) move() {
+func (t *model) move() {
 	t.Log("user", "moves the cluster")
 
-	for _, n := range t.travelers {
+	for _, n := range t.nodes {
 		n.machine.Status = clusterv1.MachineStatus{}
 	}
 }
 
 // fail ends a running operation with a failure, before or after it has changed the node.
-func (t *trip) fail(n *traveler) {
+func (t *model) fail(n *node) {
 	if work := n.state.Record.Work; n.state.Running() {
 		t.Log(n.machine.Name, "fails")
 		n.state, n.finish = nodeops.State{Failure: nodeops.Failure{Kind: work.Kind, Goal: work.Goal, Message: "injected"}}, nil
 	}
 }
 
-func (t *trip) advance(n *traveler) {
+func (t *model) advance(n *node) {
 	switch {
 	case n.finish != nil:
 		n.finish()
@@ -166,11 +166,11 @@ func (t *trip) advance(n *traveler) {
 	}
 }
 
-func (t *trip) start(n *traveler) {
+func (t *model) start(n *node) {
 	path := t.path()
 
 	if target, _ := path.TalosFor(n.Talos, t.config.Spec.Talos.Version, !n.apiServer.IsZero()); target != n.Talos.String() {
-		talos := must(version.ParseTalos(target))
+		talos := nodeopstest.Must(version.ParseTalos(target))
 		t.never(version.CheckTalosUpgrade(n.Talos, talos) != nil, "%s goes from Talos %s to %s", n.machine.Name, n.Talos, talos)
 
 		work := nodeops.Work{Kind: nodeops.KindUpgrade, Goal: nodeops.Digest(target, ""), Target: nodeops.System{Version: target}}
@@ -184,10 +184,10 @@ func (t *trip) start(n *traveler) {
 		target = path.ControlPlaneSpec(&t.tcp.Spec, n.machine.Spec.Version).Version
 	}
 
-	t.startKubernetes(n, must(version.ParseKubernetes(target)))
+	t.startKubernetes(n, nodeopstest.Must(version.ParseKubernetes(target)))
 }
 
-func (t *trip) startKubernetes(n *traveler, target version.Kubernetes) {
+func (t *model) startKubernetes(n *node, target version.Kubernetes) {
 	hop, work := upgradepath.Hop{Kubernetes: target.String()}, nodeops.Work{Kind: nodeops.KindConfig, Component: "any"}
 	controlPlane := !n.apiServer.IsZero()
 
@@ -195,7 +195,7 @@ func (t *trip) startKubernetes(n *traveler, target version.Kubernetes) {
 	t.never(target.Minor() > n.Kubernetes.Minor()+1, "%s skips to Kubernetes %s", n.machine.Name, target)
 
 	// Admit orders the components of control-plane nodes.
-	apiServersFirst := slices.ContainsFunc(t.travelers[:3], func(other *traveler) bool { return other.apiServer.Compare(target) < 0 })
+	apiServersFirst := slices.ContainsFunc(t.nodes[:3], func(other *node) bool { return other.apiServer.Compare(target) < 0 })
 
 	switch {
 	case controlPlane && !n.apiServer.Equal(target):
@@ -211,14 +211,14 @@ func (t *trip) startKubernetes(n *traveler, target version.Kubernetes) {
 }
 
 // begin starts an operation, and checks that it belongs to the current hop, or to the next one if that has finished everywhere.
-func (t *trip) begin(n *traveler, hop upgradepath.Hop, work nodeops.Work, finish func()) {
+func (t *model) begin(n *node, hop upgradepath.Hop, work nodeops.Work, finish func()) {
 	t.Log(n.machine.Name, "starts", hop)
 
 	if last := t.route[t.hop]; hop != last {
 		t.hop = min(t.hop+1, len(t.route)-1)
 		t.never(hop != t.route[t.hop], "%s follows %s, unlike in %v", hop, last, t.route)
 
-		for _, other := range t.travelers {
+		for _, other := range t.nodes {
 			finished := other.Talos.String() == last.Talos || other.Kubernetes.String() == last.Kubernetes
 			t.never(!finished || other.state.Running() || other.state.Failed(), "%s begins before %s has finished %s", hop, other.machine.Name, last)
 		}
@@ -227,22 +227,22 @@ func (t *trip) begin(n *traveler, hop upgradepath.Hop, work nodeops.Work, finish
 	n.state.Record, n.finish = nodeops.Record{ID: "operation", Work: work}, finish
 }
 
-func (t *trip) checkVersions() {
-	for _, n := range t.travelers {
+func (t *model) requireSupportedVersions() {
+	for _, n := range t.nodes {
 		t.never(version.CheckKubernetes(n.Talos, n.Kubernetes) != nil, "%s runs kubelet %s on Talos %s", n.machine.Name, n.Kubernetes, n.Talos)
 	}
 
-	for _, server := range t.travelers[:3] {
+	for _, server := range t.nodes[:3] {
 		t.never(version.CheckKubernetes(server.Talos, server.apiServer) != nil, "API server %s runs on Talos %s", server.apiServer, server.Talos)
 
-		for _, n := range t.travelers {
+		for _, n := range t.nodes {
 			t.never(version.CheckSkew(server.apiServer, n.Kubernetes) != nil, "kubelet %s runs with API server %s", n.Kubernetes, server.apiServer)
 		}
 	}
 }
 
-func (t *trip) arrived() bool {
-	return !slices.ContainsFunc(t.travelers, func(n *traveler) bool {
+func (t *model) arrived() bool {
+	return !slices.ContainsFunc(t.nodes, func(n *node) bool {
 		return n.Talos.String() != t.config.Spec.Talos.Version || n.Kubernetes.String() != t.tcp.Spec.Version
 	})
 }
