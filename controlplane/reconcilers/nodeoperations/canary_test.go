@@ -33,76 +33,76 @@ func noCanaryIsLeft(c *bubble.Cluster) {
 
 const otherSchedulerName = "{kind: KubeSchedulerConfig, kubeSchedulerConfig: {config: {profiles: [{schedulerName: bin-packing}]}}}"
 
-var canaryStories = map[string]bubble.Story{
-	"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		placed := c.RunCanaries(bubble.TalosNext)
-		bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhornapi.CSIDriver}))
+func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			placed := c.RunCanaries(bubble.TalosNext)
+			bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhornapi.CSIDriver}))
 
-		for _, name := range []string{"w1", "w2"} {
-			drivers := storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhornapi.CSIDriver, NodeID: name}}}
-			bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: drivers}))
-		}
-
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.MaxUnavailableWorkers, spec.CanaryPod.TimeoutSeconds = new(intstr.FromString("100%")), 20
-		})
-		c.SetTalos("w", bubble.TalosNext)
-		c.Stops("Machine w1", "cannot attach and write a volume of StorageClass longhorn")
-		noCanaryIsLeft(c)
-		c.StaysPut()
-		c.Expect(*placed).To(ConsistOf("w1"))
-
-		*placed = nil
-
-		c.SetTalos("w", bubble.TalosLast)
-		c.Converge()
-		noCanaryIsLeft(c)
-		c.Expect(*placed).To(HaveLen(1))
-	}),
-	"canary-cannot-resolve-names": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		c.Patch("first", "", `{kind: SysctlConfig, sysctlConfig: {params: {fs.aio-max-nr: "65537"}}}`)
-		c.Converge()
-		c.Expect(c.Plan().Warnings).To(ContainElement(ContainSubstring("the canary pod could not run: the cluster has not elected a kube-scheduler")))
-
-		placed := c.RunCanaries("")
-		c.Patch("second", "", bubble.Sysctl)
-		c.Converge()
-		c.Expect(*placed).To(HaveExactElements("cp1", "w1"), "a harmless change is tested once in each pool")
-
-		c.TakesBack(func() { c.Patch("dns", "w", "{kind: KubeletConfig, kubeletConfig: {clusterDNS: [10.96.0.53]}}") }, "a new pod cannot resolve")
-		c.DeletePatch("dns")
-		noCanaryIsLeft(c)
-	}),
-	"changed-scheduler-leads-only-on-the-last-node": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
-		placed := c.RunCanaries("")
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
-
-		c.TakesBack(func() { c.Patch("harm", "cp", otherSchedulerName) }, "kube-scheduler has not scheduled it")
-		c.Expect(*placed).To(HaveExactElements("cp2", "cp3", "cp1"))
-		c.DeletePatch("harm")
-		c.Converge()
-
-		c.Patch("harm", "cp2", otherSchedulerName)
-		c.Converge()
-		c.Expect(c.Plan().Warnings).To(ConsistOf(MatchRegexp("^Machine cp2: .*could not test what another node leads: kube-scheduler$")))
-		noCanaryIsLeft(c)
-	}),
-	"changed-api-server-serves-no-jobs": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
-		c.RunCanaries("")
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
-		c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
-			if strings.HasPrefix(r.URL.Path, "/apis/batch/") && bubble.Runs("batch/v1=false")(node) {
-				return http.StatusNotFound
+			for _, name := range []string{"w1", "w2"} {
+				drivers := storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: longhornapi.CSIDriver, NodeID: name}}}
+				bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: drivers}))
 			}
 
-			return 0
-		})
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+				spec.MaxUnavailableWorkers, spec.CanaryPod.TimeoutSeconds = new(intstr.FromString("100%")), 20
+			})
+			c.SetTalos("w", bubble.TalosNext)
+			c.Stops("Machine w1", "cannot attach and write a volume of StorageClass longhorn")
+			noCanaryIsLeft(c)
+			c.StaysPut()
+			c.Expect(*placed).To(ConsistOf("w1"))
 
-		c.TakesBack(func() {
-			c.Patch("harm", "cp", `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {runtime-config: ["batch/v1=false"]}}}`)
-		}, "failed to list the Jobs")
-		c.DeletePatch("harm")
-	}),
+			*placed = nil
+
+			c.SetTalos("w", bubble.TalosLast)
+			c.Converge()
+			noCanaryIsLeft(c)
+			c.Expect(*placed).To(HaveLen(1))
+		}),
+		"canary-cannot-resolve-names": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			c.Patch("first", "", `{kind: SysctlConfig, sysctlConfig: {params: {fs.aio-max-nr: "65537"}}}`)
+			c.Converge()
+			c.Expect(c.Plan().Warnings).To(ContainElement(ContainSubstring("the canary pod could not run: the cluster has not elected a kube-scheduler")))
+
+			placed := c.RunCanaries("")
+			c.Patch("second", "", bubble.Sysctl)
+			c.Converge()
+			c.Expect(*placed).To(HaveExactElements("cp1", "w1"), "a harmless change is tested once in each pool")
+
+			c.TakesBack(func() { c.Patch("dns", "w", "{kind: KubeletConfig, kubeletConfig: {clusterDNS: [10.96.0.53]}}") }, "a new pod cannot resolve")
+			c.DeletePatch("dns")
+			noCanaryIsLeft(c)
+		}),
+		"changed-scheduler-leads-only-on-the-last-node": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+			placed := c.RunCanaries("")
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
+
+			c.TakesBack(func() { c.Patch("harm", "cp", otherSchedulerName) }, "kube-scheduler has not scheduled it")
+			c.Expect(*placed).To(HaveExactElements("cp2", "cp3", "cp1"))
+			c.DeletePatch("harm")
+			c.Converge()
+
+			c.Patch("harm", "cp2", otherSchedulerName)
+			c.Converge()
+			c.Expect(c.Plan().Warnings).To(ConsistOf(MatchRegexp("^Machine cp2: .*could not test what another node leads: kube-scheduler$")))
+			noCanaryIsLeft(c)
+		}),
+		"changed-api-server-serves-no-jobs": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+			c.RunCanaries("")
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
+			c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
+				if strings.HasPrefix(r.URL.Path, "/apis/batch/") && bubble.Runs("batch/v1=false")(node) {
+					return http.StatusNotFound
+				}
+
+				return 0
+			})
+
+			c.TakesBack(func() {
+				c.Patch("harm", "cp", `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {runtime-config: ["batch/v1=false"]}}}`)
+			}, "failed to list the Jobs")
+			c.DeletePatch("harm")
+		}),
+	})
 }
-
-func TestCanaryFindsWhatOnlyANewPodShows(t *testing.T) { bubble.Tell(t, canaryStories) }

@@ -45,111 +45,121 @@ func useGate(c *bubble.Cluster) (setOpen func(bool)) {
 
 const gateClosed = controlplanev1.GateClosedReason
 
-var controlStories = map[string]bubble.Story{
-	"window-closes-during-an-operation": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		c.SetTalos("w", bubble.TalosNext)
-		c.RunTo("w1", nodeops.StepInstall)
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Windows = []controlplanev1.MaintenanceWindow{{Name: "later", Cron: "0 12 * * *", DurationMinutes: 60}}
-		})
-		c.Reports(controlplanev1.OutsideWindowReason, "Machine w2", "maintenance window later opens at")
-		c.Expect(c.Events()).To(ContainElement(HavePrefix("Normal OutsideWindow")))
-		c.SetTalos("w1", bubble.TalosNext)
-	}),
-	"gate-holds-a-reboot-and-a-deletion": bubble.OneWorker.Story(func(c *bubble.Cluster) {
-		setOpen := useGate(c)
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Pools = []controlplanev1.NodeOperationsPool{{Name: "pool", MachineSelector: c.Selector("w"), RebootMode: controlplanev1.PowerCycleReboot}}
-		})
-		c.RequestReboot("w1")
-		c.Reports(gateClosed, "unreadable")
+func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"window-closes-during-an-operation": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			c.SetTalos("w", bubble.TalosNext)
+			c.RunTo("w1", nodeops.StepInstall)
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+				spec.Windows = []controlplanev1.MaintenanceWindow{{Name: "later", Cron: "0 12 * * *", DurationMinutes: 60}}
+			})
+			c.Reports(controlplanev1.OutsideWindowReason, "Machine w2", "maintenance window later opens at")
+			c.Expect(c.Events()).To(ContainElement(HavePrefix("Normal OutsideWindow")))
+			c.SetTalos("w1", bubble.TalosNext)
+		}),
+		"gate-holds-a-reboot-and-a-deletion": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+			setOpen := useGate(c)
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+				spec.Pools = []controlplanev1.NodeOperationsPool{{Name: "pool", MachineSelector: c.Selector("w"), RebootMode: controlplanev1.PowerCycleReboot}}
+			})
+			c.RequestReboot("w1")
+			c.Reports(gateClosed, "unreadable")
 
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Gates[0].Object.Name, spec.Gates[0].Object.Selector = "", &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels}
-		})
-		setOpen(false)
-		c.Reports(gateClosed, "Ceph is degraded")
-		c.Expect(c.Order()).To(BeEmpty())
-		setOpen(true)
-		c.Converge()
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+				spec.Gates[0].Object.Name, spec.Gates[0].Object.Selector = "", &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels}
+			})
+			setOpen(false)
+			c.Reports(gateClosed, "Ceph is degraded")
+			c.Expect(c.Order()).To(BeEmpty())
+			setOpen(true)
+			c.Converge()
 
-		setOpen(false)
-		c.DeleteMachine("w1")
-		c.Reports(gateClosed, "Waiting to delete Machine w1")
-		c.StaysPut()
-		setOpen(true)
-		c.RunUntil("w1 is gone", func() bool { return len(c.Machines()) == 1 })
-	}),
-	"gate-that-a-patch-has-closed-does-not-block-its-deletion": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		setOpen := useGate(c)
-		setOpen(true)
-		c.Patch("harm", "w", bubble.Environment)
-		c.RunTo("w2", nodeops.StepDrain)
-		setOpen(false)
-		c.Converge()
+			setOpen(false)
+			c.DeleteMachine("w1")
+			c.Reports(gateClosed, "Waiting to delete Machine w1")
+			c.StaysPut()
+			setOpen(true)
+			c.RunUntil("w1 is gone", func() bool { return len(c.Machines()) == 1 })
+		}),
+		"gate-that-a-patch-has-closed-does-not-block-its-deletion": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			setOpen := useGate(c)
+			setOpen(true)
+			c.Patch("harm", "w", bubble.Environment)
+			c.RunTo("w2", nodeops.StepDrain)
+			setOpen(false)
+			c.Converge()
 
-		c.DeletePatch("harm")
-		c.RunTo("w2", nodeops.StepEnd)
-		c.Reports(gateClosed, "Machine w1", "Ceph is degraded")
-		c.StaysPut()
-		c.Expect(c.Order()).To(HaveExactElements("w1", "w2", "w2"), "only the node that has closed the gate returns")
-		setOpen(true)
-	}),
-	"cluster-is-paused-before-a-call": bubble.OneWorker.Story(func(c *bubble.Cluster) {
-		pause := func(paused bool) {
-			bubble.Edit(c, bubble.ClusterName, &clusterv1.Cluster{}, func(cluster *clusterv1.Cluster) { cluster.Spec.Paused = &paused })
-		}
+			c.DeletePatch("harm")
+			c.RunTo("w2", nodeops.StepEnd)
+			c.Reports(gateClosed, "Machine w1", "Ceph is degraded")
+			c.StaysPut()
+			c.Expect(c.Order()).To(HaveExactElements("w1", "w2", "w2"), "only the node that has closed the gate returns")
+			setOpen(true)
+		}),
+		"cluster-is-paused-before-a-call": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+			pause := func(paused bool) {
+				bubble.Edit(c, bubble.ClusterName, &clusterv1.Cluster{}, func(cluster *clusterv1.Cluster) { cluster.Spec.Paused = &paused })
+			}
 
-		c.SetTalos("w1", bubble.TalosNext)
-		c.RunTo("w1", nodeops.StepRecheck)
-		pause(true)
-		c.StaysPut()
-		pause(false)
-		c.Upgraded("w1")
-	}),
-	"talosconfig-of-a-machine-is-missing": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		config := bubble.Get(c, "w1", &bootstrapv1.TalosConfig{})
-		bubble.Must(c.API.Delete(c.Ctx, config))
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
-		c.SetTalos("w", bubble.TalosNext)
-		c.RunTo("w2", nodeops.StepEnd)
-		c.Reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig")
-
-		config.ResourceVersion = ""
-		c.Create(config)
-		c.SetTalos("w2", bubble.TalosNext)
-	}),
-	"manager-runs-on-a-worker": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		pod := c.AddPod("manager", "w1")
-		c.RestartManagerWith(func(r *nodeoperations.Reconciler) {
-			r.Pod = corev1.ObjectReference{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}
-		})
-		c.RequestReboot("w")
-		c.Converge()
-		c.Expect(c.Order()).To(HaveExactElements("w2", "w1"))
-		c.Expect(c.HasPod("manager")).To(BeFalse())
-	}),
-	"manager-outside-loses-its-network": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
-		c.RestartManagerWith(func(r *nodeoperations.Reconciler) { r.RunsOutside = true })
-		c.Patch("sysctl", "cp1", bubble.Sysctl)
-		c.Converge()
-		c.Network.Offline.Store(true)
-		c.RestartManagerAfter(bubble.Tick)
-		c.RunFor(5 * bubble.Timing.Tolerance)
-		c.Network.Offline.Store(false)
-	}),
-	"node-that-never-joined-is-repaired": bubble.Shape{}.Story(func(c *bubble.Cluster) {
-		const kubelet = "{kind: KubeletConfig, kubeletConfig: {config: {cpuManagerPolicy: fastest}}}"
-
-		node := c.CreateMachine("w1", bubble.TalosFirst)
-		c.Patch("harm", "w1", kubelet)
-		c.Boot(node)
-		c.Reports(controlplanev1.NodesUnknownReason, "the Machine has no Node yet", `unknown policy: "fastest"`, "Correct its config")
-		c.DeletePatch("harm")
-	}),
+			c.SetTalos("w1", bubble.TalosNext)
+			c.RunTo("w1", nodeops.StepRecheck)
+			pause(true)
+			c.StaysPut()
+			pause(false)
+			c.Upgraded("w1")
+		}),
+	})
 }
 
-func TestControls(t *testing.T) { bubble.Tell(t, controlStories) }
+func TestRolloutSurvivesTheDrainOrTheNetworkOutageOfItsManager(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"manager-runs-on-a-worker": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			pod := c.AddPod("manager", "w1")
+			c.RestartManagerWith(func(r *nodeoperations.Reconciler) {
+				r.Pod = corev1.ObjectReference{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}
+			})
+			c.RequestReboot("w")
+			c.Converge()
+			c.Expect(c.Order()).To(HaveExactElements("w2", "w1"))
+			c.Expect(c.HasPod("manager")).To(BeFalse())
+		}),
+		"manager-outside-loses-its-network": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
+			c.RestartManagerWith(func(r *nodeoperations.Reconciler) { r.RunsOutside = true })
+			c.Patch("sysctl", "cp1", bubble.Sysctl)
+			c.Converge()
+			c.Network.Offline.Store(true)
+			c.RestartManagerAfter(bubble.Tick)
+			c.RunFor(5 * bubble.Timing.Tolerance)
+			c.Network.Offline.Store(false)
+		}),
+	})
+}
+
+func TestMachineWithoutAConfigOrANodeIsReportedUntilItIsRepaired(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"talosconfig-of-a-machine-is-missing": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			config := bubble.Get(c, "w1", &bootstrapv1.TalosConfig{})
+			bubble.Must(c.API.Delete(c.Ctx, config))
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
+			c.SetTalos("w", bubble.TalosNext)
+			c.RunTo("w2", nodeops.StepEnd)
+			c.Reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig")
+
+			config.ResourceVersion = ""
+			c.Create(config)
+			c.SetTalos("w2", bubble.TalosNext)
+		}),
+		"node-that-never-joined-is-repaired": bubble.Shape{}.Story(func(c *bubble.Cluster) {
+			const kubelet = "{kind: KubeletConfig, kubeletConfig: {config: {cpuManagerPolicy: fastest}}}"
+
+			node := c.CreateMachine("w1", bubble.TalosFirst)
+			c.Patch("harm", "w1", kubelet)
+			c.Boot(node)
+			c.Reports(controlplanev1.NodesUnknownReason, "the Machine has no Node yet", `unknown policy: "fastest"`, "Correct its config")
+			c.DeletePatch("harm")
+		}),
+	})
+}
 
 func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {

@@ -33,81 +33,86 @@ func makeInterruptible(c *bubble.Cluster, node string) {
 	mergeInto(c, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, `{"metadata": {"labels": {"`+clusterv1.InterruptibleLabel+`": ""}}}`)
 }
 
-var doubtStories = map[string]bubble.Story{
-	"label-waits-for-nothing": bubble.Shape{ControlPlanes: 3, Workers: 2}.Story(func(c *bubble.Cluster) {
-		c.RunDaemonSet("w1", bubble.Runs("edge: public"))
+func TestLabelIsAppliedAtOnceUnlessItLeavesAWorkloadNoNode(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"label-waits-for-nothing": bubble.Shape{ControlPlanes: 3, Workers: 2}.Story(func(c *bubble.Cluster) {
+			c.RunDaemonSet("w1", bubble.Runs("edge: public"))
 
-		began := time.Now()
+			began := time.Now()
 
-		c.Patch("label", "", edgeLabel("public"))
-		c.RunUntil("all nodes have the label", func() bool { return bubble.Count(c.World.Nodes(), bubble.Stores("edge: public")) == 5 })
-		c.Expect(time.Since(began)).To(BeNumerically("<", bubble.Timing.Settle), "in virtual time")
-	}),
-	"label-leaves-a-daemonset-no-node": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		const stranded = "no Node can run these workloads: DaemonSet default/agent"
+			c.Patch("label", "", edgeLabel("public"))
+			c.RunUntil("all nodes have the label", func() bool { return bubble.Count(c.World.Nodes(), bubble.Stores("edge: public")) == 5 })
+			c.Expect(time.Since(began)).To(BeNumerically("<", bubble.Timing.Settle), "in virtual time")
+		}),
+		"label-leaves-a-daemonset-no-node": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			const stranded = "no Node can run these workloads: DaemonSet default/agent"
 
-		c.Patch("label", "w", edgeLabel("public"))
-		c.Converge()
-		c.RunDaemonSet("w1", func(*talossim.Node) bool { return false })
-		mergeInto(c, &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}, `{"spec": {"template": {"spec": {"nodeSelector": {"edge": "public"}}}}}`)
-
-		bubble.Edit(c, "label", &bootstrapv1.TalosConfigPatch{}, func(patch *bootstrapv1.TalosConfigPatch) {
-			patch.Spec = c.NewPatch("label", "w", edgeLabel("publik")).Spec
-		})
-		c.Stops(stranded, "insist")
-		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs("edge: public"))).To(Equal(2))
-
-		c.Insist()
-		c.Converge()
-		c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring(stranded)))
-	}),
-	"application-fails-during-a-harmless-change": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		fails := false
-		c.RunDaemonSet("w1", func(*talossim.Node) bool { return fails })
-
-		c.Patch("sysctl", "w", bubble.Sysctl)
-		c.RunTo("w1", nodeops.StepTry)
-		fails = true
-		c.Reports(bubble.Running, "whether these workloads recover without it: DaemonSet default/agent")
-		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
-		fails = false
-	}),
-	"application-follows-a-change-with-a-reboot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		reconcile := c.RunDaemonSet("w1", bubble.Stores(bubble.EnvironmentMark))
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
-		c.TakesBack(func() {
-			c.Patch("harm", "w", bubble.Environment)
-
-			// Each reboot and the rest of its operation can fit between two ticks.
-			for range 3 {
-				c.RunTo("w1", nodeops.StepReboot)
-				c.RunTo("w1", nodeops.StepRestore)
-				reconcile()
-			}
-		}, agentIsDown)
-		c.Expect(c.Node("w2").Boots()).To(Equal(1))
-		c.DeletePatch("harm")
-	}),
-	"interruptible-worker-is-reclaimed": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-		makeInterruptible(c, "w1")
-		c.Patch("sysctl", "w", bubble.Sysctl)
-		c.Converge()
-		c.Node("w1").PowerOff()
-		c.RunFor(bubble.Timing.Watch + bubble.Timing.Settle)
-		c.Expect(c.Node("w2")).To(Satisfy(bubble.Runs(bubble.SysctlMark)))
-		c.Repair()
-	}),
-	"interruptible-worker-follows-the-change": bubble.OneWorker.Story(func(c *bubble.Cluster) {
-		makeInterruptible(c, "w1")
-		c.TakesBack(func() {
-			c.Patch("harm", "w", bubble.Sysctl)
+			c.Patch("label", "w", edgeLabel("public"))
 			c.Converge()
-			c.EachTick(func() {
-				bubble.SetFaults(c.Node("w1"), talossim.Faults{NodeNotReady: bubble.Runs(bubble.SysctlMark)(c.Node("w1"))})
+			c.RunDaemonSet("w1", func(*talossim.Node) bool { return false })
+			mergeInto(c, &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}, `{"spec": {"template": {"spec": {"nodeSelector": {"edge": "public"}}}}}`)
+
+			bubble.Edit(c, "label", &bootstrapv1.TalosConfigPatch{}, func(patch *bootstrapv1.TalosConfigPatch) {
+				patch.Spec = c.NewPatch("label", "w", edgeLabel("publik")).Spec
 			})
-		}, "not ready")
-		c.DeletePatch("harm")
-	}),
+			c.Stops(stranded, "insist")
+			c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs("edge: public"))).To(Equal(2))
+
+			c.Insist()
+			c.Converge()
+			c.Expect(c.Plan().Warnings).To(ConsistOf(ContainSubstring(stranded)))
+		}),
+	})
 }
 
-func TestBlameNeedsEvidence(t *testing.T) { bubble.Tell(t, doubtStories) }
+func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItsFailureFollowsTheChange(t *testing.T) {
+	bubble.Tell(t, map[string]bubble.Story{
+		"application-fails-during-a-harmless-change": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			fails := false
+			c.RunDaemonSet("w1", func(*talossim.Node) bool { return fails })
+
+			c.Patch("sysctl", "w", bubble.Sysctl)
+			c.RunTo("w1", nodeops.StepTry)
+			fails = true
+			c.Reports(bubble.Running, "whether these workloads recover without it: DaemonSet default/agent")
+			c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
+			fails = false
+		}),
+		"application-follows-a-change-with-a-reboot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			reconcile := c.RunDaemonSet("w1", bubble.Stores(bubble.EnvironmentMark))
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
+			c.TakesBack(func() {
+				c.Patch("harm", "w", bubble.Environment)
+
+				// Each reboot and the rest of its operation can fit between two ticks.
+				for range 3 {
+					c.RunTo("w1", nodeops.StepReboot)
+					c.RunTo("w1", nodeops.StepRestore)
+					reconcile()
+				}
+			}, agentIsDown)
+			c.Expect(c.Node("w2").Boots()).To(Equal(1))
+			c.DeletePatch("harm")
+		}),
+		"interruptible-worker-is-reclaimed": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
+			makeInterruptible(c, "w1")
+			c.Patch("sysctl", "w", bubble.Sysctl)
+			c.Converge()
+			c.Node("w1").PowerOff()
+			c.RunFor(bubble.Timing.Watch + bubble.Timing.Settle)
+			c.Expect(c.Node("w2")).To(Satisfy(bubble.Runs(bubble.SysctlMark)))
+			c.Repair()
+		}),
+		"interruptible-worker-follows-the-change": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+			makeInterruptible(c, "w1")
+			c.TakesBack(func() {
+				c.Patch("harm", "w", bubble.Sysctl)
+				c.Converge()
+				c.EachTick(func() {
+					bubble.SetFaults(c.Node("w1"), talossim.Faults{NodeNotReady: bubble.Runs(bubble.SysctlMark)(c.Node("w1"))})
+				})
+			}, "not ready")
+			c.DeletePatch("harm")
+		}),
+	})
+}

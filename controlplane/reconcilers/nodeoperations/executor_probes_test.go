@@ -31,17 +31,17 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
 
-	const cannotRun, fails = "no status", "the API server port probe can no longer run: no status"
+	const skipped, fails = "no status", "the API server port probe can no longer run: no status"
 
 	variants[string]{
-		"Apply":                {all(step(nodeops.StepApply), ranBefore, failedBefore), cannotRun},
-		"Prepare":              {all(step(nodeops.StepPrepare), ranBefore), cannotRun},
-		"Try":                  {ranBefore, fails},
-		"Verify":               {all(step(nodeops.StepVerify), ranBefore), fails},
-		"Retest":               {all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), fails},
-		"Undo":                 {step(nodeops.StepUndo), ""},
-		"could not run before": {nil, cannotRun},
-		"failed before":        {failedBefore, "it already failed before the change"},
+		"Apply":                {given: all(step(nodeops.StepApply), ranBefore, failedBefore), want: skipped},
+		"Prepare":              {given: all(step(nodeops.StepPrepare), ranBefore), want: skipped},
+		"Try":                  {given: ranBefore, want: fails},
+		"Verify":               {given: all(step(nodeops.StepVerify), ranBefore), want: fails},
+		"Retest":               {given: all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), want: fails},
+		"Undo":                 {given: step(nodeops.StepUndo), want: ""},
+		"could not run before": {want: skipped},
+		"failed before":        {given: failedBefore, want: "it already failed before the change"},
 	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (result string) {
 		for _, check := range o.runProbes(t.Context(), talos.Node{Err: errors.New("no status")}) {
 			result += check.Problem + check.Skipped
@@ -58,12 +58,12 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 	later := func(o *operation) { o.Now = testTime.Add(time.Minute) }
 
 	variants[bool]{
-		"image pull":        {all(probe(health.ProbeImagePull), later), true},
-		"time server":       {all(probe(health.ProbeTimeServer), later), true},
-		"resolver":          {all(probe(health.ProbeResolver), later), false},
-		"not yet in effect": {probe(health.ProbeImagePull), false},
-		"before the change": {all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), true},
-	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) bool {
+		"image pull":        {given: all(probe(health.ProbeImagePull), later), want: true},
+		"time server":       {given: all(probe(health.ProbeTimeServer), later), want: true},
+		"resolver":          {given: all(probe(health.ProbeResolver), later), want: false},
+		"not yet in effect": {given: probe(health.ProbeImagePull), want: false},
+		"before the change": {given: all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), want: true},
+	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) (keepsPass bool) {
 		passed, run := o.shared.baseline("w1", &nodeops.Record{ID: "current"}).passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
 		passed[run] = true
 
@@ -97,7 +97,7 @@ func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
 	})
 }
 
-func TestSilentAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
+func TestUnreachableAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
 	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]}`
 
 	peerAt := func(port int) func(*operation) {
@@ -105,11 +105,11 @@ func TestSilentAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
 	}
 
 	variants[bool]{
-		"only node":            {nil, false},
-		"port of a peer":       {peerAt(7443), false},
-		"port of the endpoint": {all(peerAt(6443), func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 7443 }), false},
-		"other port":           {peerAt(6443), true},
-	}.check(t, nil, func(o *operation) bool {
+		"only node":            {want: false},
+		"port of a peer":       {given: peerAt(7443), want: false},
+		"port of the endpoint": {given: all(peerAt(6443), func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 7443 }), want: false},
+		"other port":           {given: peerAt(6443), want: true},
+	}.check(t, idleWorker, func(o *operation) (probeFails bool) {
 		ctx := workload.WithDialer(t.Context(), func(context.Context, string, string) (net.Conn, error) { return nil, errRefused })
 		must(o.Client.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "c-kubeconfig"}, Data: map[string][]byte{"value": []byte(kubeconfig)}}))
 
@@ -131,10 +131,10 @@ func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
 	}
 
 	variants[string]{
-		"all known":  {known("w1", "w2", "other"), "w2"},
-		"none known": {known(), ""},
-		"unreadable": {disconnected, "fails"},
-	}.check(t, nil, func(o *operation) string {
+		"all known":  {given: known("w1", "w2", "other"), want: "w2"},
+		"none known": {given: known(), want: ""},
+		"unreadable": {given: disconnected, want: "fails"},
+	}.check(t, idleWorker, func(o *operation) (peerNames string) {
 		for _, name := range []string{"w1", "w2", "other"} {
 			must(o.Client.Create(t.Context(), newMachine(name)))
 		}

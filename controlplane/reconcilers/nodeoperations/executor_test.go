@@ -38,35 +38,34 @@ func TestNodeIsPolledMoreOftenWhileAStepIsNewOrOnTrial(t *testing.T) {
 	old := func(o *operation) { o.Now = testTime.Add(time.Hour) }
 
 	variants[time.Duration]{
-		"healthy":        {func(o *operation) { o.result.ready = true }, time.Minute},
-		"not ready":      {nil, 8 * time.Second},
-		"new step":       {at(nodeops.StepDrain, restartWork), shortestInterval},
-		"old step":       {all(at(nodeops.StepDrain, restartWork), old), 8 * time.Second},
-		"trying":         {all(at(nodeops.StepTry, restartWork), old), 2500 * time.Millisecond},
-		"healthy so far": {all(at(nodeops.StepVerify, restartWork), old, func(o *operation) { o.State.Record.Healthy.Since = testTime }), 2500 * time.Millisecond},
-	}.check(t, nil, (*operation).interval)
+		"healthy":        {given: func(o *operation) { o.result.ready = true }, want: time.Minute},
+		"not ready":      {want: 8 * time.Second},
+		"new step":       {given: at(nodeops.StepDrain, restartWork), want: shortestInterval},
+		"old step":       {given: all(at(nodeops.StepDrain, restartWork), old), want: 8 * time.Second},
+		"trying":         {given: all(at(nodeops.StepTry, restartWork), old), want: 2500 * time.Millisecond},
+		"healthy so far": {given: all(at(nodeops.StepVerify, restartWork), old, func(o *operation) { o.State.Record.Healthy.Since = testTime }), want: 2500 * time.Millisecond},
+	}.check(t, idleWorker, (*operation).interval)
 }
 
 func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
 	hasWork := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
 
 	variants[bool]{
-		"running":       {at(nodeops.StepTry, lightWork), true},
-		"granted":       {all(hasWork, granted("next")), true},
-		"not granted":   {hasWork, false},
-		"granted other": {granted("next"), false},
-	}.check(t, nil, (*operation).hasLightWork)
+		"running":       {given: at(nodeops.StepTry, lightWork), want: true},
+		"granted":       {given: all(hasWork, granted("next")), want: true},
+		"not granted":   {given: hasWork, want: false},
+		"granted other": {given: granted("next"), want: false},
+	}.check(t, idleWorker, (*operation).hasLightWork)
 }
 
 func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 	variants[bool]{
-		"idle":            {nil, true},
-		"light":           {all(at(nodeops.StepTry, lightWork), granted("current")), true},
-		"not granted":     {all(at(nodeops.StepTry, lightWork), granted("other")), false},
-		"not light":       {all(at(nodeops.StepTry, restartWork), granted("current")), false},
-		"runs the canary": {all(at(nodeops.StepCanaryAfter, lightWork), granted("current")), false},
-	}.check(t, nil, func(o *operation) bool {
-		o.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
+		"idle":            {want: true},
+		"light":           {given: all(at(nodeops.StepTry, lightWork), granted("current")), want: true},
+		"not granted":     {given: all(at(nodeops.StepTry, lightWork), granted("other")), want: false},
+		"not light":       {given: all(at(nodeops.StepTry, restartWork), granted("current")), want: false},
+		"runs the canary": {given: all(at(nodeops.StepCanaryAfter, lightWork), granted("current")), want: false},
+	}.check(t, idleWorker, func(o *operation) (usesCache bool) {
 		must(o.State.Store(o.machine.Annotations))
 		must(errors.Join(o.Client.Create(t.Context(), o.machine), o.Client.Create(t.Context(), o.cluster), o.Client.Create(t.Context(), o.tcp)))
 
@@ -82,14 +81,14 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 
 func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	variants[bool]{
-		"idle":                {nil, true},
-		"entry not released":  {granted("last"), true},
-		"next one is granted": {granted("next"), false},
-		"running":             {at(nodeops.StepTry, lightWork), false},
-		"unreachable":         {unreachable, false},
-		"deleted":             {deleted, false},
-		"old":                 {func(o *operation) { o.polled = testTime.Add(-finalPollLifetime) }, false},
-	}.check(t, func(o *operation) { o.State.History.Last, o.polled = "last", testTime }, func(o *operation) bool {
+		"idle":                {want: true},
+		"entry not released":  {given: granted("last"), want: true},
+		"next one is granted": {given: granted("next"), want: false},
+		"running":             {given: at(nodeops.StepTry, lightWork), want: false},
+		"unreachable":         {given: unreachable, want: false},
+		"deleted":             {given: deleted, want: false},
+		"old":                 {given: func(o *operation) { o.polled = testTime.Add(-finalPollLifetime) }, want: false},
+	}.check(t, func(o *operation) { o.State.History.Last, o.polled = "last", testTime }, func(o *operation) (reused bool) {
 		connect(t, o)
 		o.keepFinalPoll(t.Context())
 		_, err := o.readNode(t.Context())
@@ -100,15 +99,15 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 
 func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 	variants[string]{
-		"trying":              {nil, "old"},
-		"other step":          {func(o *operation) { o.State.Record.Step = nodeops.StepUndo }, "new"},
-		"not light":           {func(o *operation) { o.State.Record.Work.Impact = nodeops.ImpactNetwork }, "new"},
-		"other active config": {func(o *operation) { o.Node.Active = []byte("other") }, "other"},
-		"other stored config": {func(o *operation) { o.Node.Persistent = []byte("other") }, "new"},
+		"trying":              {want: "old"},
+		"other step":          {given: func(o *operation) { o.State.Record.Step = nodeops.StepUndo }, want: "new"},
+		"not light":           {given: func(o *operation) { o.State.Record.Work.Impact = nodeops.ImpactNetwork }, want: "new"},
+		"other active config": {given: func(o *operation) { o.Node.Active = []byte("other") }, want: "other"},
+		"other stored config": {given: func(o *operation) { o.Node.Persistent = []byte("other") }, want: "new"},
 	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) {
 		o.Node.Active, o.Node.Persistent = []byte("new"), []byte("old")
 		o.State.Record.Work.ConfigHash, o.State.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active), nodeops.Hash(o.Node.Persistent)
-	}), func(o *operation) string { return string(o.assessedNode().Active) })
+	}), func(o *operation) (assessedConfig string) { return string(o.assessedNode().Active) })
 }
 
 // outdated makes the Machine one that the TalosControlPlane updates in place.
@@ -123,18 +122,18 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	drifted := func(o *operation) { o.Assessment.Drifted = true }
 
 	variants[string]{
-		"outdated":           {nil, "old"},
-		"in sync":            {inSync, `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
-		"running":            {all(inSync, at(nodeops.StepTry, lightWork)), "old"},
-		"drifted":            {drifted, "[]"},
-		"not activated":      {all(drifted, func(o *operation) { o.tcp.Annotations = nil }), "old"},
-		"taken back":         {takenBack, "previous"},
-		"taken back earlier": {all(takenBack, annotated("earlier")), "old"},
-		"taken back in sync": {all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), "[]"},
+		"outdated":           {want: unchanged},
+		"in sync":            {given: inSync, want: `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
+		"running":            {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
+		"drifted":            {given: drifted, want: "[]"},
+		"not activated":      {given: all(drifted, func(o *operation) { o.tcp.Annotations = nil }), want: unchanged},
+		"taken back":         {given: takenBack, want: "previous"},
+		"taken back earlier": {given: all(takenBack, annotated("earlier")), want: unchanged},
+		"taken back in sync": {given: all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), want: "[]"},
 	}.check(t, all(annotated(bootstrapv1.RunningInputsAnnotation), func(o *operation) {
 		o.Assessment.Inputs = []machineconfig.Source{{Kind: "Cluster", Name: "c"}, {Kind: "TalosConfigPatch", Name: "p"}, {Kind: "Secret", Name: "s"}}
 		o.result.generations = map[machineconfig.ObjectKey]int64{{Kind: "Cluster", Name: "c"}: 1, {Kind: "TalosConfigPatch", Name: "p"}: 2}
-	}), func(o *operation) string {
+	}), func(o *operation) (annotation string) {
 		next := o.State
 		o.State.History.Trial.TakenBack = metav1.HasAnnotation(o.machine.ObjectMeta, "earlier")
 		must(o.describeConfig(o.machine.Annotations, next))
@@ -148,14 +147,14 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	upgrading := all(outdated, at(nodeops.StepPull, nodeops.Work{Component: "kubelet"}))
 
 	variants[string]{
-		"begins":           {all(onPath, onControlPlane, upgrading), "v1.36.1"},
-		"without a path":   {all(onControlPlane, upgrading), "old"},
-		"worker":           {all(onPath, upgrading), "old"},
-		"not in sync":      {all(onPath, onControlPlane), "old"},
-		"spec not updated": {all(inSync, outdated), "old"},
-		"other work":       {all(inSync, at(nodeops.StepTry, lightWork)), "old"},
-		"ends":             {inSync, ""},
-	}.check(t, annotated(controlplanev1.KubernetesHopAnnotation), func(o *operation) string {
+		"begins":           {given: all(onPath, onControlPlane, upgrading), want: "v1.36.1"},
+		"without a path":   {given: all(onControlPlane, upgrading), want: unchanged},
+		"worker":           {given: all(onPath, upgrading), want: unchanged},
+		"not in sync":      {given: all(onPath, onControlPlane), want: unchanged},
+		"spec not updated": {given: all(inSync, outdated), want: unchanged},
+		"other work":       {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
+		"ends":             {given: inSync, want: ""},
+	}.check(t, annotated(controlplanev1.KubernetesHopAnnotation), func(o *operation) (annotation string) {
 		o.recordHop(o.machine.Annotations, o.State)
 
 		return o.machine.Annotations[controlplanev1.KubernetesHopAnnotation]
@@ -168,9 +167,9 @@ func TestOnlyAWorkerStopsAtAKubernetesVersionOnTheWay(t *testing.T) {
 	}
 
 	variants[string]{
-		"worker":         {onPath, "v1.35.4"},
-		"control plane":  {all(onPath, onControlPlane), "v1.36.1"},
-		"without a path": {nil, "v1.36.1"},
+		"worker":         {given: onPath, want: "v1.35.4"},
+		"control plane":  {given: all(onPath, onControlPlane), want: "v1.36.1"},
+		"without a path": {want: "v1.36.1"},
 	}.check(t, func(o *operation) {
 		o.machine.Spec.Version, o.Node.Version = "v1.36.1", "v1.14.1"
 		o.Node.Active = []byte("version: v1alpha1\nmachine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:v1.35.4'}}")
@@ -187,13 +186,13 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 	}
 
 	variants[bool]{
-		"label":    {meanwhile(func(m *clusterv1.Machine) { m.Labels["other"] = "" }), true},
-		"spec":     {meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), false},
-		"replaced": {all(meanwhile(func(*clusterv1.Machine) {}), func(o *operation) { o.machine.UID = "earlier" }), false},
-		"abort": {meanwhile(func(m *clusterv1.Machine) {
+		"label":    {given: meanwhile(func(m *clusterv1.Machine) { m.Labels["other"] = "" }), want: true},
+		"spec":     {given: meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), want: false},
+		"replaced": {given: all(meanwhile(func(*clusterv1.Machine) {}), func(o *operation) { o.machine.UID = "earlier" }), want: false},
+		"abort": {given: meanwhile(func(m *clusterv1.Machine) {
 			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
-		}), false},
-	}.check(t, func(o *operation) { must(o.Client.Create(t.Context(), o.machine)) }, func(o *operation) bool {
+		}), want: false},
+	}.check(t, func(o *operation) { must(o.Client.Create(t.Context(), o.machine)) }, func(o *operation) (saved bool) {
 		return o.save(t.Context(), nodeops.State{History: nodeops.History{Last: "last"}}) == nil
 	})
 }
@@ -220,28 +219,28 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 	disrupted := seen{disrupted: []string{"w1"}}
 
 	variants[seen]{
-		"idle":               {nil, seen{}},
-		"about to start":     {leased, disrupted},
-		"reboots":            {all(leased, at(nodeops.StepDrain, nodeopstest.Upgrade)), disrupted},
-		"live change":        {all(leased, at(nodeops.StepTry, restartWork)), seen{}},
-		"ended":              {all(leased, func(o *operation) { o.State.History.Last = "current" }), seen{}},
-		"deleted":            {deleted, seen{deletionWaits: true}},
-		"deleted and leased": {all(deleted, leased, at(nodeops.StepTry, restartWork)), disrupted},
-		"to be remediated":   {hasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), seen{deletionWaits: true}},
-	}.check(t, nil, func(o *operation) seen {
+		"idle":               {want: seen{}},
+		"about to start":     {given: leased, want: disrupted},
+		"reboots":            {given: all(leased, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: disrupted},
+		"live change":        {given: all(leased, at(nodeops.StepTry, restartWork)), want: seen{}},
+		"ended":              {given: all(leased, func(o *operation) { o.State.History.Last = "current" }), want: seen{}},
+		"deleted":            {given: deleted, want: seen{deletionWaits: true}},
+		"deleted and leased": {given: all(deleted, leased, at(nodeops.StepTry, restartWork)), want: disrupted},
+		"to be remediated":   {given: hasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), want: seen{deletionWaits: true}},
+	}.check(t, idleWorker, func(o *operation) seen {
 		must(o.State.Store(o.machine.Annotations))
 		must(o.observeDisruption(t.Context(), 0))
 
-		return seen{o.Disruption.Request.Disrupted, o.DeletionWaits}
+		return seen{disrupted: o.Disruption.Request.Disrupted, deletionWaits: o.DeletionWaits}
 	})
 }
 
 func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 	variants[bool]{
-		"Drain":       {all(onControlPlane, at(nodeops.StepDrain, nodeopstest.Upgrade)), false},
-		"StopStorage": {at(nodeops.StepStopStorage, nodeopstest.Upgrade), true},
-		"Recheck":     {at(nodeops.StepRecheck, nodeopstest.Upgrade), true},
-	}.check(t, nil, func(o *operation) bool {
+		"Drain":       {given: all(onControlPlane, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: false},
+		"StopStorage": {given: at(nodeops.StepStopStorage, nodeopstest.Upgrade), want: true},
+		"Recheck":     {given: at(nodeops.StepRecheck, nodeopstest.Upgrade), want: true},
+	}.check(t, idleWorker, func(o *operation) bool {
 		must(o.observeDisruption(t.Context(), 0))
 
 		return o.Disruption.Request.Drained
@@ -249,15 +248,17 @@ func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 }
 
 func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
+	const leavesCordon = ""
+
 	held := annotated(controlplanev1.GatesHookAnnotation)
 
 	variants[string]{
-		"not deleted":         {nil, "uncordons"},
-		"deleted":             {deleted, ""},
-		"deletion is held":    {all(deleted, held, func(o *operation) { o.State.Record.Evicting = true }), "uncordons"},
-		"held without a Node": {all(deleted, held, withoutNode), ""},
-		"unknown Node":        {withoutNode, "fails"},
-	}.check(t, nil, func(o *operation) (outcome string) {
+		"not deleted":         {want: "uncordons"},
+		"deleted":             {given: deleted, want: leavesCordon},
+		"deletion is held":    {given: all(deleted, held, func(o *operation) { o.State.Record.Evicting = true }), want: "uncordons"},
+		"held without a Node": {given: all(deleted, held, withoutNode), want: leavesCordon},
+		"unknown Node":        {given: withoutNode, want: "fails"},
+	}.check(t, idleWorker, func(o *operation) (outcome string) {
 		live := interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
 			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
 				outcome += "uncordons"
@@ -276,19 +277,21 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 
 func TestManagerIsTheSoleHostOnlyOnItsOwnNode(t *testing.T) {
 	variants[bool]{
-		"cannot move": {func(o *operation) { o.safety = safetyReading{managerNode: "w1", soleHost: true} }, true},
-		"can move":    {func(o *operation) { o.safety = safetyReading{managerNode: "w1"} }, false},
-		"other node":  {func(o *operation) { o.safety = safetyReading{managerNode: "w2", soleHost: true} }, false},
-	}.check(t, nil, func(o *operation) bool { return o.disruptionOf(&o.safety, o.machine, &restartWork, nil).SoleHost })
+		"cannot move": {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1", soleHost: true} }, want: true},
+		"can move":    {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1"} }, want: false},
+		"other node":  {given: func(o *operation) { o.safety = safetyReading{managerNode: "w2", soleHost: true} }, want: false},
+	}.check(t, idleWorker, func(o *operation) (soleHost bool) {
+		return o.disruptionOf(&o.safety, o.machine, &restartWork, nil).SoleHost
+	})
 }
 
 func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	variants[bool]{
-		"leaves Try":      {at(nodeops.StepTry, restartWork), true},
-		"leaves Verify":   {at(nodeops.StepVerify, restartWork), true},
-		"leaves Apply":    {at(nodeops.StepApply, restartWork), false},
-		"nothing skipped": {all(at(nodeops.StepTry, restartWork), func(o *operation) { o.Health = nil }), false},
-	}.check(t, func(o *operation) { o.Health = health.Checks{health.Skips("no route")} }, func(o *operation) bool {
+		"leaves Try":      {given: at(nodeops.StepTry, restartWork), want: true},
+		"leaves Verify":   {given: at(nodeops.StepVerify, restartWork), want: true},
+		"leaves Apply":    {given: at(nodeops.StepApply, restartWork), want: false},
+		"nothing skipped": {given: all(at(nodeops.StepTry, restartWork), func(o *operation) { o.Health = nil }), want: false},
+	}.check(t, func(o *operation) { o.Health = health.Checks{health.Skips("no route")} }, func(o *operation) (announcedOnce bool) {
 		o.announce(t.Context(), o.State)
 		o.announce(t.Context(), o.State.At(nodeops.StepRestore, testTime))
 
@@ -298,9 +301,9 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 
 func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
 	variants[string]{
-		"in sync":     {inSync, "v1.36.1"},
-		"not in sync": {nil, "v1.35.4"},
-		"other owner": {all(inSync, func(o *operation) { o.machine.OwnerReferences = nil }), "v1.35.4"},
+		"in sync":     {given: inSync, want: "v1.36.1"},
+		"not in sync": {want: "v1.35.4"},
+		"other owner": {given: all(inSync, func(o *operation) { o.machine.OwnerReferences = nil }), want: "v1.35.4"},
 	}.check(t, outdated, func(o *operation) string {
 		o.config.Name = "w1"
 		must(errors.Join(o.Client.Create(t.Context(), o.machine), o.Client.Create(t.Context(), o.config), o.completeUpdate(t.Context())))
@@ -316,9 +319,9 @@ func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 	}
 
 	variants[bool]{
-		"no config work": {nil, false},
-		"taken back":     {takenBack, true},
-		"never changed":  {all(takenBack, func(o *operation) { o.State.History.Trial.Rollout = "" }), false},
+		"no config work": {want: false},
+		"taken back":     {given: takenBack, want: true},
+		"never changed":  {given: all(takenBack, func(o *operation) { o.State.History.Trial.Rollout = "" }), want: false},
 	}.check(t, func(o *operation) {
 		connect(t, o)
 
@@ -329,30 +332,29 @@ func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 		NewWithT(t).Expect(o.result.generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}))
 
 		o.State.History.Trial.Rollout = "rollout"
-	}, func(o *operation) bool {
+	}, func(o *operation) (readsKeptConfigs bool) {
 		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // it can read nothing
 
 		return o.assess(t.Context()) != nil
 	})
 }
 
-func TestCallIsNotRecordedAfterAPauseThatTheCacheHasMissed(t *testing.T) {
+func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *testing.T) {
 	var cached *clusterv1.Cluster
 
 	machineChanged := func(o *operation) { must(o.APIReader.(client.Client).Update(t.Context(), o.machine.DeepCopy())) }
 	cacheHasPause := func(*operation) { cached.Spec.Paused = new(true) }
 
 	variants[bool]{
-		"light work trusts the cache": {nil, true},
-		"cache has the pause":         {cacheHasPause, false},
-		"Machine has changed since":   {machineChanged, false},
-		"Machine reports the pause":   {hasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), false},
-		"other work":                  {at(nodeops.StepTry, restartWork), false},
-		"control plane":               {onControlPlane, false},
+		"light work trusts the cache": {want: true},
+		"cache has the pause":         {given: cacheHasPause, want: false},
+		"Machine has changed since":   {given: machineChanged, want: false},
+		"Machine reports the pause":   {given: hasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), want: false},
+		"other work":                  {given: at(nodeops.StepTry, restartWork), want: false},
+		"control plane":               {given: onControlPlane, want: false},
 	}.check(t, func(o *operation) {
 		at(nodeops.StepTry, lightWork)(o)
 
-		o.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
 		cached, o.cluster.Spec.Paused = o.cluster.DeepCopy(), new(true)
 		must(errors.Join(o.Client.Create(t.Context(), o.cluster), o.Client.Create(t.Context(), o.tcp), o.Client.Create(t.Context(), o.machine)))
 
@@ -367,7 +369,7 @@ func TestCallIsNotRecordedAfterAPauseThatTheCacheHasMissed(t *testing.T) {
 				return api.Get(ctx, key, object)
 			},
 		})
-	}, func(o *operation) bool {
+	}, func(o *operation) (recordsCall bool) {
 		grant := schedule.Admission{Granted: true, Machine: &nodeops.Machine{State: o.State}}
 		NewWithT(t).Expect(o.mustYield(t.Context(), []schedule.Admission{grant})).To(BeTrue(), "no further work is granted")
 
@@ -381,15 +383,15 @@ func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	connect(t, o, o.machine)
 	must(o.Client.Create(t.Context(), o.machine))
 
-	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Confirm{}})).NotTo(Succeed())
-	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Restore{}})).To(Succeed())
+	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
+	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }
 
 func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
 	variants[bool]{
-		"idle":    {nil, false},
-		"deleted": {deleted, true},
-	}.check(t, nil, func(o *operation) bool {
+		"idle":    {want: false},
+		"deleted": {given: deleted, want: true},
+	}.check(t, idleWorker, func(o *operation) (staysCordoned bool) {
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
 		api := workloadWith(node)
 		o.ClusterCache = api
@@ -399,16 +401,16 @@ func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
 	})
 }
 
-func TestNodeIsInspectedUnlessAPollSuffices(t *testing.T) {
+func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *testing.T) {
 	notReady := func(o *operation) { o.Node.NotReady = "not ready" }
 	wasReady := func(o *operation) { o.State.Record.Before.Ready = true }
 
 	variants[bool]{
-		"stays ready":    {wasReady, false},
-		"never ready":    {notReady, false},
-		"lost readiness": {all(wasReady, notReady), true},
-		"unreachable":    {all(wasReady, notReady, unreachable), false},
-	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) { o.Proven = true }), func(o *operation) bool {
+		"stays ready":    {given: wasReady, want: false},
+		"never ready":    {given: notReady, want: false},
+		"lost readiness": {given: all(wasReady, notReady), want: true},
+		"unreachable":    {given: all(wasReady, notReady, unreachable), want: false},
+	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) { o.Proven = true }), func(o *operation) (inspected bool) {
 		dialed := connect(t, o, o.machine)
 		o.observeHealth(t.Context())
 
@@ -416,13 +418,13 @@ func TestNodeIsInspectedUnlessAPollSuffices(t *testing.T) {
 	})
 }
 
-func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfItDoesNotTell(t *testing.T) {
+func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T) {
 	variants[bool]{
-		"control plane": {onControlPlane, true},
-		"worker":        {nil, false},
-		"light":         {all(onControlPlane, at(nodeops.StepApply, lightWork)), false},
-		"unreachable":   {all(onControlPlane, unreachable), false},
-	}.check(t, nil, func(o *operation) bool {
+		"control plane": {given: onControlPlane, want: true},
+		"worker":        {want: false},
+		"light":         {given: all(onControlPlane, at(nodeops.StepApply, lightWork)), want: false},
+		"unreachable":   {given: all(onControlPlane, unreachable), want: false},
+	}.check(t, idleWorker, func(o *operation) bool {
 		connect(t, o, o.machine)
 
 		return o.holdsVIP(t.Context())
@@ -451,18 +453,18 @@ func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 	g.Expect(o.Operation).To(And(HaveField("Undrained", ""), HaveField("Canary", BeZero())))
 }
 
-func TestDrainDependsOnTheNodeAndItsPeers(t *testing.T) {
+func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.T) {
 	missing := func(o *operation) { o.ClusterCache = workloadAPI{status: http.StatusNotFound} }
 
 	variants[string]{
-		"one of several": {nil, "all pods"},
-		"only node":      {func(o *operation) { o.safety.singleNode = true }, "pods with volumes"},
-		"missing":        {missing, "fails"},
-		"never joined":   {all(missing, withoutNode), "nothing"},
+		"one of several": {want: "all pods"},
+		"only node":      {given: func(o *operation) { o.safety.singleNode = true }, want: "pods with volumes"},
+		"missing":        {given: missing, want: "fails"},
+		"never joined":   {given: all(missing, withoutNode), want: "nothing"},
 	}.check(t, func(o *operation) {
 		o.ClusterCache = workloadAPI{status: http.StatusOK}
 		o.shared.rememberUnjoined("w1", unjoinedNode{name: "w1"})
-	}, func(o *operation) string {
+	}, func(o *operation) (drains string) {
 		switch err := o.observeDrain(t.Context()); {
 		case err != nil:
 			return "fails"

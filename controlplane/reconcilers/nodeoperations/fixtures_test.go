@@ -57,6 +57,7 @@ func newOperation() *operation {
 	}
 	s := &scope{Reconciler: r, connection: &connection{}, key: client.ObjectKey{Name: "c"}, cluster: &clusterv1.Cluster{}, tcp: &controlplanev1.TalosControlPlane{}}
 	s.shared, s.cluster.Name, s.tcp.Name = r.memory.of(s.key), "c", "c"
+	s.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
 	s.tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
 
 	o := &operation{scope: s, machine: newMachine("w1"), config: &bootstrapv1.TalosConfig{}, lease: &disruption.Lease{Entries: map[string]disruption.Entry{}}}
@@ -162,21 +163,21 @@ func newMachine(name string) *clusterv1.Machine {
 
 // variants holds changes to a base case by their names, with the result that each must have.
 type variants[Result any] map[string]struct {
-	change func(*operation)
-	want   Result
+	given func(*operation)
+	want  Result
 }
 
-// check evaluates each variant on a new operation. base may be nil.
+// check evaluates each variant on a new operation.
 func (v variants[Result]) check(t *testing.T, base func(*operation), evaluate func(*operation) Result) {
 	t.Helper()
 
 	for name, variant := range v {
 		o := newOperation()
 
-		for _, change := range []func(*operation){base, variant.change} {
-			if change != nil {
-				change(o)
-			}
+		base(o)
+
+		if variant.given != nil {
+			variant.given(o)
 		}
 
 		if got := evaluate(o); !reflect.DeepEqual(got, variant.want) {
@@ -202,8 +203,11 @@ func at(step nodeops.Step, work nodeops.Work) func(*operation) {
 
 func granted(id string) func(*operation) { return func(o *operation) { o.Granted = id } }
 
+// unchanged is the value that annotated sets.
+const unchanged = "old"
+
 func annotated(key string) func(*operation) {
-	return func(o *operation) { o.machine.Annotations[key] = "old" }
+	return func(o *operation) { o.machine.Annotations[key] = unchanged }
 }
 
 func hasCondition(conditionType string, status metav1.ConditionStatus, reason string) func(*operation) {
@@ -211,6 +215,9 @@ func hasCondition(conditionType string, status metav1.ConditionStatus, reason st
 		conditions.Set(o.machine, metav1.Condition{Type: conditionType, Status: status, Reason: reason})
 	}
 }
+
+// idleWorker is the base case that leaves a new operation as it is.
+func idleWorker(*operation) {}
 
 func onControlPlane(o *operation) {
 	o.machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
@@ -224,6 +231,8 @@ func deleted(o *operation) {
 func disconnected(o *operation) { o.ClusterCache = workloadAPI{} }
 
 func withoutNode(o *operation) { o.machine.Status.NodeRef.Name = "" }
+
+func uncovered(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.Kind = "Other" }
 
 func inSync(o *operation) { o.Assessment.InSync = true }
 

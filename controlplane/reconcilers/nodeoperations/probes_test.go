@@ -72,23 +72,21 @@ func addWebPod(c *bubble.Cluster, node string) {
 	c.RunFor(2 * bubble.Tick)
 }
 
-var workerHarms = []harm{
-	{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds to traffic between this node and another"},
-	{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("udp", "4789")}, cause: "from Machine cp1 to the kubelet at TCP port 10250"},
-	{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "10250, 50000")}, cause: "to Flannel at UDP port 4789"},
-	{documents: []string{"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp.typo.invalid]}}}"}, cause: "no time server responds"},
-	{documents: []string{"{kind: KubeletConfig, kubeletConfig: {config: {evictionHard: {nodefs.available: 85%}}}}"}, cause: "its Node reports DiskPressure"},
-	{
-		documents: []string{`{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://127.0.0.1:5999"}], skipFallback: true}}`},
-		faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "connection refused)",
-	},
-}
-
 func TestProbesUndoHarmToAWorker(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		addWebPod(c, "w1")
 
-		for i, h := range workerHarms {
+		for i, h := range []harm{
+			{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds to traffic between this node and another"},
+			{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("udp", "4789")}, cause: "from Machine cp1 to the kubelet at TCP port 10250"},
+			{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "10250, 50000")}, cause: "to Flannel at UDP port 4789"},
+			{documents: []string{"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp.typo.invalid]}}}"}, cause: "no time server responds"},
+			{documents: []string{"{kind: KubeletConfig, kubeletConfig: {config: {evictionHard: {nodefs.available: 85%}}}}"}, cause: "its Node reports DiskPressure"},
+			{
+				documents: []string{`{kind: RegistryMirrorConfig, registryMirrorConfig: {name: "*", endpoints: [{url: "http://127.0.0.1:5999"}], skipFallback: true}}`},
+				faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "connection refused)",
+			},
+		} {
 			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
 		}
 
@@ -98,18 +96,16 @@ func TestProbesUndoHarmToAWorker(t *testing.T) {
 	})
 }
 
-var controlPlaneHarms = []harm{
-	{documents: []string{bubble.BlockEtcd}, cause: "from Machine cp1 to etcd at TCP port 2380"},
-	{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds"},
-	{documents: []string{"{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}"}, cause: "listens on port 7443"},
-	{documents: []string{bubble.APIServerFlag}, denies: "tokenreviews", cause: "the service account token probe can no longer run"},
-}
-
 func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		addWebPod(c, "cp3")
 
-		for i, h := range controlPlaneHarms {
+		for i, h := range []harm{
+			{documents: []string{bubble.BlockEtcd}, cause: "from Machine cp1 to etcd at TCP port 2380"},
+			{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds"},
+			{documents: []string{"{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}"}, cause: "listens on port 7443"},
+			{documents: []string{bubble.APIServerFlag}, denies: "tokenreviews", cause: "the service account token probe can no longer run"},
+		} {
 			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
 		}
 

@@ -168,12 +168,12 @@ func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 			name, reason string
 			stop, resume func()
 		}{
-			{"gate", gateClosed, func() { setOpen(false) }, func() { setOpen(true) }},
-			{"lock", controlplanev1.MachineLockedReason, func() { c.Lock("w9") }, func() { c.Unlock("w9") }},
-			{"mode", controlplanev1.PlanOnlyReason, func() { setMode(controlplanev1.PlanOnlyMode) }, func() { setMode("") }},
-			{"input", controlplanev1.ConfigInvalidReason, func() { c.Patch("invalid", "w9", invalidSysctl) }, func() { c.DeletePatch("invalid") }},
-			{"node", controlplanev1.OperationFailedReason, func() { c.Node("w1").SetFaults(talossim.Faults{NodeNotReady: true}) }, undo("node")},
-			{"endpoint", controlplanev1.OperationFailedReason, beginOutage, undo("endpoint")},
+			{name: "gate", reason: gateClosed, stop: func() { setOpen(false) }, resume: func() { setOpen(true) }},
+			{name: "lock", reason: controlplanev1.MachineLockedReason, stop: func() { c.Lock("w9") }, resume: func() { c.Unlock("w9") }},
+			{name: "mode", reason: controlplanev1.PlanOnlyReason, stop: func() { setMode(controlplanev1.PlanOnlyMode) }, resume: func() { setMode("") }},
+			{name: "input", reason: controlplanev1.ConfigInvalidReason, stop: func() { c.Patch("invalid", "w9", invalidSysctl) }, resume: func() { c.DeletePatch("invalid") }},
+			{name: "node", reason: controlplanev1.OperationFailedReason, stop: func() { c.Node("w1").SetFaults(talossim.Faults{NodeNotReady: true}) }, resume: undo("node")},
+			{name: "endpoint", reason: controlplanev1.OperationFailedReason, stop: beginOutage, resume: undo("endpoint")},
 		} {
 			tried.count.Store(0)
 			tried.ofQueued.Store(0)

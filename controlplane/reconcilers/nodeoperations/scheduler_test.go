@@ -6,9 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,47 +25,46 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 func TestOnlyChangesThatConcernOperationsWakeAMachine(t *testing.T) {
 	variants[bool]{
-		"other status": {func(o *operation) { o.machine.Status.Phase = "Running" }, false},
-		"spec":         {func(o *operation) { o.machine.Generation++ }, true},
-		"label":        {onControlPlane, true},
-		"annotation":   {annotated("other"), true},
-		"Node":         {withoutNode, true},
-		"address":      {func(o *operation) { o.machine.Status.Addresses = clusterv1.MachineAddresses{{}} }, true},
-		"boot":         {func(o *operation) { o.machine.Status.NodeInfo = &corev1.NodeSystemInfo{BootID: "next"} }, true},
-		"readiness":    {hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""), true},
-	}.check(t, nil, func(o *operation) bool {
+		"other status": {given: func(o *operation) { o.machine.Status.Phase = "Running" }, want: false},
+		"spec":         {given: func(o *operation) { o.machine.Generation++ }, want: true},
+		"label":        {given: onControlPlane, want: true},
+		"annotation":   {given: annotated("other"), want: true},
+		"Node":         {given: withoutNode, want: true},
+		"address":      {given: func(o *operation) { o.machine.Status.Addresses = clusterv1.MachineAddresses{{}} }, want: true},
+		"boot":         {given: func(o *operation) { o.machine.Status.NodeInfo = &corev1.NodeSystemInfo{BootID: "next"} }, want: true},
+		"readiness":    {given: hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""), want: true},
+	}.check(t, idleWorker, func(o *operation) (wakes bool) {
 		return machineChanged(event.UpdateEvent{ObjectOld: newMachine("w1"), ObjectNew: o.machine})
 	})
 }
 
 func TestOnlyANewAssessmentOrHealthWakesTheScheduler(t *testing.T) {
 	variants[bool]{
-		"same":          {nil, false},
-		"key":           {func(o *operation) { o.result.key = "new" }, true},
-		"revision":      {func(o *operation) { o.result.revision = "new" }, true},
-		"operation":     {func(o *operation) { o.result.last = "new" }, true},
-		"readiness":     {func(o *operation) { o.result.ready = true }, true},
-		"problem":       {func(o *operation) { o.result.problem = "new" }, true},
-		"service error": {func(o *operation) { o.result.serviceError = "new" }, true},
-	}.check(t, nil, func(o *operation) bool { return o.shared.remember("w1", o.result) })
+		"same":          {want: false},
+		"key":           {given: func(o *operation) { o.result.key = "new" }, want: true},
+		"revision":      {given: func(o *operation) { o.result.revision = "new" }, want: true},
+		"operation":     {given: func(o *operation) { o.result.last = "new" }, want: true},
+		"readiness":     {given: func(o *operation) { o.result.ready = true }, want: true},
+		"problem":       {given: func(o *operation) { o.result.problem = "new" }, want: true},
+		"service error": {given: func(o *operation) { o.result.serviceError = "new" }, want: true},
+	}.check(t, idleWorker, func(o *operation) (wakes bool) { return o.shared.remember("w1", o.result) })
 }
 
 func TestOnlyTalosKindsAreServed(t *testing.T) {
 	variants[bool]{
-		"Talos":                        {nil, true},
-		"other control plane group":    {func(o *operation) { o.cluster.Spec.ControlPlaneRef.APIGroup = "other" }, false},
-		"other control plane kind":     {func(o *operation) { o.cluster.Spec.ControlPlaneRef.Kind = "Other" }, false},
-		"other bootstrap config group": {func(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.APIGroup = "other" }, false},
-		"Cluster is deleted":           {func(o *operation) { o.cluster.Finalizers = []string{"deleted"} }, false},
-		"control plane is deleted":     {func(o *operation) { o.tcp.Finalizers = []string{"deleted"} }, false},
-	}.check(t, func(o *operation) {
-		o.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
-	}, func(o *operation) bool {
+		"Talos":                        {want: true},
+		"other control plane group":    {given: func(o *operation) { o.cluster.Spec.ControlPlaneRef.APIGroup = "other" }, want: false},
+		"other control plane kind":     {given: func(o *operation) { o.cluster.Spec.ControlPlaneRef.Kind = "Other" }, want: false},
+		"other bootstrap config group": {given: func(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.APIGroup = "other" }, want: false},
+		"Cluster is deleted":           {given: func(o *operation) { o.cluster.Finalizers = []string{"deleted"} }, want: false},
+		"control plane is deleted":     {given: func(o *operation) { o.tcp.Finalizers = []string{"deleted"} }, want: false},
+	}.check(t, idleWorker, func(o *operation) (served bool) {
 		for _, object := range []client.Object{o.cluster, o.tcp, o.machine} {
 			must(o.Client.Create(t.Context(), object))
 
@@ -85,18 +81,18 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 	held := all(annotated(controlplanev1.GatesHookAnnotation), hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""))
 
 	variants[bool]{
-		"not deleted":        {nil, true},
-		"deleted":            {all(held, deleted), true},
-		"never provisioned":  {all(held, deleted, func(o *operation) { o.machine.Spec.ProviderID = "" }), false},
-		"gate holds nothing": {all(held, func(o *operation) { o.tcp.Spec.NodeOperations.Gates[0].Deletions = "" }), false},
-		"Cluster is deleted": {all(held, deleted, func(o *operation) { o.cluster.DeletionTimestamp = o.machine.DeletionTimestamp }), false},
+		"not deleted":        {want: true},
+		"deleted":            {given: all(held, deleted), want: true},
+		"never provisioned":  {given: all(held, deleted, func(o *operation) { o.machine.Spec.ProviderID = "" }), want: false},
+		"gate holds nothing": {given: all(held, func(o *operation) { o.tcp.Spec.NodeOperations.Gates[0].Deletions = "" }), want: false},
+		"Cluster is deleted": {given: all(held, deleted, func(o *operation) { o.cluster.DeletionTimestamp = o.machine.DeletionTimestamp }), want: false},
 	}.check(t, func(o *operation) {
 		o.tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{{Deletions: controlplanev1.HoldDeletions}}
-	}, func(o *operation) (wanted bool) {
-		wanted = metav1.HasAnnotation(o.machine.ObjectMeta, controlplanev1.GatesHookAnnotation)
+	}, func(o *operation) (hasHook bool) {
+		hasHook = metav1.HasAnnotation(o.machine.ObjectMeta, controlplanev1.GatesHookAnnotation)
 		o.Client = interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
 			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
-				wanted = !wanted
+				hasHook = !hasHook
 
 				return nil
 			},
@@ -107,20 +103,20 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 		v.Spec, v.Machines = o.tcp.Spec.NodeOperations, []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
 		must(o.holdDeletions(t.Context(), v))
 
-		return wanted && (!o.Deleting || strings.Contains(v.heldDeletion.Message, "Machine w2 must finish first"))
+		return hasHook && (!o.Deleting || strings.Contains(v.heldDeletion.Message, "Machine w2 must finish first"))
 	})
 }
 
 func TestDeletionNeedsTheLeaseForEtcdOrStorage(t *testing.T) {
-	variants[[2]bool]{
-		"worker":        {nil, [2]bool{}},
-		"control plane": {onControlPlane, [2]bool{true, false}},
-		"storage":       {annotated(controlplanev1.StoragePreDrainHookAnnotation), [2]bool{true, false}},
-		"leased":        {func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: disruption.Deletion} }, [2]bool{false, true}},
-	}.check(t, nil, func(o *operation) [2]bool {
+	variants[schedule.Deletion]{
+		"worker":        {want: schedule.Deletion{}},
+		"control plane": {given: onControlPlane, want: schedule.Deletion{NeedsLease: true}},
+		"storage":       {given: annotated(controlplanev1.StoragePreDrainHookAnnotation), want: schedule.Deletion{NeedsLease: true}},
+		"leased":        {given: func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: disruption.Deletion} }, want: schedule.Deletion{Leased: true}},
+	}.check(t, idleWorker, func(o *operation) schedule.Deletion {
 		deletion := deletionOf(o.machine, o.lease)
 
-		return [2]bool{deletion.NeedsLease, deletion.Leased}
+		return schedule.Deletion{NeedsLease: deletion.NeedsLease, Leased: deletion.Leased}
 	})
 }
 
@@ -128,86 +124,91 @@ func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) 
 	notUpToDate := hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, "")
 
 	variants[bool]{
-		"stable":           {nil, false},
-		"deleted":          {deleted, true},
-		"to be replaced":   {notUpToDate, true},
-		"updated in place": {all(notUpToDate, outdated), false},
-		"waits for a hop":  {hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, controlplanev1.MachineWaitingForUpgradePathReason), false},
-		"scaling":          {func(o *operation) { o.tcp.Spec.Replicas = new(int32(3)) }, true},
-		"not observed":     {func(o *operation) { o.tcp.Generation++ }, true},
+		"stable":           {want: false},
+		"deleted":          {given: deleted, want: true},
+		"to be replaced":   {given: notUpToDate, want: true},
+		"updated in place": {given: all(notUpToDate, outdated), want: false},
+		"waits for a hop":  {given: hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, controlplanev1.MachineWaitingForUpgradePathReason), want: false},
+		"scaling":          {given: func(o *operation) { o.tcp.Spec.Replicas = new(int32(3)) }, want: true},
+		"not observed":     {given: func(o *operation) { o.tcp.Generation++ }, want: true},
 	}.check(t, onControlPlane, func(o *operation) bool { return o.controlPlaneChanging([]clusterv1.Machine{*o.machine}) })
 }
 
 func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
-	g, ready := NewWithT(t), &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
-	unavailable := func(m nodeops.Machine, inTalos bool, node *corev1.Node, disconnected bool) bool {
-		v := &clusterView{}
-		v.Disconnected = disconnected
-		v.addHealth(&m, result{ready: inTalos}, node)
+	ready := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
 
-		return m.Unavailable
+	for name, test := range map[string]struct {
+		node                                            *corev1.Node
+		talosReady, deleting, disconnected, unavailable bool
+	}{
+		"both are ready":                 {talosReady: true, node: ready},
+		"Talos is not ready":             {node: ready, unavailable: true},
+		"Talos is stopped by a deletion": {node: ready, deleting: true},
+		"the Node is missing":            {talosReady: true, unavailable: true},
+		"the Node cannot be read":        {talosReady: true, disconnected: true},
+	} {
+		v, m := &clusterView{}, nodeops.Machine{Deleting: test.deleting}
+		v.Disconnected = test.disconnected
+		v.addHealth(&m, result{ready: test.talosReady}, test.node)
+		check.EqualIn(t, name, test.unavailable, m.Unavailable)
 	}
-
-	g.Expect(unavailable(nodeops.Machine{}, true, ready, false)).To(BeFalse())
-	g.Expect(unavailable(nodeops.Machine{}, false, ready, false)).To(BeTrue())
-	g.Expect(unavailable(nodeops.Machine{Deleting: true}, false, ready, false)).To(BeFalse())
-	g.Expect(unavailable(nodeops.Machine{}, true, nil, false)).To(BeTrue())
-	g.Expect(unavailable(nodeops.Machine{}, true, nil, true)).To(BeFalse())
 }
 
-func TestSchedulerViewOfAMachine(t *testing.T) {
+func TestSchedulerSeesTheWorkOfACoveredMachineAndWhatMayDelayIt(t *testing.T) {
+	type seen struct{ hasWork, stale, leased, unjoined, isEndpoint, runsManager, skewBlocks bool }
+
 	ready := func(o *operation) { o.result.ready = true }
 	newInputs := func(o *operation) { o.revision = "new" }
 	newOperation := func(o *operation) { o.State.History.Last = "last" }
-	uncovered := func(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.Kind = "Other" }
 
-	variants[string]{
-		"assessed":                   {nil, "Config"},
-		"new inputs":                 {newInputs, "Config stale"},
-		"new operation":              {newOperation, "Config stale"},
-		"running":                    {all(newOperation, at(nodeops.StepTry, lightWork)), "Config leased"},
-		"no Node":                    {withoutNode, "Config unjoined"},
-		"no Node, but ready":         {all(withoutNode, ready), "Config"},
-		"no Node, and new inputs":    {all(withoutNode, newInputs), "unjoined"},
-		"no Node, and new operation": {all(withoutNode, newOperation), "unjoined"},
-		"endpoint":                   {func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, "Config endpoint"},
-		"manager":                    {func(o *operation) { o.shared.managerNode = new("w1") }, "Config manager"},
-		"skew":                       {func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, "Config skew"},
-		"not covered":                {uncovered, ""},
-		"not covered, but leased":    {all(uncovered, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), "Config leased"},
+	variants[seen]{
+		"assessed":                   {want: seen{hasWork: true}},
+		"new inputs":                 {given: newInputs, want: seen{hasWork: true, stale: true}},
+		"new operation":              {given: newOperation, want: seen{hasWork: true, stale: true}},
+		"running":                    {given: all(newOperation, at(nodeops.StepTry, lightWork)), want: seen{hasWork: true, leased: true}},
+		"no Node":                    {given: withoutNode, want: seen{hasWork: true, unjoined: true}},
+		"no Node, but ready":         {given: all(withoutNode, ready), want: seen{hasWork: true}},
+		"no Node, and new inputs":    {given: all(withoutNode, newInputs), want: seen{unjoined: true}},
+		"no Node, and new operation": {given: all(withoutNode, newOperation), want: seen{unjoined: true}},
+		"endpoint":                   {given: func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, want: seen{hasWork: true, isEndpoint: true}},
+		"manager":                    {given: func(o *operation) { o.shared.managerNode = new("w1") }, want: seen{hasWork: true, runsManager: true}},
+		"skew":                       {given: func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, want: seen{hasWork: true, skewBlocks: true}},
+		"not covered":                {given: uncovered, want: seen{}},
+		"not covered, but leased":    {given: all(uncovered, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), want: seen{hasWork: true, leased: true}},
 	}.check(t, func(o *operation) {
 		o.ClusterCache, o.result.Work, o.tcp.Status.Version = workloadAPI{}, lightWork, "v1.35.4"
 		o.machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
-	}, func(o *operation) string {
+	}, func(o *operation) (got seen) {
 		must(o.State.Store(o.machine.Annotations))
 
 		v := &clusterView{all: []clusterv1.Machine{*o.machine}, lease: o.lease}
 		o.addMachines(t.Context(), v, map[string]result{"w1": o.result})
 
-		facts := map[string]bool{}
 		for _, m := range v.Machines {
-			facts = map[string]bool{
-				"Config": m.Assessment.Work.Pending(), "stale": v.stale, "leased": m.Leased, "unjoined": m.Unjoined,
-				"endpoint": m.IsEndpoint, "manager": m.RunsManager, "skew": m.Skew.Blocks(),
+			got = seen{
+				hasWork: m.Assessment.Work.Pending(), stale: v.stale, leased: m.Leased, unjoined: m.Unjoined,
+				isEndpoint: m.IsEndpoint, runsManager: m.RunsManager, skewBlocks: m.Skew.Blocks(),
 			}
 		}
 
-		return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(facts)), func(fact string) bool { return !facts[fact] }), " ")
+		return got
 	})
 }
 
 func TestMachineWithoutANodeReportsOnlyProblemsOfItsConfig(t *testing.T) {
+	const isCurrent = true
+
 	problem := func(reason string) func(*operation) {
 		return func(o *operation) { o.result.Problem = nodeops.Blocked(reason, "own") }
 	}
 
 	variants[bool]{
-		"none":           {nil, false},
-		"invalid config": {problem(controlplanev1.ConfigInvalidReason), true},
-		"in sync":        {all(problem(controlplanev1.UpgradeUnsupportedReason), func(o *operation) { o.result.InSync = true }), false},
-		"unreachable":    {problem(controlplanev1.NodesUnknownReason), false},
-	}.check(t, nil, func(o *operation) bool {
-		return assessmentWithoutNode(o.result, true).Problem.Message != "the Machine has no Node yet"
+		"none":           {want: false},
+		"invalid config": {given: problem(controlplanev1.ConfigInvalidReason), want: true},
+		"in sync":        {given: all(problem(controlplanev1.UpgradeUnsupportedReason), func(o *operation) { o.result.InSync = true }), want: false},
+		"unreachable":    {given: problem(controlplanev1.NodesUnknownReason), want: false},
+	}.check(t, idleWorker, func(o *operation) (reportsProblem bool) {
+		return assessmentWithoutNode(o.result, isCurrent).Problem.Message != "the Machine has no Node yet"
 	})
 }
 
@@ -215,22 +216,22 @@ func TestClusterHasNeverServedUnlessAnythingShowsIt(t *testing.T) {
 	marked := func(key, value string) func(*operation) { return func(o *operation) { o.tcp.Annotations[key] = value } }
 
 	variants[bool]{
-		"new":              {nil, true},
-		"bootstrapping":    {marked(controlplanev1.BootstrapAnnotation, `{"machine": "cp1"}`), true},
-		"bootstrapped":     {marked(controlplanev1.BootstrapAnnotation, `{"machine": "cp1", "done": true}`), false},
-		"invalid record":   {marked(controlplanev1.BootstrapAnnotation, "?"), false},
-		"served elsewhere": {marked(controlplanev1.ServedElsewhereAnnotation, ""), false},
-		"initialized":      {func(o *operation) { o.tcp.Status.Initialization.ControlPlaneInitialized = new(true) }, false},
-		"has a Node":       {func(o *operation) { o.machine.Status.NodeRef.Name = "w1" }, false},
+		"new":              {want: true},
+		"bootstrapping":    {given: marked(controlplanev1.BootstrapAnnotation, `{"machine": "cp1"}`), want: true},
+		"bootstrapped":     {given: marked(controlplanev1.BootstrapAnnotation, `{"machine": "cp1", "done": true}`), want: false},
+		"invalid record":   {given: marked(controlplanev1.BootstrapAnnotation, "?"), want: false},
+		"served elsewhere": {given: marked(controlplanev1.ServedElsewhereAnnotation, ""), want: false},
+		"initialized":      {given: func(o *operation) { o.tcp.Status.Initialization.ControlPlaneInitialized = new(true) }, want: false},
+		"has a Node":       {given: func(o *operation) { o.machine.Status.NodeRef.Name = "w1" }, want: false},
 	}.check(t, withoutNode, func(o *operation) bool { return o.neverServed([]clusterv1.Machine{*o.machine}) })
 }
 
 func TestVitalsAreSampledMoreOftenWhileARolloutIsWatched(t *testing.T) {
 	variants[time.Duration]{
-		"at rest":   {nil, 8 * time.Second},
-		"watching":  {func(o *operation) { o.Verdict.Watching = true }, 2500 * time.Millisecond},
-		"undecided": {func(o *operation) { o.Verdict.Symptoms = rolloutwatch.Symptoms{{}: {}} }, 2500 * time.Millisecond},
-	}.check(t, nil, func(o *operation) time.Duration {
+		"at rest":   {want: 8 * time.Second},
+		"watching":  {given: func(o *operation) { o.Verdict.Watching = true }, want: 2500 * time.Millisecond},
+		"undecided": {given: func(o *operation) { o.Verdict.Symptoms = rolloutwatch.Symptoms{{}: {}} }, want: 2500 * time.Millisecond},
+	}.check(t, idleWorker, func(o *operation) time.Duration {
 		o.shared.lastVerdict.Store(&o.Verdict)
 
 		return o.watchInterval()
@@ -239,14 +240,13 @@ func TestVitalsAreSampledMoreOftenWhileARolloutIsWatched(t *testing.T) {
 
 func TestPlanNamesWhatIsNotActivatedOrNotCovered(t *testing.T) {
 	notActivated := func(o *operation) { o.tcp.Annotations = nil }
-	uncovered := func(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.Kind = "Other" }
 
 	variants[string]{
-		"nothing":        {nil, ""},
-		"not activated":  {notActivated, "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
-		"already stated": {all(notActivated, func(o *operation) { o.result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), ""},
-		"other Machine":  {uncovered, ". Node operations do not cover Machine w1"},
-		"pool Machine":   {all(uncovered, func(o *operation) { o.machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), ""},
+		"nothing":        {want: ""},
+		"not activated":  {given: notActivated, want: "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
+		"already stated": {given: all(notActivated, func(o *operation) { o.result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), want: ""},
+		"other Machine":  {given: uncovered, want: ". Node operations do not cover Machine w1"},
+		"pool Machine":   {given: all(uncovered, func(o *operation) { o.machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), want: ""},
 	}.check(t, disconnected, func(o *operation) string {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: o.result.Problem.Reason}}
 		must(o.report(t.Context(), &clusterView{all: []clusterv1.Machine{*o.machine}}, plan))
@@ -257,27 +257,36 @@ func TestPlanNamesWhatIsNotActivatedOrNotCovered(t *testing.T) {
 
 func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
-	publish := func(after time.Duration, reason, message string, rows int) string {
-		o.Clock = clocktesting.NewFakePassiveClock(o.Clock.Now().Add(after))
-		must(o.publish(t.Context(), schedule.Plan{Summary: schedule.Summary{Reason: reason, Message: message}, Nodes: make([]schedule.Row, rows)}))
-		stored := nodeopstest.Must(disruption.ReadPlan(t.Context(), o.Client, o.cluster))
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}, Nodes: []schedule.Row{{}}}
+	publish := func(message string) (stored schedule.Plan) {
+		plan.Message = message
+		must(o.publish(t.Context(), plan))
 
-		return fmt.Sprintf("%s, %d rows, %d events", stored.Message, len(stored.Nodes), len(o.Recorder.(*events.FakeRecorder).Events))
+		return nodeopstest.Must(disruption.ReadPlan(t.Context(), o.Client, o.cluster))
 	}
+	announced := o.Recorder.(*events.FakeRecorder).Events
+	oneRow := HaveField("Nodes", HaveLen(1))
 
-	g.Expect(publish(0, controlplanev1.PlanUpToDateReason, "first", 1)).To(Equal("first, 1 rows, 0 events"))
-	g.Expect(publish(0, controlplanev1.GateClosedReason, "second", 1)).To(Equal("second, 1 rows, 1 events"))
-	g.Expect(publish(0, controlplanev1.GateClosedReason, "third", 1)).To(Equal("second, 1 rows, 1 events"))
-	g.Expect(publish(time.Second, controlplanev1.GateClosedReason, "second", 2)).To(Equal("second, 2 rows, 1 events"))
+	g.Expect(publish("first")).To(And(HaveField("Message", "first"), oneRow))
+	g.Expect(announced).To(BeEmpty())
+
+	plan.Reason = controlplanev1.GateClosedReason
+	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), oneRow))
+	g.Expect(announced).To(HaveLen(1))
+	g.Expect(publish("too soon")).To(And(HaveField("Message", "new reason"), oneRow))
+
+	o.Clock, plan.Nodes = clocktesting.NewFakePassiveClock(testTime.Add(time.Second)), make([]schedule.Row, 2)
+	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), HaveField("Nodes", HaveLen(2))))
+	g.Expect(announced).To(HaveLen(1))
 }
 
 func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
 	variants[int]{
-		"joined":     {onControlPlane, 1},
-		"not joined": {all(onControlPlane, withoutNode), 0},
-		"deleted":    {all(onControlPlane, deleted), 0},
-		"worker":     {nil, 0},
-	}.check(t, nil, func(o *operation) int {
+		"joined":     {given: onControlPlane, want: 1},
+		"not joined": {given: all(onControlPlane, withoutNode), want: 0},
+		"deleted":    {given: all(onControlPlane, deleted), want: 0},
+		"worker":     {want: 0},
+	}.check(t, idleWorker, func(o *operation) int {
 		connect(t, o, o.machine)
 		o.readControlPlane(t.Context(), &o.safety, []clusterv1.Machine{*o.machine})
 
@@ -300,10 +309,10 @@ func view(o *operation) *clusterView {
 
 func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 	variants[[]string]{
-		"disruptive": {all(onControlPlane, assessed(restartWork)), []string{"cp2", "w1"}},
-		"light":      {all(onControlPlane, assessed(lightWork)), nil},
-		"worker":     {assessed(restartWork), nil},
-	}.check(t, nil, func(o *operation) []string {
+		"disruptive": {given: all(onControlPlane, assessed(restartWork)), want: []string{"cp2", "w1"}},
+		"light":      {given: all(onControlPlane, assessed(lightWork)), want: nil},
+		"worker":     {given: assessed(restartWork), want: nil},
+	}.check(t, idleWorker, func(o *operation) (queried []string) {
 		other := newOperation()
 		other.machine.Name = "cp2"
 		onControlPlane(other)
@@ -319,13 +328,13 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 
 func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
 	variants[bool]{
-		"live":        {all(onControlPlane, assessed(restartWork)), true},
-		"no work":     {onControlPlane, false},
-		"light":       {all(onControlPlane, assessed(lightWork)), false},
-		"reboot":      {all(onControlPlane, assessed(nodeopstest.Upgrade)), false},
-		"unavailable": {all(onControlPlane, assessed(restartWork), unreachable), false},
-		"worker":      {assessed(restartWork), false},
-	}.check(t, nil, func(o *operation) bool {
+		"live":        {given: all(onControlPlane, assessed(restartWork)), want: true},
+		"no work":     {given: onControlPlane, want: false},
+		"light":       {given: all(onControlPlane, assessed(lightWork)), want: false},
+		"reboot":      {given: all(onControlPlane, assessed(nodeopstest.Upgrade)), want: false},
+		"unavailable": {given: all(onControlPlane, assessed(restartWork), unreachable), want: false},
+		"worker":      {given: assessed(restartWork), want: false},
+	}.check(t, idleWorker, func(o *operation) (lookedUp bool) {
 		dialed := connect(t, o, o.machine)
 		o.markVIPHolders(t.Context(), view(o))
 
@@ -346,11 +355,11 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 	}
 
 	variants[time.Time]{
-		"no gates": {nil, time.Time{}},
-		"open":     {gate("true"), testTime},
-		"closed":   {gate("false"), time.Time{}},
-		"recorded": {all(gate("true"), recorded), earlier},
-	}.check(t, nil, func(o *operation) time.Time {
+		"no gates": {want: time.Time{}},
+		"open":     {given: gate("true"), want: testTime},
+		"closed":   {given: gate("false"), want: time.Time{}},
+		"recorded": {given: all(gate("true"), recorded), want: earlier},
+	}.check(t, idleWorker, func(o *operation) time.Time {
 		o.ClusterCache = workloadWith(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
 		must(o.Client.Create(t.Context(), o.tcp))
 
@@ -370,11 +379,11 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	}
 
 	variants[bool]{
-		"insisted":   {insisted, false},
-		"failed":     {failed, false},
-		"overruled":  {all(insisted, failed), true},
-		"new orders": {hadOrders, true},
-	}.check(t, nil, func(o *operation) bool {
+		"insisted":   {given: insisted, want: false},
+		"failed":     {given: failed, want: false},
+		"overruled":  {given: all(insisted, failed), want: true},
+		"new orders": {given: hadOrders, want: true},
+	}.check(t, idleWorker, func(o *operation) (woken bool) {
 		v := view(o)
 		v.Unused = true
 		must(o.watch(t.Context(), v))
@@ -385,16 +394,16 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 
 func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	watched := func(o *operation) { o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: testTime} }
-	last := nodeops.Vitals{Endpoint: "last"}
+	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{}
 
 	variants[nodeops.Vitals]{
-		"recent":              {nil, last},
-		"old":                 {func(o *operation) { o.shared.vitals.time = time.Time{} }, nodeops.Vitals{}},
-		"with control plane":  {all(onControlPlane, watched, func(o *operation) { o.shared.vitals.controlPlane = true }), last},
-		"lacks control plane": {all(onControlPlane, watched), nodeops.Vitals{}},
-		"manager is inside":   {func(o *operation) { o.shared.vitals.time, o.shared.lastNoResponse = time.Time{}, testTime }, nodeops.Vitals{}},
-		"endpoint responds":   {func(o *operation) { o.shared.vitals.time, o.RunsOutside = time.Time{}, true }, nodeops.Vitals{}},
-	}.check(t, func(o *operation) { o.shared.vitals = timedVitals{Vitals: last, time: testTime} }, func(o *operation) nodeops.Vitals {
+		"recent":              {want: reused},
+		"old":                 {given: func(o *operation) { o.shared.vitals.time = time.Time{} }, want: readAgain},
+		"with control plane":  {given: all(onControlPlane, watched, func(o *operation) { o.shared.vitals.controlPlane = true }), want: reused},
+		"lacks control plane": {given: all(onControlPlane, watched), want: readAgain},
+		"manager is inside":   {given: func(o *operation) { o.shared.vitals.time, o.shared.lastNoResponse = time.Time{}, testTime }, want: readAgain},
+		"endpoint responds":   {given: func(o *operation) { o.shared.vitals.time, o.RunsOutside = time.Time{}, true }, want: readAgain},
+	}.check(t, func(o *operation) { o.shared.vitals = timedVitals{Vitals: reused, time: testTime} }, func(o *operation) nodeops.Vitals {
 		connect(t, o)
 
 		v := view(o)
@@ -405,12 +414,14 @@ func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	})
 }
 
-func TestControlPlaneAndTwoWorkersShowThatNothingResponds(t *testing.T) {
+func TestManagerDialsTheControlPlaneAndTwoWorkersToConcludeThatNothingResponds(t *testing.T) {
+	const endpointFails = true
+
 	g, o, v := NewWithT(t), newOperation(), &clusterView{}
 	dialed := connect(t, o, newMachine("w1"), newMachine("w2"), newMachine("w3"), newMachine("cp1"))
 	v.Machines = []nodeops.Machine{{Name: "w1"}, {Name: "w2"}, {Name: "w3"}, {Name: "cp1", ControlPlane: true}}
 
-	g.Expect(o.nothingResponds(t.Context(), v, true)).To(BeTrue())
+	g.Expect(o.nothingResponds(t.Context(), v, endpointFails)).To(BeTrue())
 	g.Expect(dialed()).To(ConsistOf("cp1", "w1", "w2"))
 }
 
