@@ -92,3 +92,28 @@ func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
 		check.EqualIn(t, "DiskPressure "+string(status), want, health.NodeProblem(node))
 	}
 }
+
+func TestOnlyAnOutdatedPodCannotBeExcludedWhileTheKubeletRuns(t *testing.T) {
+	kubelet, node := health.Check{Name: health.CheckKubelet}, health.Check{Name: "Node", Problem: "not ready"}
+	pod := health.Check{Name: "kube-apiserver pod", Problem: "old config", Severity: health.Outdated}
+	checks, excluded := health.Checks{kubelet, node, pod}, []string{node.Name, pod.Name}
+
+	check.Equal(t, true, checks.IsOutdated("kube-apiserver"))
+	check.Equal(t, false, checks.IsOutdated("kube-scheduler"))
+	check.Equal(t, health.Checks{kubelet, pod}, checks.Except(excluded))
+
+	checks[0].Problem = "the kubelet has stopped"
+	check.Equal(t, []string{kubelet.Name}, checks.Except(excluded).Failing())
+}
+
+func TestReadyzFailsAnAPIServerOnlyIfTheManagerHasOrHadARouteToIt(t *testing.T) {
+	const hadRoute, hadNoRoute = true, false
+
+	unreachable := health.APIServer{Machine: "cp1", NotReady: "timeout", PodReady: true}
+	alone, withPeer := health.APIServers{unreachable}, health.APIServers{unreachable, {Machine: "cp2", Responded: true}}
+
+	check.Equal(t, "", alone.Check("cp1", hadNoRoute).Problem)
+	check.Contains(t, alone.Check("cp1", hadRoute).Problem, "timeout")
+	check.Contains(t, withPeer.Check("cp1", hadNoRoute).Problem, "timeout")
+	check.Equal(t, "", withPeer.Check("cp2", hadRoute).Problem)
+}

@@ -79,3 +79,11 @@ func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
 		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).Elected)
 	}
 }
+
+func TestSchedulerChangeRestartsTheAPIServerAndProxyChangeSparesIt(t *testing.T) {
+	for kind, restarts := range map[string]bool{"KubeSchedulerConfig": true, "KubeProxyConfig": false} {
+		changes := configchange.Changes{{Kind: kind, Effect: configchange.Restart}}
+		check.EqualIn(t, kind, restarts, health.RestartsAPIServerToo(changes))
+		check.EqualIn(t, kind, !restarts, health.SparesAPIServer(changes))
+	}
+}

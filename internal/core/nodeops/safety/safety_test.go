@@ -3,6 +3,7 @@
 package safety_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
@@ -46,6 +48,9 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 		disruption := safety.Disruption{Machine: "own", ControlPlane: true, Work: &nodeops.Work{Kind: nodeops.KindConfig}, APIServers: append(test.others, test.own)}
 
 		check.EqualIn(t, name, test.blocked, disruption.Check().Blocks())
+
+		disruption.Work.Impact = nodeops.ImpactLight
+		check.EqualIn(t, name+", without a restart", false, disruption.Check().Blocks())
 	}
 }
 
@@ -58,6 +63,7 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 		"live, without quorum":           {members: states{up, down, down}, servers: states{down, down, down}, impact: nodeops.ImpactNetwork},
 		"live, beside another server":    {members: states{up, up, up}, servers: states{up, up, down}, impact: nodeops.ImpactNetwork},
 		"live, on the last server":       {members: states{up, up, up}, servers: states{up, down, down}, impact: nodeops.ImpactNetwork, blocker: controlplanev1.NodesUnavailableReason},
+		"light, on the last server":      {members: states{up, up, up}, servers: states{up, down, down}, impact: nodeops.ImpactLight},
 		"live, on the only node":         {members: states{up}, servers: states{up}, impact: nodeops.ImpactNetwork},
 		"reboot of a failed member":      {members: states{down, up, up}, servers: states{down, up, up}, impact: nodeops.ImpactReboot},
 		"reboot without quorum":          {members: states{down, down, up}, servers: states{down, down, down}, impact: nodeops.ImpactReboot},
@@ -76,6 +82,53 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 			}
 
 			d.APIServers = append(d.APIServers, server)
+		}
+
+		check.EqualIn(t, name, test.blocker, d.Check().Reason)
+	}
+}
+
+func TestOnlyRebootsAndNetworkChangesOnTheControlPlaneWaitForEtcd(t *testing.T) {
+	for impact, waits := range map[nodeops.Impact]bool{nodeops.ImpactRestart: false, nodeops.ImpactNetwork: true, nodeops.ImpactReboot: true} {
+		d := safety.Disruption{Machine: "cp0", Etcd: nodeopstest.Etcd(up, up, down), Work: &nodeops.Work{Impact: impact}}
+		check.EqualIn(t, "a worker", false, d.Check().Blocks())
+
+		d.ControlPlane = true
+		check.EqualIn(t, fmt.Sprint("impact ", impact), waits, d.Check().Blocks())
+	}
+}
+
+// unreadableSystem is a storage system other than Longhorn that cannot be read.
+type unreadableSystem struct{ storage.System }
+
+func (unreadableSystem) Repair(storage.Request) storage.Verdict {
+	return storage.Verdict{Result: storage.ResultUnknown}
+}
+
+func TestUnreadableStorageHoldsARebootUnlessThatRestoresTheAPI(t *testing.T) {
+	const unsafe, urgent = controlplanev1.StorageUnsafeReason, nodeops.PurposeUrgentRevert
+
+	absent, unreadable := longhorn.NotInstalled(), longhorn.Unreadable(errors.New("forbidden"))
+
+	for name, test := range map[string]struct {
+		longhorn             *longhorn.State
+		purpose              nodeops.Purpose
+		disrupted            []string
+		drained, restoresAPI bool
+		blocker              string
+	}{
+		"no Longhorn":                  {longhorn: absent, disrupted: []string{"other"}, drained: true},
+		"unreadable":                   {longhorn: unreadable, disrupted: []string{"own"}, blocker: unsafe},
+		"another node goes first":      {longhorn: unreadable, disrupted: []string{"other"}, blocker: controlplanev1.OperationQueuedReason},
+		"a drained node is not queued": {longhorn: unreadable, disrupted: []string{"other"}, drained: true, blocker: unsafe},
+		"an urgent revert of a worker": {purpose: urgent, blocker: unsafe},
+		"it restores the API":          {longhorn: unreadable, purpose: urgent, restoresAPI: true},
+	} {
+		d := safety.Disruption{ControlPlane: test.restoresAPI, Longhorn: test.longhorn, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+		d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
+
+		if test.purpose == urgent {
+			d.OtherStorage = storage.Systems{unreadableSystem{}}
 		}
 
 		check.EqualIn(t, name, test.blocker, d.Check().Reason)
