@@ -49,6 +49,7 @@ func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 		"it succeeds":           {from: "BeforeDrainHook", given: first(nodeops.JobSucceeded), to: "Prepare"},
 		"it outlasts an abort":  {from: "AfterRebootHook", given: first(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
 		"the second fails":      {from: "AfterRebootHook", given: second(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job b failed"},
+		"an abort waits for it": {from: "AfterRebootHook", given: all(second(nodeops.JobRunning), aborted), to: "AfterRebootHook", failed: true},
 		"the second succeeds":   {from: "AfterRebootHook", given: second(nodeops.JobSucceeded), to: idle},
 	}.check(t, upgradeAt)
 }
