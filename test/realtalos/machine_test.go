@@ -134,7 +134,7 @@ func (r *run) undoReboot() {
 documents: [{kind: Config, config: {machine: {files: [{op: append, path: /var/missing.conf, permissions: 420, content: text}]}}}]`})
 
 	r.Eventually(func(g Gomega) {
-		g.Expect(r.Summary(g)).To(HaveField("Message", ContainSubstring("undid the change")))
+		g.Expect(r.Summary(g)).To(HaveField("Message", ContainSubstring("reverted the change")))
 		g.Expect(r.configOf(r.machine.address)).To(Equal(previous))
 		g.Expect(r.Leases(g)).To(BeEmpty())
 		r.haveHealthyNodes(g, r.controlPlanes+2)

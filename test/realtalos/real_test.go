@@ -46,7 +46,7 @@ var (
 
 	machineFlag     = flag.String("machine", "", "a further machine with two disks, as ADDRESS=INSTALL_DISK; its other disk has a partition in an MBR")
 	checksumCommand = flag.String("checksum-command", "", "command that prints a checksum of that other disk")
-	readyTimeout    = flag.Duration("ready-timeout", 5*time.Minute, "how long that machine may take to reboot before a change is undone")
+	readyTimeout    = flag.Duration("ready-timeout", 5*time.Minute, "how long that machine may take to reboot before a change is reverted")
 
 	fromKubernetes = flag.String("kubernetes", "v1.34.3", "Kubernetes version to start with")
 	toKubernetes   = flag.String("upgrade-kubernetes", "v1.35.4", "Kubernetes version to upgrade to; empty skips the step")

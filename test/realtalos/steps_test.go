@@ -197,7 +197,7 @@ func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since1
 
 // isUndone waits until a patch has failed, and then deletes it.
 func (r *run) isUndone(name string, parts ...string) {
-	r.AwaitCondition(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, append(parts, "undid the change")...)
+	r.AwaitCondition(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, append(parts, "reverted the change")...)
 	r.Delete(&bootstrapv1.TalosConfigPatch{}, name)
 	r.settle()
 }

@@ -152,8 +152,8 @@ func (r *run) managerDown() {
 		r.Expect(r.configs()).NotTo(Equal(previous))
 		r.Eventually(r.readConfigs).Should(Equal(previous))
 	})
-	r.T.Logf("Talos undid the change %v after the patch was created", since(started))
-	r.Eventually(summary).Should(ContainSubstring("undid the change"))
+	r.T.Logf("Talos reverted the change %v after the patch was created", since(started))
+	r.Eventually(summary).Should(ContainSubstring("reverted the change"))
 	r.Expect(summary(r)).To(ContainSubstring("the manager did not confirm it in time"))
 	r.returnsTo(previous, patch)
 }

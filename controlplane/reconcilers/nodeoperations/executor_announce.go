@@ -54,7 +54,7 @@ func (o *operation) announceWarnings(next nodeops.State) {
 	}
 
 	if doubt := next.History.Trial.Doubt; doubt.Untested() && !o.State.History.Trial.Doubt.Untested() {
-		o.event(corev1.EventTypeWarning, "ChangeInDoubt", "Undoing the change on this node, to see whether it is the cause: "+doubt.Problem)
+		o.event(corev1.EventTypeWarning, "ChangeInDoubt", "Reverting the change on this node, to see whether it is the cause: "+doubt.Problem)
 	}
 
 	step := o.State.Record.Step

@@ -231,8 +231,8 @@ func (o *operation) withdrawObjects(ctx context.Context, live client.Client, syn
 	}
 
 	o.withdrawal, err = workload.Withdraw(ctx, live, change)
-	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was undone", xslices.Map(o.withdrawal.Removed, nodeops.ObjectRef.String))
-	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was undone", xslices.Map(o.withdrawal.Left, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was reverted", xslices.Map(o.withdrawal.Removed, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was reverted", xslices.Map(o.withdrawal.Left, nodeops.ObjectRef.String))
 
 	return err
 }

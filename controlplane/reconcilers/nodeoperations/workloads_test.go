@@ -31,7 +31,7 @@ func TestRolloutDoesNotContinueUntilANodeAndItsWorkloadsAreBack(t *testing.T) {
 			c.RunTo("w1", nodeops.StepUndo)
 			staysFull = true
 			c.Stops("The previous config is back, but at the last check " + agentIsDown)
-			c.Expect(c.Plan().Message).NotTo(ContainSubstring("undid"))
+			c.Expect(c.Plan().Message).NotTo(ContainSubstring(bubble.Reverted))
 			c.DeletePatch("harm")
 		}),
 		"daemonset-does-not-return-from-an-upgrade": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -74,10 +74,10 @@ func TestRolloutDoesNotContinueUntilANodeAndItsWorkloadsAreBack(t *testing.T) {
 			c.Node("w1").PowerOff()
 
 			c.Reports(controlplanev1.OperationFailedReason, "the node is unreachable", "Waiting for the node to recover")
-			c.Expect(c.Plan().Message).NotTo(ContainSubstring("undid"))
+			c.Expect(c.Plan().Message).NotTo(ContainSubstring(bubble.Reverted))
 
 			c.Repair()
-			c.Stops(bubble.Undid)
+			c.Stops(bubble.Reverted)
 			c.Retry()
 		}),
 	})

@@ -33,7 +33,7 @@ const (
 	Postponed = controlplanev1.OperationPostponedReason
 	Running   = controlplanev1.PlanOperationRunningReason
 
-	Undid      = "Ichor undid the change"
+	Reverted   = "Ichor reverted the change"
 	RolledBack = "the node was not ready on Talos " + TalosNext + " and was rolled back"
 )
 
@@ -109,6 +109,6 @@ func (c *Cluster) TakesBack(change func(), cause string) {
 	}
 
 	change()
-	c.Stops(Undid, cause)
+	c.Stops(Reverted, cause)
 	c.RunUntil("the change is taken back", func() bool { return Count(c.World.Nodes(), restored) == len(before) && c.idle() })
 }

@@ -129,7 +129,7 @@ func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 		With(func(patch *bootstrapv1.TalosConfigPatch) {
 			patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: "firewall"}
 		}))
-	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "undid the change", "The rollout is stopped")
+	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "reverted the change", "The rollout is stopped")
 	c.Expect(c.changes()).To(Equal([]string{"w1 STAGED", "w1 TRY"}))
 
 	c.Create(c.patch("ports",

@@ -75,7 +75,7 @@ func (c *cluster) runCNI(machines []string) {
 
 func (c *cluster) recoversFromManifest() {
 	c.t.Helper()
-	c.reports(controlplanev1.OperationFailedReason, "Ichor undid the change, and the node passes its checks again")
+	c.reports(controlplanev1.OperationFailedReason, "Ichor reverted the change, and the node passes its checks again")
 	c.eventually(func(g Gomega) {
 		nodes := &corev1.NodeList{}
 		g.Expect(c.kubernetes.List(c.Ctx, nodes)).To(Succeed())

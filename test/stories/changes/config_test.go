@@ -48,21 +48,21 @@ var configStories = map[string]bubble.Story{
 	}),
 	"api-server-crashes": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
 		c.Patch("harm", "cp", crashingAPIServer)
-		c.Stops(bubble.Undid, "kube-apiserver keeps exiting", `Invalid value: "strict"`)
+		c.Stops(bubble.Reverted, "kube-apiserver keeps exiting", `Invalid value: "strict"`)
 		c.DeletePatch("harm")
 	}),
 	"api-server-crashes-after-it-has-served": bubble.Shape{}.Story(func(c *bubble.Cluster) {
 		c.Node("cp1").UseDelays(2)
 		c.Node("cp1").SetFaults(talossim.Faults{APIServerCrashesWith: "request-timeout"})
 		c.Patch("harm", "cp", bubble.APIServerFlag)
-		c.Stops(bubble.Undid)
+		c.Stops(bubble.Reverted)
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Stores("request-timeout"))).To(BeZero())
 		c.DeletePatch("harm")
 	}),
 	"api-server-crashes-without-a-manager": bubble.Shape{}.Story(func(c *bubble.Cluster) {
 		c.Patch("harm", "cp", crashingAPIServer)
 		killManagerDuringTry(c, "cp1")
-		c.Stops(bubble.Undid, unconfirmed)
+		c.Stops(bubble.Reverted, unconfirmed)
 		c.DeletePatch("harm")
 	}),
 	"crashing-api-server-is-repaired": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
@@ -80,7 +80,7 @@ var configStories = map[string]bubble.Story{
 		}
 
 		c.Patch("flag", holder.Name(), bubble.APIServerFlag)
-		c.Stops(bubble.Undid, "no other node takes the virtual IP")
+		c.Stops(bubble.Reverted, "no other node takes the virtual IP")
 		c.Retry()
 	}),
 	"change-keeps-stopping-the-manager": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -90,7 +90,7 @@ var configStories = map[string]bubble.Story{
 			killManagerDuringTry(c, "w1")
 		}
 
-		c.Stops(bubble.Undid, unconfirmed)
+		c.Stops(bubble.Reverted, unconfirmed)
 		c.Retry()
 	}),
 	"firewall-cuts-the-node-off": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -98,7 +98,7 @@ var configStories = map[string]bubble.Story{
 		bubble.Must(c.Node("w1").Crash(c.Ctx))
 		c.Converge()
 		c.Patch("block", "w", bubble.BlockAll)
-		c.Stops("NetworkDefaultActionConfig", bubble.Undid, "the node is unreachable")
+		c.Stops("NetworkDefaultActionConfig", bubble.Reverted, "the node is unreachable")
 		c.Patch("ports", "w", bubble.AllowPorts("tcp", "10250, 50000"), bubble.AllowPorts("udp", "4789"))
 		c.Converge()
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Stores("ingress: block"))).To(Equal(2))
@@ -111,7 +111,7 @@ var configStories = map[string]bubble.Story{
 	"file-stops-the-kubelet": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		c.BreaksAtBoot("w1", bubble.EnvironmentMark)
 		c.Patch("harm", "w", bubble.Environment)
-		c.Stops(bubble.Undid, "is not ready")
+		c.Stops(bubble.Reverted, "is not ready")
 		c.DeletePatch("harm")
 	}),
 }

@@ -141,7 +141,7 @@ func TestHarmfulManifestIsRestored(t *testing.T) {
 
 				c.EachTick(func() { harm(c, slices.Contains(settingsOf(c), "a=bad")) })
 				editManifests(c, inlineManifest("app", "a=bad", "left=2", "new=1"))
-				c.Reports(controlplanev1.OperationFailedReason, "Ichor undid the change")
+				c.Reports(controlplanev1.OperationFailedReason, "Ichor reverted the change")
 				c.Expect(settingsOf(c)).To(ConsistOf("a=good", "left=1", "new=1"))
 				c.Expect(c.Plan().Warnings).To(ConsistOf("The take-back restored ConfigMap default/left", HaveSuffix("kubectl delete -n default configmap/new")))
 

@@ -73,14 +73,14 @@ func TestDeletingAPatchOnAHealthyClusterIsCheckedLikeAnyChange(t *testing.T) {
 			}
 		})
 		c.DeletePatch("firewall")
-		c.Stops(bubble.Undid)
+		c.Stops(bubble.Reverted)
 		c.RunFor(bubble.Timing.Watch + bubble.Timing.Settle)
 
 		// An unrelated outage of the endpoint must not cause the failed revert to be forced onto the workers as urgent.
 		c.Network.EndpointDown.Store(true)
 		c.RunFor(4 * bubble.Timing.Tolerance)
 		c.Network.EndpointDown.Store(false)
-		c.Stops(bubble.Undid)
+		c.Stops(bubble.Reverted)
 
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.FirewallMark))).To(Equal(2))
 		c.Expect(c.Order()).To(HaveLen(3), "one operation more than the two for the patch")

@@ -26,7 +26,7 @@ func failsWith(c *bubble.Cluster, name, mark string) {
 // insistOn gets a harmful patch onto the control plane.
 func insistOn(c *bubble.Cluster, name, document string) {
 	c.Patch(name, "cp", document)
-	c.Stops(bubble.Undid)
+	c.Stops(bubble.Reverted)
 	c.Insist()
 	c.Converge()
 }

@@ -94,7 +94,7 @@ var resumptions = map[string]resumption{
 		c.Patch("harm", machine, bubble.BlockAll)
 		c.RunTo(machine, nodeops.StepTry)
 		storeAsReleased(c, machine, map[string]any{"harmed": true})
-		c.Stops(bubble.Undid)
+		c.Stops(bubble.Reverted)
 		c.DeletePatch("harm")
 	}},
 	"Reboot and Verify of a config change": {reboots: 1, run: func(c *bubble.Cluster, machine string) {

@@ -134,7 +134,7 @@ func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 
 	s.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Change the target", state.Failure.Message)
 	s.plan.Nodes[worker].Failure = state.Failure.Message
-	s.plan.Reason, s.plan.Aftermath, s.plan.InsistID = controlplanev1.OperationFailedReason, "Ichor undid the change", "1f"
+	s.plan.Reason, s.plan.Aftermath, s.plan.InsistID = controlplanev1.OperationFailedReason, "Ichor reverted the change", "1f"
 
 	for _, live := range []bool{false, true} {
 		out, now := gbytes.NewBuffer(), time.Now()
@@ -151,9 +151,9 @@ func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 
 		g.Expect(err).To(MatchError(`Cluster lab is blocked:
   worker: Failed: worker has DiskPressure
-  Rollout: Stopped: Ichor undid the change
+  Rollout: Stopped: Ichor reverted the change
 Do one of the following, and then run 'clusterctl-ichor up lab' again:
-  - Correct or undo the edit. If you delete an object, add --prune
+  - Correct or revert the edit. If you delete an object, add --prune
   - If you have fixed the cause elsewhere, run 'clusterctl-ichor retry worker --dir lab'
   - As a last resort, to apply the change whatever it breaks, run 'clusterctl-ichor insist 1f --dir lab'`))
 		g.Expect(strings.Count(string(out.Contents()), "DiskPressure")).To(Equal(1))

@@ -64,7 +64,7 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 	lines := []string{fmt.Sprintf("Do one of the following, and then run 'clusterctl-ichor up %s' again:", f.Folder.Path)}
 
 	if state.Failure.Kind != nodeops.KindReboot {
-		lines = append(lines, "Correct or undo the edit. If you delete an object, add --prune")
+		lines = append(lines, "Correct or revert the edit. If you delete an object, add --prune")
 	}
 
 	lines = append(lines, "If you have fixed the cause elsewhere, run "+prose.Command("retry", consent.HostOf(m)))

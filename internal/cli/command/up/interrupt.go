@@ -81,9 +81,9 @@ func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time
 
 	switch {
 	case record.Step == nodeops.StepTry:
-		return "Talos undoes this change, unless it was confirmed just now: " + record.Work.Summary
+		return "Talos reverts this change, unless it was confirmed just now: " + record.Work.Summary
 	case record.Step == nodeops.StepUndo:
-		return "Talos undoes this change: " + record.Work.Summary
+		return "Talos reverts this change: " + record.Work.Summary
 	case !trial.Reversible(), record.Step == nodeops.StepRecover, record.Step == nodeops.StepRetest, record.Step == nodeops.StepCompare:
 		return ""
 	case failedRollouts[trial.Rollout]:

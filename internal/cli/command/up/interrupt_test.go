@@ -46,7 +46,7 @@ func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 		want  string
 	}{
 		"not applied yet":   {through(change, nodeops.StepCanaryBefore), `^$`},
-		"in try mode":       {through(change, nodeops.StepTry), `worker: Talos undoes this change, unless it was confirmed just now: change it$`},
+		"in try mode":       {through(change, nodeops.StepTry), `worker: Talos reverts this change, unless it was confirmed just now: change it$`},
 		"confirmed":         {through(change, nodeops.StepTry, nodeops.StepCanaryAfter), `worker: this change stays in effect, although its checks have not finished`},
 		"undone":            {through(change, nodeops.StepTry, nodeops.StepUndo, nodeops.StepRecover), `^$`},
 		"finished":          {through(change, nodeops.StepTry).End(), `worker: this change stays in effect: change it$`},

@@ -375,9 +375,9 @@ func undoResult(c *Input) string {
 	case !retest.Passed:
 		return "The previous config is back, but at the last check " + retest.Problem
 	case m.State.History.Trial.Stays != "":
-		return "Ichor undid the change in part, and the node passes its checks again"
+		return "Ichor reverted the change in part, and the node passes its checks again"
 	default:
-		return "Ichor undid the change, and the node passes its checks again"
+		return "Ichor reverted the change, and the node passes its checks again"
 	}
 }
 

@@ -116,8 +116,8 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 
 func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
-		"Ichor undid the change, and the node passes its checks again": unchanged,
-		"Ichor undid the change in part, and the node passes its checks again. Machine a1 cannot take back a volume": func(f *fleet) {
+		"Ichor reverted the change, and the node passes its checks again": unchanged,
+		"Ichor reverted the change in part, and the node passes its checks again. Machine a1 cannot take back a volume": func(f *fleet) {
 			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Stays = "a volume" })
 		},
 		"The previous config is back, but at the last check DNS fails": func(f *fleet) {

@@ -266,12 +266,12 @@ func (o *Operation) undo() Decision {
 	case o.Unreachable != "" && reclaimed:
 		return store(o.compared(""))
 	case o.Unreachable != "":
-		return o.wait("waiting for Talos to undo the change: %s", o.Unreachable)
+		return o.wait("waiting for Talos to revert the change: %s", o.Unreachable)
 	case !o.runsWork() || nodeops.Hash(o.Node.Active) == previous || o.applied():
 		return store(o.State.At(nodeops.StepRecover, o.Now))
 	case nodeops.Hash(o.Node.Persistent) == previous:
 		return Decision{o.State.WithMessage("putting the previous config back"), Undo{}}
 	default:
-		return o.wait("waiting for Talos to undo the change")
+		return o.wait("waiting for Talos to revert the change")
 	}
 }

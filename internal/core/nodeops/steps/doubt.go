@@ -100,7 +100,7 @@ func (o *Operation) compare() Decision {
 	case decided, o.superseded():
 		return store(s.End())
 	case len(o.Outages) > 0:
-		return store(s.WithMessage("the change is undone on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
+		return store(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
 	default:
 		return store(o.compared(""))
 	}
