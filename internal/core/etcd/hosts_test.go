@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// healthy returns a healthy control plane of cp1, cp2 and so on, with etcd members 1, 2 and so on, led by member 1.
-func healthy(n int) []etcd.Host {
+// healthyNodes returns a healthy control plane of cp1, cp2 and so on, with etcd members 1, 2 and so on, led by member 1.
+func healthyNodes(n int) []etcd.Host {
 	var members []etcd.Member
 	for i := range n {
 		members = append(members, member(i+1))

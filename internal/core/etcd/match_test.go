@@ -9,13 +9,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+const memberOfCP3 etcd.MemberID = 3
+
 var noData = etcd.View{Answered: true, Data: etcd.DataAbsent}
 
-// unrecorded makes a node unreachable before its member was recorded.
-func unrecorded(hosts []etcd.Host, name string) []etcd.Host {
+// unreachableAndUnrecorded makes a node unreachable before its member was recorded.
+func unreachableAndUnrecorded(hosts []etcd.Host, name string) []etcd.Host {
 	return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
 }
 
+// Member n is named cpn, and has the address 10.0.0.n. Its node's own report outranks the record, which outranks name and address.
 func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	t.Parallel()
 
@@ -24,8 +27,8 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 		Evidence etcd.Evidence
 	}
 
-	// reused replaces cp3 with a new machine that has taken over its IP address and reports the given etcd view.
-	reused := func(hosts []etcd.Host, view etcd.View) []etcd.Host {
+	// cp3ReplacedAtItsAddress replaces cp3 with a new machine that has taken over its IP address and reports the given etcd view.
+	cp3ReplacedAtItsAddress := func(hosts []etcd.Host, view etcd.View) []etcd.Host {
 		return append(hosts[:2], etcd.Host{Name: "new", Addresses: []string{"10.0.0.3"}, View: view})
 	}
 
@@ -34,53 +37,53 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 		member etcd.MemberID
 		want   match
 	}{
-		"the node reports the ID":                        {hosts: healthy(3), member: 3, want: match{"cp3", etcd.BySelf}},
-		"the node is unreachable and the ID is recorded": {hosts: unreachable(healthy(3), "cp3"), member: 3, want: match{"cp3", etcd.ByRecord}},
-		"name and address match":                         {hosts: unrecorded(healthy(3), "cp3"), member: 3, want: match{"cp3", etcd.ByNameAndAddress}},
-		"address of an unnamed member":                   {hosts: append(withMember(healthy(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), member: 4, want: match{"cp4", etcd.ByNameAndAddress}},
+		"the node reports the ID":                        {hosts: healthyNodes(3), member: 3, want: match{"cp3", etcd.BySelf}},
+		"the node is unreachable and the ID is recorded": {hosts: unreachable(healthyNodes(3), "cp3"), member: 3, want: match{"cp3", etcd.ByRecord}},
+		"name and address match":                         {hosts: unreachableAndUnrecorded(healthyNodes(3), "cp3"), member: 3, want: match{"cp3", etcd.ByNameAndAddress}},
+		"an unstarted member needs only its address":     {hosts: append(withMember(healthyNodes(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), member: 4, want: match{"cp4", etcd.ByNameAndAddress}},
 		"only the name matches": {
-			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), member: 3,
+			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"only the address matches": {
-			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), member: 3,
+			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), member: 3,
 			want: match{"other", etcd.ByNameOrAddress},
 		},
 		"names that differ after the first dot do not match": {
-			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), member: 3,
-			want: match{"", etcd.NoEvidence},
+			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), member: 3,
+			want: match{Evidence: etcd.NoEvidence},
 		},
-		"an address that two machines have": {
-			hosts: append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), member: 3,
+		"an address that two machines have is weak evidence": {
+			hosts: append(unreachableAndUnrecorded(healthyNodes(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
 		},
-		"an ID that two machines recorded": {
-			hosts: append(unreachable(healthy(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), member: 3,
+		"an ID that two machines recorded is weak evidence": {
+			hosts: append(unreachable(healthyNodes(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
 		},
-		"an address written in IPv6": {
-			hosts: edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), member: 3,
+		"an IPv4 address matches its IPv6 form": {
+			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), member: 3,
 			want: match{"cp3", etcd.ByNameAndAddress},
 		},
-		"reinstalled node": {
-			hosts: edited(withMember(healthy(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), member: 3, want: match{"cp3", etcd.ByRecord},
+		"the old member of a reinstalled node matches its record": {
+			hosts: edited(withMember(healthyNodes(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), member: 3, want: match{"cp3", etcd.ByRecord},
 		},
-		"address of a new, unreachable machine":     {hosts: reused(healthy(3), etcd.View{}), member: 3, want: match{"new", etcd.ByNameOrAddress}},
-		"the address of a new machine without data": {hosts: reused(healthy(3), noData), member: 3, want: match{"", etcd.NoEvidence}},
-		"address of a new machine with another member": {
-			hosts: reused(healthy(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), member: 3, want: match{"", etcd.NoEvidence},
+		"a reused address matches while the new machine cannot deny it": {hosts: cp3ReplacedAtItsAddress(healthyNodes(3), etcd.View{}), member: 3, want: match{"new", etcd.ByNameOrAddress}},
+		"a new machine without data rules out a started member":         {hosts: cp3ReplacedAtItsAddress(healthyNodes(3), noData), member: 3, want: match{Evidence: etcd.NoEvidence}},
+		"a new machine that runs another member rules it out": {
+			hosts: cp3ReplacedAtItsAddress(healthyNodes(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), member: 3, want: match{Evidence: etcd.NoEvidence},
 		},
-		"address of a new machine without data, for an unstarted member": {
-			hosts: reused(withMember(healthy(2), unstarted(3)), noData), member: 3, want: match{"new", etcd.ByNameAndAddress},
+		"a new machine without data may own an unstarted member": {
+			hosts: cp3ReplacedAtItsAddress(withMember(healthyNodes(2), unstarted(3)), noData), member: 3, want: match{"new", etcd.ByNameAndAddress},
 		},
-		"name of a node without data, for a learner": {
-			hosts: edited(withMember(healthy(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, noData }), member: 3,
+		"a node without data may own a learner of its name": {
+			hosts: edited(withMember(healthyNodes(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, noData }), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
 		},
-		"the node has lost its data": {
-			hosts: edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = noData }), member: 3, want: match{"cp3", etcd.ByRecord},
+		"a node that has lost its data matches its record": {
+			hosts: edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = noData }), member: 3, want: match{"cp3", etcd.ByRecord},
 		},
-		"no machine matches": {hosts: withMember(healthy(3), member(9)), member: 9, want: match{"", etcd.NoEvidence}},
+		"no machine matches": {hosts: withMember(healthyNodes(3), member(9)), member: 9, want: match{Evidence: etcd.NoEvidence}},
 	}
 
 	for name, tc := range cases {
@@ -97,15 +100,15 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 		hosts           []etcd.Host
 		orphan, pending bool
 	}{
-		"member of a machine":              {hosts: healthy(3), orphan: false},
-		"no machine matches":               {hosts: healthy(3)[:2], orphan: true},
-		"member of an unreachable machine": {hosts: unreachable(healthy(3), "cp3"), orphan: false},
-		"member whose node lost its data":  {hosts: edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = noData }), orphan: true},
-		"member that was just added":       {hosts: append(withMember(healthy(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: noData}), orphan: false, pending: true},
+		"member of a machine":              {hosts: healthyNodes(3), orphan: false},
+		"no machine matches":               {hosts: healthyNodes(3)[:2], orphan: true},
+		"member of an unreachable machine": {hosts: unreachable(healthyNodes(3), "cp3"), orphan: false},
+		"member whose node lost its data":  {hosts: edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = noData }), orphan: true},
+		"member that was just added":       {hosts: append(withMember(healthyNodes(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: noData}), orphan: false, pending: true},
 	}
 
 	for name, tc := range cases {
-		m, found := etcd.Assess(tc.hosts).Member(3)
+		m, found := etcd.Assess(tc.hosts).Member(memberOfCP3)
 		check.EqualIn(t, name, true, found)
 		check.EqualIn(t, name, tc.orphan, m.Orphan())
 		check.EqualIn(t, name, tc.pending, m.Pending)
@@ -114,7 +117,7 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 
 // The member is then not removed while either Machine exists.
 func TestEtcdMemberThatMatchesTwoMachinesHasBothAsCandidates(t *testing.T) {
-	m, _ := etcd.Assess(append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
+	m, _ := etcd.Assess(append(unreachableAndUnrecorded(healthyNodes(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(memberOfCP3)
 	check.Equal(t, []string{"cp3", "twin"}, m.Candidates)
 }
 
@@ -130,17 +133,17 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 		host   etcd.Host
 		known  bool
 	}{
-		"a member":                           {others: healthy(3)[1:], host: healthy(3)[0], known: true},
-		"no data":                            {others: healthy(3), host: etcd.Host{Name: "new", View: noData}, known: true},
-		"unknown whether it has data":        {others: healthy(3), host: etcd.Host{Name: "new", View: etcd.View{Answered: true}}, known: false},
-		"unreachable":                        {others: healthy(3), host: etcd.Host{Name: "new"}, known: false},
-		"unreachable, though it had no data": {others: healthy(3), host: etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, known: false},
-		"its recorded member was removed":    {others: healthy(3), host: etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, known: true},
+		"a member":                           {others: healthyNodes(3)[1:], host: healthyNodes(3)[0], known: true},
+		"no data":                            {others: healthyNodes(3), host: etcd.Host{Name: "new", View: noData}, known: true},
+		"unknown whether it has data":        {others: healthyNodes(3), host: etcd.Host{Name: "new", View: etcd.View{Answered: true}}, known: false},
+		"unreachable":                        {others: healthyNodes(3), host: etcd.Host{Name: "new"}, known: false},
+		"unreachable, though it had no data": {others: healthyNodes(3), host: etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, known: false},
+		"its recorded member was removed":    {others: healthyNodes(3), host: etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, known: true},
 		"its recorded member was removed, and another has its name": {
-			others: withMember(healthy(3), rejoined), host: etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, known: false,
+			others: withMember(healthyNodes(3), rejoined), host: etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, known: false,
 		},
 		"no data, and a new learner has its name": {
-			others: withMember(healthy(3), joining), host: etcd.Host{Name: "fresh", View: noData}, known: false,
+			others: withMember(healthyNodes(3), joining), host: etcd.Host{Name: "fresh", View: noData}, known: false,
 		},
 	}
 
@@ -148,7 +151,7 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 		check.EqualIn(t, name, tc.known, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
 	}
 
-	if etcd.Assess(healthy(3)).Accounted("unknown") {
+	if etcd.Assess(healthyNodes(3)).Accounted("unknown") {
 		t.Error("an unknown machine is accounted for")
 	}
 }
@@ -172,13 +175,13 @@ func TestMemberWhoseNodeRunsNoEtcdReportsTheCause(t *testing.T) {
 		"has lost its data":       noData,
 		"is not running: crashed": {Answered: true, Data: etcd.DataPresent, Problem: "crashed"},
 	} {
-		m, _ := etcd.Assess(edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(3)
+		m, _ := etcd.Assess(edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(memberOfCP3)
 		check.Equal(t, want, m.Problem)
 	}
 }
 
 func TestMemberWithoutAMachineIsUnowned(t *testing.T) {
-	cluster := etcd.Assess(withMember(healthy(3), member(9)))
+	cluster := etcd.Assess(withMember(healthyNodes(3), member(9)))
 	unmatched, _ := cluster.Member(9)
 	check.Equal(t, []etcd.MemberState{unmatched}, cluster.Unowned())
 }

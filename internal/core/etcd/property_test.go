@@ -18,7 +18,7 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	for seed := range uint64(20_000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		n := 1 + rng.IntN(7)
-		hosts := healthy(n)
+		hosts := healthyNodes(n)
 		isHealthy := map[etcd.MemberID]bool{}
 
 		for i := range hosts {
@@ -97,8 +97,8 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 			older, newer = smaller, larger
 		}
 
-		hosts := healthy(n)
-		have, all := map[int]int{}, map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
+		hosts := healthyNodes(n)
+		votersReporting, nodesReporting := map[int]int{}, map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
 
 		for i := range hosts {
 			hosts[i].View.Members = older
@@ -116,24 +116,24 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 				continue
 			}
 
-			if all[len(hosts[i].View.Members)]++; i < len(newer) {
-				have[len(hosts[i].View.Members)]++
+			if nodesReporting[len(hosts[i].View.Members)]++; i < len(newer) {
+				votersReporting[len(hosts[i].View.Members)]++
 			}
 		}
 
 		cluster := etcd.Assess(hosts)
 		seen[cluster.Agreement]++
 
-		committed := have[len(newer)] >= etcd.Quorum(len(newer))
+		committed := votersReporting[len(newer)] >= etcd.Quorum(len(newer))
 
 		switch {
 		case cluster.Agreement == etcd.Divided:
 			t.Fatalf("seed %d: one cluster is reported as two: %s", seed, cluster.Problem)
 		case committed && cluster.Agreement == etcd.Agreed && len(cluster.Members) != len(newer):
 			t.Fatalf("seed %d: a quorum has the newer list, and the older one is agreed upon", seed)
-		case cluster.Agreement == etcd.Agreed && all[len(older)] > 0 && all[len(newer)] > 0:
+		case cluster.Agreement == etcd.Agreed && nodesReporting[len(older)] > 0 && nodesReporting[len(newer)] > 0:
 			t.Fatalf("seed %d: nodes have both lists, but agreement is reported", seed)
-		case committed && all[len(older)] == 0 && cluster.Agreement != etcd.Agreed:
+		case committed && nodesReporting[len(older)] == 0 && cluster.Agreement != etcd.Agreed:
 			t.Fatalf("seed %d: a quorum has the newer list and no voter has another, but it is not agreed on: %s", seed, cluster.Problem)
 		}
 	}

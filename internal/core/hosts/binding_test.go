@@ -27,28 +27,28 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 
 	deleted := &metav1.Time{Time: start}
 	h := readyHost("h")
-	copied := `{"host.address":"` + h.Spec.Address + `"}`
+	hostValues := `{"host.address":"` + h.Spec.Address + `"}`
 
 	noOwner := func(b *hosts.Binding) { b.Machine = nil }
 	deleteMachine := func(b *hosts.Binding) { b.Machine.DeletionTimestamp = deleted }
 	deleteHostMachine := func(b *hosts.Binding) { b.HostMachine.DeletionTimestamp = deleted }
-	linked := func(b *hosts.Binding) { b.Machine.Status.NodeRef.Name = "node" }
-	adopts := func(b *hosts.Binding) { b.HostMachine.Spec.Mode = infrastructurev1.HostModeAdopt }
+	machineHasNode := func(b *hosts.Binding) { b.Machine.Status.NodeRef.Name = "node" }
+	adoptMode := func(b *hosts.Binding) { b.HostMachine.Spec.Mode = infrastructurev1.HostModeAdopt }
 	hasProviderID := func(b *hosts.Binding) { b.HostMachine.Spec.ProviderID = hosts.ProviderID(h) }
 	otherFailureDomain := func(b *hosts.Binding) { b.Machine.Spec.FailureDomain = "rack2" }
 	noFreeHost := func(b *hosts.Binding) { b.Free = nil }
 	deleteHost := func(b *hosts.Binding) { b.Free[0].DeletionTimestamp = deleted }
-	labeled := func(host string) edit {
+	machineLabeled := func(host string) edit {
 		return func(b *hosts.Binding) {
 			b.Machine.Labels = map[string]string{infrastructurev1.HostLabel: host}
-			b.Machine.Annotations = map[string]string{infrastructurev1.HostValuesAnnotation: copied}
+			b.Machine.Annotations = map[string]string{infrastructurev1.HostValuesAnnotation: hostValues}
 		}
 	}
 	editValues := func(b *hosts.Binding) {
 		b.Host = h.DeepCopy()
 		b.Host.Spec.Values = map[string]string{"disk": "/dev/sdb"}
 	}
-	holds := func(phase infrastructurev1.HostPhase) edit {
+	holdsHostIn := func(phase infrastructurev1.HostPhase) edit {
 		return func(b *hosts.Binding) { b.Host, b.Phase = h, phase }
 	}
 	annotateHost := func(key, value string) edit {
@@ -57,61 +57,61 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 	pauseHost := annotateHost(clusterv1.PausedAnnotation, "")
 	retainHost := annotateHost(infrastructurev1.RecordAnnotation, `{"phase":"Retained"}`)
 	corruptRecord := annotateHost(infrastructurev1.RecordAnnotation, "{")
-	survived := annotateHost(infrastructurev1.SurvivorAnnotation, "c")
-	survivedAnother := annotateHost(infrastructurev1.SurvivorAnnotation, "other")
-	running := func(b *hosts.Binding) {
+	survivorOfThisCluster := annotateHost(infrastructurev1.SurvivorAnnotation, "c")
+	survivorOfAnotherCluster := annotateHost(infrastructurev1.SurvivorAnnotation, "other")
+	hostRunsTalos := func(b *hosts.Binding) {
 		b.Free[0].Status.Conditions[0].Reason = infrastructurev1.AlreadyConfiguredReason
 	}
 	anyHost := func(b *hosts.Binding) { b.HostMachine.Spec.HostSelector = &metav1.LabelSelector{} }
 	controlPlane := func(b *hosts.Binding) { b.Machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: ""} }
 
 	noHost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.NoHostAvailableReason}}
-	lost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.HostLostReason}}
-	adopted := decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, Adopt: true, HostLabel: "h", HostValues: copied}
+	hostLost := decision{AddFinalizer: true, Problem: hosts.Status{Reason: infrastructurev1.HostLostReason}}
+	adopted := decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, Adopt: true, HostLabel: "h", HostValues: hostValues}
 
 	for name, test := range map[string]struct {
-		edits []edit
+		given []edit
 		want  decision
 	}{
-		"waits for an owner":                             {[]edit{noOwner}, decision{Problem: hosts.Status{Reason: infrastructurev1.WaitingForOwnerReason}}},
-		"claims nothing for a deleted Machine":           {[]edit{deleteMachine}, decision{}},
-		"does not link the Node of a deleted Machine":    {[]edit{holds(provisioned), deleteMachine}, decision{}},
-		"keeps the finalizer while it holds a host":      {[]edit{holds(infrastructurev1.HostReleasing), labeled("h"), deleteHostMachine}, decision{}},
-		"removes the finalizer once it holds no host":    {[]edit{deleteHostMachine}, decision{RemoveFinalizer: true}},
-		"removes the finalizer without an owner":         {[]edit{deleteHostMachine, noOwner}, decision{RemoveFinalizer: true}},
-		"deletes a Node that was never linked":           {[]edit{labeled("h"), deleteHostMachine}, decision{DeleteNode: true, RemoveFinalizer: true}},
-		"leaves a linked Node to Cluster API":            {[]edit{labeled("h"), linked, deleteHostMachine}, decision{RemoveFinalizer: true}},
-		"claims a host and labels the Machine":           {nil, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, HostLabel: "h", HostValues: copied}},
-		"claims the host that the label names":           {[]edit{labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
-		"claims no other host than the labeled one":      {[]edit{labeled("other")}, noHost},
-		"claims no host in another failure domain":       {[]edit{otherFailureDomain}, noHost},
-		"reports that no host is free":                   {[]edit{noFreeHost}, noHost},
-		"adds the label after an interrupted claim":      {[]edit{holds(claimed)}, decision{AddFinalizer: true, HostLabel: "h", HostValues: copied}},
-		"does not link the Node during provisioning":     {[]edit{holds(infrastructurev1.HostProvisioning), labeled("h")}, decision{AddFinalizer: true}},
-		"links the Node of a provisioned host":           {[]edit{holds(provisioned), labeled("h")}, decision{AddFinalizer: true, LinkNode: true}},
-		"prefers a survivor to a spare host":             {[]edit{running, survived, anyHost}, adopted},
-		"adopts no running host without the annotation":  {[]edit{running}, noHost},
-		"adopts no survivor of another cluster":          {[]edit{running, survivedAnother}, noHost},
-		"adopts no survivor that it does not select":     {[]edit{running, survived, otherFailureDomain}, noHost},
-		"adopts no survivor for the control plane":       {[]edit{running, survived, controlPlane}, noHost},
-		"provisions a survivor that has been reset":      {[]edit{survived, labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
-		"adopts the named host":                          {[]edit{adopts}, adopted},
-		"adopts a retained host":                         {[]edit{adopts, retainHost}, adopted},
-		"adopts even if it has a provider ID":            {[]edit{adopts, hasProviderID}, adopted},
-		"does not adopt a paused host":                   {[]edit{adopts, pauseHost}, noHost},
-		"adopts no other host than the labeled one":      {[]edit{adopts, labeled("other")}, noHost},
-		"does not move a provisioned Machine":            {[]edit{hasProviderID, labeled("other")}, lost},
-		"does not reclaim a host without the label":      {[]edit{hasProviderID}, lost},
-		"does not reclaim a retained host":               {[]edit{hasProviderID, labeled("h"), retainHost}, lost},
-		"does not reclaim a paused host":                 {[]edit{hasProviderID, labeled("h"), pauseHost}, lost},
-		"does not reclaim a deleted host":                {[]edit{hasProviderID, labeled("h"), deleteHost}, lost},
-		"does not reclaim a host with an invalid record": {[]edit{hasProviderID, labeled("h"), corruptRecord}, lost},
+		"waits for an owner":                             {given: []edit{noOwner}, want: decision{Problem: hosts.Status{Reason: infrastructurev1.WaitingForOwnerReason}}},
+		"claims nothing for a deleted Machine":           {given: []edit{deleteMachine}, want: decision{}},
+		"does not link the Node of a deleted Machine":    {given: []edit{holdsHostIn(provisioned), deleteMachine}, want: decision{}},
+		"keeps the finalizer while it holds a host":      {given: []edit{holdsHostIn(infrastructurev1.HostReleasing), machineLabeled("h"), deleteHostMachine}, want: decision{}},
+		"removes the finalizer once it holds no host":    {given: []edit{deleteHostMachine}, want: decision{RemoveFinalizer: true}},
+		"removes the finalizer without an owner":         {given: []edit{deleteHostMachine, noOwner}, want: decision{RemoveFinalizer: true}},
+		"deletes a Node that was never linked":           {given: []edit{machineLabeled("h"), deleteHostMachine}, want: decision{DeleteNode: true, RemoveFinalizer: true}},
+		"leaves a linked Node to Cluster API":            {given: []edit{machineLabeled("h"), machineHasNode, deleteHostMachine}, want: decision{RemoveFinalizer: true}},
+		"claims a host and labels the Machine":           {want: decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed, HostLabel: "h", HostValues: hostValues}},
+		"claims the host that the label names":           {given: []edit{machineLabeled("h")}, want: decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
+		"claims no other host than the labeled one":      {given: []edit{machineLabeled("other")}, want: noHost},
+		"claims no host in another failure domain":       {given: []edit{otherFailureDomain}, want: noHost},
+		"reports that no host is free":                   {given: []edit{noFreeHost}, want: noHost},
+		"adds the label after an interrupted claim":      {given: []edit{holdsHostIn(claimed)}, want: decision{AddFinalizer: true, HostLabel: "h", HostValues: hostValues}},
+		"does not link the Node during provisioning":     {given: []edit{holdsHostIn(infrastructurev1.HostProvisioning), machineLabeled("h")}, want: decision{AddFinalizer: true}},
+		"links the Node of a provisioned host":           {given: []edit{holdsHostIn(provisioned), machineLabeled("h")}, want: decision{AddFinalizer: true, LinkNode: true}},
+		"prefers a survivor to a spare host":             {given: []edit{hostRunsTalos, survivorOfThisCluster, anyHost}, want: adopted},
+		"adopts no running host without the annotation":  {given: []edit{hostRunsTalos}, want: noHost},
+		"adopts no survivor of another cluster":          {given: []edit{hostRunsTalos, survivorOfAnotherCluster}, want: noHost},
+		"adopts no survivor that it does not select":     {given: []edit{hostRunsTalos, survivorOfThisCluster, otherFailureDomain}, want: noHost},
+		"adopts no survivor for the control plane":       {given: []edit{hostRunsTalos, survivorOfThisCluster, controlPlane}, want: noHost},
+		"provisions a survivor that has been reset":      {given: []edit{survivorOfThisCluster, machineLabeled("h")}, want: decision{AddFinalizer: true, Claim: h, ClaimPhase: claimed}},
+		"adopts the named host":                          {given: []edit{adoptMode}, want: adopted},
+		"adopts a retained host":                         {given: []edit{adoptMode, retainHost}, want: adopted},
+		"adopts even if it has a provider ID":            {given: []edit{adoptMode, hasProviderID}, want: adopted},
+		"does not adopt a paused host":                   {given: []edit{adoptMode, pauseHost}, want: noHost},
+		"adopts no other host than the labeled one":      {given: []edit{adoptMode, machineLabeled("other")}, want: noHost},
+		"does not move a provisioned Machine":            {given: []edit{hasProviderID, machineLabeled("other")}, want: hostLost},
+		"does not reclaim a host without the label":      {given: []edit{hasProviderID}, want: hostLost},
+		"does not reclaim a retained host":               {given: []edit{hasProviderID, machineLabeled("h"), retainHost}, want: hostLost},
+		"does not reclaim a paused host":                 {given: []edit{hasProviderID, machineLabeled("h"), pauseHost}, want: hostLost},
+		"does not reclaim a deleted host":                {given: []edit{hasProviderID, machineLabeled("h"), deleteHost}, want: hostLost},
+		"does not reclaim a host with an invalid record": {given: []edit{hasProviderID, machineLabeled("h"), corruptRecord}, want: hostLost},
 		"copies an edit of the host's values": {
-			[]edit{holds(claimed), labeled("h"), editValues},
-			decision{AddFinalizer: true, HostValues: `{"host.address":"` + h.Spec.Address + `","host.values.disk":"/dev/sdb"}`},
+			given: []edit{holdsHostIn(claimed), machineLabeled("h"), editValues},
+			want:  decision{AddFinalizer: true, HostValues: `{"host.address":"` + h.Spec.Address + `","host.values.disk":"/dev/sdb"}`},
 		},
 		"reclaims a host that has lost its record": {
-			[]edit{hasProviderID, labeled("h")}, decision{AddFinalizer: true, Claim: h, ClaimPhase: provisioned, LinkNode: true},
+			given: []edit{hasProviderID, machineLabeled("h")}, want: decision{AddFinalizer: true, Claim: h, ClaimPhase: provisioned, LinkNode: true},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +122,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 			}
 			b.HostMachine.Spec.HostName, b.Machine.Spec.ClusterName = "h", "c"
 
-			for _, apply := range test.edits {
+			for _, apply := range test.given {
 				apply(&b)
 			}
 

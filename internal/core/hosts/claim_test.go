@@ -28,7 +28,7 @@ func withRole(role string) hosts.Request {
 }
 
 func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
-	named := func(name, domain string) hosts.Request {
+	namedIn := func(name, domain string) hosts.Request {
 		return hosts.Request{HostSelection: infrastructurev1.HostSelection{HostName: name}, FailureDomain: domain}
 	}
 
@@ -42,10 +42,10 @@ func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 		problem string
 	}{
 		"by label":             {request: withRole("worker")},
-		"by name":              {request: named("h", "rack1")},
+		"by name":              {request: namedIn("h", "rack1")},
 		"other label":          {request: withRole("storage"), problem: "matches role=storage; add one, or free one"},
-		"other name":           {request: named("x", ""), problem: "is named x"},
-		"other failure domain": {request: named("h", "rack2"), problem: "in failure domain rack2"},
+		"other name":           {request: namedIn("x", ""), problem: "is named x"},
+		"other failure domain": {request: namedIn("h", "rack2"), problem: "in failure domain rack2"},
 		"invalid selector":     {request: withRole("a b"), problem: "spec.hostSelector is invalid"},
 		"not probed":           {request: withRole("worker"), change: func(h host) { h.Status.Conditions = nil }, problem: "add one"},
 		"edited since":         {request: withRole("worker"), change: func(h host) { h.Generation++ }, problem: "add one"},
@@ -58,7 +58,7 @@ func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 			problem: "see the Ready condition of h (Retained)",
 		},
 	} {
-		candidate := readyHost("h")
+		candidate := readyHost("h") // It has the label role=worker, and is in the failure domain rack1.
 		if test.change != nil {
 			test.change(candidate)
 		}

@@ -24,7 +24,7 @@ func TestOnlyAnActiveClusterOnHostsWithoutOtherInfrastructureGetsATalosHostClust
 		meta    metav1.ObjectMeta
 		spec    spec
 		onHosts bool
-		want    string
+		want    string // the name of the TalosHostCluster, or empty if the Cluster gets none
 	}{
 		"on hosts":                  {onHosts: true, want: "c"},
 		"not on hosts":              {},

@@ -38,7 +38,7 @@ func hostIn(phase infrastructurev1.HostPhase) hosts.Snapshot {
 	case infrastructurev1.HostAvailable, infrastructurev1.HostClaimed:
 		s.Node.Mode = hosts.Maintenance
 	case infrastructurev1.HostReleasing:
-		drained(&s)
+		deletedAndDrained(&s)
 	case infrastructurev1.HostRetained:
 		s.Claimant, s.Node.Mode = hosts.Claimant{}, hosts.Foreign
 	case infrastructurev1.HostProvisioning, infrastructurev1.HostProvisioned:
@@ -49,44 +49,45 @@ func hostIn(phase infrastructurev1.HostPhase) hosts.Snapshot {
 
 type change = func(*hosts.Snapshot)
 
-func drained(s *hosts.Snapshot) {
+func deletedAndDrained(s *hosts.Snapshot) {
 	s.Claimant.HostMachine, s.Claimant.Machine, s.Claimant.Drained = hosts.Deleting, hosts.Deleting, true
 }
 
-func maintenance(s *hosts.Snapshot)    { s.Node.Mode = hosts.Maintenance }
-func unreachable(s *hosts.Snapshot)    { s.Node = hosts.Node{Problem: "no route"} }
-func otherCA(s *hosts.Snapshot)        { s.Node = hosts.Node{Mode: hosts.Foreign, Problem: "another CA"} }
-func otherHardware(s *hosts.Snapshot)  { s.Node.SystemUUID = otherUUID }
-func duplicate(s *hosts.Snapshot)      { s.Duplicate = "ns/twin" }
-func justCalled(s *hosts.Snapshot)     { s.Record.LastCall = s.Now.Add(-time.Second) }
-func starting(s *hosts.Snapshot)       { s.Node.Busy = true }
-func notInstalled(s *hosts.Snapshot)   { s.Node.Installed, s.Node.Problem = false, "no disk" }
-func clusterDeleted(s *hosts.Snapshot) { s.Claimant.Teardown = true }
-func claimantGone(s *hosts.Snapshot)   { s.Claimant = hosts.Claimant{} }
-func timedOut(s *hosts.Snapshot)       { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
-func rejected(s *hosts.Snapshot)       { s.Record.Problem = "it said no" }
+func inMaintenanceMode(s *hosts.Snapshot) { s.Node.Mode = hosts.Maintenance }
+func unreachable(s *hosts.Snapshot)       { s.Node = hosts.Node{Problem: "no route"} }
+func nodeOfAnotherCA(s *hosts.Snapshot) {
+	s.Node = hosts.Node{Mode: hosts.Foreign, Problem: "another CA"}
+}
+func otherHardware(s *hosts.Snapshot)     { s.Node.SystemUUID = otherUUID }
+func addressUsedByTwin(s *hosts.Snapshot) { s.Duplicate = "ns/twin" }
+func calledASecondAgo(s *hosts.Snapshot)  { s.Record.LastCall = s.Now.Add(-time.Second) }
+func nodeBusy(s *hosts.Snapshot)          { s.Node.Busy = true }
+func notInstalled(s *hosts.Snapshot)      { s.Node.Installed, s.Node.Problem = false, "no disk" }
+func clusterDeleted(s *hosts.Snapshot)    { s.Claimant.Teardown = true }
+func machineGone(s *hosts.Snapshot)       { s.Claimant = hosts.Claimant{} }
+func releaseTimedOut(s *hosts.Snapshot)   { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
+func lastCallRejected(s *hosts.Snapshot)  { s.Record.Problem = "it said no" }
 
 func dataAtRisk(s *hosts.Snapshot) { s.DataAtRisk = "last replica" }
 
-func policy(policy infrastructurev1.ReleasePolicy) change {
-	return func(s *hosts.Snapshot) { s.Spec.Release.Policy = policy }
+func releasePolicy(releasePolicy infrastructurev1.ReleasePolicy) change {
+	return func(s *hosts.Snapshot) { s.Spec.Release.Policy = releasePolicy }
 }
 
-func fingerprint(value string) change {
-	return func(s *hosts.Snapshot) { s.Spec.CertificateFingerprint = value }
-}
+func pinsTheNodesFingerprint(s *hosts.Snapshot) { s.Spec.CertificateFingerprint = s.Node.Boot }
+func pinsAnotherFingerprint(s *hosts.Snapshot)  { s.Spec.CertificateFingerprint = "other" }
 
 const realUUID = "4c4c4544-0039-3510-8052-b7c04f4e3732"
 
-func container(s *hosts.Snapshot) { s.Node.Platform = "container" }
+func inContainer(s *hosts.Snapshot) { s.Node.Platform = "container" }
 
 func withIPv4Link(s *hosts.Snapshot) {
 	s.Node.Links = []infrastructurev1.HostLink{{Addresses: []string{"192.0.2.1/24"}}}
 }
 
-func at(address string) change { return func(s *hosts.Snapshot) { s.Spec.Address = address } }
+func atAddress(address string) change { return func(s *hosts.Snapshot) { s.Spec.Address = address } }
 
-func uuid(value string) change {
+func withUUID(value string) change {
 	return func(s *hosts.Snapshot) { s.Node.SystemUUID, s.Record.SystemUUID = value, value }
 }
 
@@ -97,7 +98,7 @@ func install(install hosts.Install) change {
 	return func(s *hosts.Snapshot) { s.Install = install }
 }
 
-var unregistered = hosts.Install{
+var unregisteredSchematic = hosts.Install{
 	Config: hosts.Config{Installer: "factory/abc:v1"}, SchematicProblem: "no zsf", Schematics: []string{"abc"}, ToRegister: []string{"abc"},
 }
 
@@ -140,62 +141,64 @@ func TestHostIsAvailableOnlyInMaintenanceModeWithItsOwnIdentity(t *testing.T) {
 		"in maintenance mode": {given{}, step{reason: infrastructurev1.AvailableReason}},
 		"first seen":          {given{func(s *hosts.Snapshot) { s.Record.SystemUUID = "" }}, step{reason: infrastructurev1.AvailableReason}},
 		"unreachable":         {given{unreachable}, step{reason: infrastructurev1.UnreachableReason, message: "no route"}},
-		"configured":          {given{otherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason, message: "192.0.2.1"}},
+		"configured":          {given{nodeOfAnotherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason, message: "192.0.2.1"}},
 		"other hardware":      {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason, message: "set spec.systemUUID"}},
 		"accepted hardware":   {given{otherHardware, func(s *hosts.Snapshot) { s.Spec.SystemUUID = otherUUID }}, step{reason: infrastructurev1.AvailableReason}},
 		"UUID in capitals":    {given{func(s *hosts.Snapshot) { s.Spec.SystemUUID = strings.ToUpper(ownUUID) }}, step{reason: infrastructurev1.AvailableReason}},
-		"duplicate address":   {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason, message: "ns/twin"}},
+		"duplicate address":   {given{addressUsedByTwin}, step{reason: infrastructurev1.DuplicateAddressReason, message: "ns/twin"}},
 	})
 }
 
+// Unless a case says otherwise, the host is in maintenance mode, and its Machine has current bootstrap data.
 func TestClaimedHostGetsAConfigOnlyIfItsIdentityAndTheConfigAreVerified(t *testing.T) {
 	sendsConfig := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
 
 	checkNextStep(t, infrastructurev1.HostClaimed, stepCases{
-		"ready":                    {given{}, sendsConfig},
-		"matching fingerprint":     {given{fingerprint("boot")}, sendsConfig},
-		"renewed certificate":      {given{fingerprint("other")}, step{reason: infrastructurev1.IdentityMismatchReason, message: "every 12 hours"}},
-		"suitable config":          {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid(realUUID)}, sendsConfig},
-		"in the service subnet":    {given{install(hosts.Install{}), at("10.100.0.11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "service subnet 10.96.0.0/12"}},
-		"only IPv6":                {given{install(hosts.Install{}), at("2001:db8::11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no node IP"}},
-		"IPv6 beside IPv4":         {given{install(hosts.Install{}), at("2001:db8::11"), withIPv4Link}, sendsConfig},
-		"placeholder UUID":         {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid("")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "nodeID"}},
-		"hostname not recorded":    {given{install(hosts.Install{Config: hosts.Config{Hostname: "a"}})}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
-		"copied hostname":          {given{install(hosts.Install{SameHostname: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
-		"unregistered schematic":   {given{install(unregistered)}, step{reason: infrastructurev1.WaitingForSchematicReason, message: "no zsf"}},
-		"another pool's schematic": {given{install(hosts.Install{SchematicProblem: "no zsf", ToRegister: []string{"abc"}})}, sendsConfig},
-		"registration turned off":  {given{install(hosts.Install{Schematics: []string{"abc"}}), awaitsSchematic}, sendsConfig},
-		"schematic replaced":       {given{install(hosts.Install{Schematics: []string{"def"}}), awaitsSchematic}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no longer has"}},
-		"copied static address":    {given{install(hosts.Install{SameAddress: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
-		"IPv4 from the config":     {given{install(hosts.Install{Config: hosts.Config{Addresses: []string{"192.0.2.9"}}}), at("2001:db8::11")}, sendsConfig},
-		"node IP from the config":  {given{install(hosts.Install{Config: hosts.Config{SelectsNodeIP: true}}), at("2001:db8::11")}, sendsConfig},
-		"needs no installer":       {given{install(unregistered), container}, sendsConfig},
-		"other fingerprint":        {given{fingerprint("other")}, step{reason: infrastructurev1.IdentityMismatchReason, message: "spec.certificateFingerprint"}},
-		"other hardware":           {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
-		"duplicate address":        {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason}},
-		"configured meanwhile":     {given{otherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason}},
-		"no label yet":             {given{func(s *hosts.Snapshot) { s.Claimant.Host = "" }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
-		"no data yet":              {given{func(s *hosts.Snapshot) { s.Claimant.HasBootstrapData = false }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
-		"Machine has another host": {given{func(s *hosts.Snapshot) { s.Claimant.Host = "other" }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
-		"Machine is being deleted": {given{func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
-		"claimant is gone":         {given{claimantGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"ready":                     {given{}, sendsConfig},
+		"matching fingerprint":      {given{pinsTheNodesFingerprint}, sendsConfig},
+		"renewed certificate":       {given{pinsAnotherFingerprint}, step{reason: infrastructurev1.IdentityMismatchReason, message: "every 12 hours"}},
+		"suitable config":           {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), withUUID(realUUID)}, sendsConfig},
+		"in the service subnet":     {given{install(hosts.Install{}), atAddress("10.100.0.11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "service subnet 10.96.0.0/12"}},
+		"only IPv6":                 {given{install(hosts.Install{}), atAddress("2001:db8::11")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no node IP"}},
+		"IPv6 beside IPv4":          {given{install(hosts.Install{}), atAddress("2001:db8::11"), withIPv4Link}, sendsConfig},
+		"placeholder UUID":          {given{install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), withUUID("")}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "nodeID"}},
+		"hostname not recorded":     {given{install(hosts.Install{Config: hosts.Config{Hostname: "a"}})}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"copied hostname":           {given{install(hosts.Install{SameHostname: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
+		"unregistered schematic":    {given{install(unregisteredSchematic)}, step{reason: infrastructurev1.WaitingForSchematicReason, message: "no zsf"}},
+		"another pool's schematic":  {given{install(hosts.Install{SchematicProblem: "no zsf", ToRegister: []string{"abc"}})}, sendsConfig},
+		"registration turned off":   {given{install(hosts.Install{Schematics: []string{"abc"}}), awaitsSchematic}, sendsConfig},
+		"schematic replaced":        {given{install(hosts.Install{Schematics: []string{"def"}}), awaitsSchematic}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "no longer has"}},
+		"copied static address":     {given{install(hosts.Install{SameAddress: "twin"})}, step{reason: infrastructurev1.ConfigUnsuitableReason, message: "TalosHost twin"}},
+		"IPv4 from the config":      {given{install(hosts.Install{Config: hosts.Config{Addresses: []string{"192.0.2.9"}}}), atAddress("2001:db8::11")}, sendsConfig},
+		"node IP from the config":   {given{install(hosts.Install{Config: hosts.Config{SelectsNodeIP: true}}), atAddress("2001:db8::11")}, sendsConfig},
+		"needs no installer":        {given{install(unregisteredSchematic), inContainer}, sendsConfig},
+		"other fingerprint":         {given{pinsAnotherFingerprint}, step{reason: infrastructurev1.IdentityMismatchReason, message: "spec.certificateFingerprint"}},
+		"other hardware":            {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"duplicate address":         {given{addressUsedByTwin}, step{reason: infrastructurev1.DuplicateAddressReason}},
+		"configured meanwhile":      {given{nodeOfAnotherCA}, step{reason: infrastructurev1.AlreadyConfiguredReason}},
+		"Machine names no host yet": {given{func(s *hosts.Snapshot) { s.Claimant.Host = "" }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"no bootstrap data yet":     {given{func(s *hosts.Snapshot) { s.Claimant.HasBootstrapData = false }}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
+		"Machine has another host":  {given{func(s *hosts.Snapshot) { s.Claimant.Host = "other" }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"Machine is being deleted":  {given{func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"claimant is gone":          {given{machineGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
 	})
 }
 
+// Unless a case says otherwise, the host's own node has installed Talos and runs with its config.
 func TestProvisioningRetriesTheConfigUntilTheHostsOwnNodeHasStarted(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostProvisioning, stepCases{
-		"started":                   {given{}, step{enters: infrastructurev1.HostProvisioned, reason: infrastructurev1.ProvisionedReason}},
-		"installing":                {given{starting}, step{reason: infrastructurev1.ProvisioningReason, message: "is starting"}},
-		"installation failed":       {given{notInstalled}, step{reason: infrastructurev1.ProvisioningReason, message: "no disk"}},
-		"deleted after that":        {given{notInstalled, drained}, step{enters: infrastructurev1.HostReleasing, call: hosts.Reboot, reason: infrastructurev1.ReleasingReason}},
-		"another node responds":     {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
-		"another cluster responds":  {given{otherCA}, step{reason: infrastructurev1.ProvisioningReason, message: "another CA"}},
-		"config is on its way":      {given{maintenance, justCalled}, step{reason: infrastructurev1.ProvisioningReason}},
-		"config was lost":           {given{maintenance}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}},
-		"config was rejected":       {given{maintenance, rejected}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ConfigRejectedReason, message: "it said no"}},
-		"other hardware on a retry": {given{maintenance, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
-		"no retry in a deletion":    {given{maintenance, func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{reason: infrastructurev1.ProvisioningReason}},
-		"deleted after the call":    {given{drained, maintenance, justCalled}, step{enters: infrastructurev1.HostReleasing, reason: infrastructurev1.ReleasingReason, message: "is being reset"}},
+		"started":                         {given{}, step{enters: infrastructurev1.HostProvisioned, reason: infrastructurev1.ProvisionedReason}},
+		"installing":                      {given{nodeBusy}, step{reason: infrastructurev1.ProvisioningReason, message: "is starting"}},
+		"installation failed":             {given{notInstalled}, step{reason: infrastructurev1.ProvisioningReason, message: "no disk"}},
+		"deleted after a failed install":  {given{notInstalled, deletedAndDrained}, step{enters: infrastructurev1.HostReleasing, call: hosts.Reboot, reason: infrastructurev1.ReleasingReason}},
+		"another node responds":           {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"another cluster responds":        {given{nodeOfAnotherCA}, step{reason: infrastructurev1.ProvisioningReason, message: "another CA"}},
+		"config is on its way":            {given{inMaintenanceMode, calledASecondAgo}, step{reason: infrastructurev1.ProvisioningReason}},
+		"config was lost":                 {given{inMaintenanceMode}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}},
+		"config was rejected":             {given{inMaintenanceMode, lastCallRejected}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ConfigRejectedReason, message: "it said no"}},
+		"other hardware on a retry":       {given{inMaintenanceMode, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"no retry in a deletion":          {given{inMaintenanceMode, func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{reason: infrastructurev1.ProvisioningReason}},
+		"deletion awaits the sent config": {given{deletedAndDrained, inMaintenanceMode, calledASecondAgo}, step{enters: infrastructurev1.HostReleasing, reason: infrastructurev1.ReleasingReason, message: "is being reset"}},
 	})
 }
 
@@ -208,56 +211,57 @@ func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.
 	checkNextStep(t, infrastructurev1.HostProvisioned, stepCases{
 		"running":                      {given{}, step{reason: infrastructurev1.ProvisionedReason}},
 		"rebooting":                    {given{unreachable}, step{reason: infrastructurev1.UnreachableReason}},
-		"another node responds":        {given{otherCA}, step{reason: infrastructurev1.IdentityMismatchReason, message: "another CA"}},
-		"reset by hand":                {given{maintenance}, step{reason: infrastructurev1.ConfigLostReason, message: "delete Machine m"}},
+		"another node responds":        {given{nodeOfAnotherCA}, step{reason: infrastructurev1.IdentityMismatchReason, message: "another CA"}},
+		"reset by hand":                {given{inMaintenanceMode}, step{reason: infrastructurev1.ConfigLostReason, message: "delete Machine m"}},
 		"Machine is draining":          {given{func(s *hosts.Snapshot) { s.Claimant.Machine = hosts.Deleting }}, step{reason: infrastructurev1.ProvisionedReason}},
-		"deleted before the drain":     {given{drained, func(s *hosts.Snapshot) { s.Claimant.Drained = false }}, step{reason: infrastructurev1.WaitingForMachineDeletionReason}},
-		"drained":                      {given{drained}, resets},
-		"drain was skipped":            {given{drained, func(s *hosts.Snapshot) { s.Claimant.DrainSkipped = true }}, retainedBecause("did not drain")},
-		"Cluster is deleted":           {given{drained, clusterDeleted}, retainedBecause("Cluster c")},
-		"a container's Cluster is too": {given{drained, clusterDeleted, container}, retainedBecause("delete the container")},
-		"Cluster is deleted, Reset":    {given{drained, clusterDeleted, policy(infrastructurev1.ReleaseReset)}, resets},
-		"Retain":                       {given{drained, policy(infrastructurev1.ReleaseRetain)}, retainedBecause("policy is Retain")},
-		"container":                    {given{drained, container}, step{enters: infrastructurev1.HostRetained, call: hosts.ShutDown, reason: infrastructurev1.RetainedReason, message: "container"}},
+		"deleted before the drain":     {given{deletedAndDrained, func(s *hosts.Snapshot) { s.Claimant.Drained = false }}, step{reason: infrastructurev1.WaitingForMachineDeletionReason}},
+		"drained":                      {given{deletedAndDrained}, resets},
+		"drain was skipped":            {given{deletedAndDrained, func(s *hosts.Snapshot) { s.Claimant.DrainSkipped = true }}, retainedBecause("did not drain")},
+		"Cluster is deleted":           {given{deletedAndDrained, clusterDeleted}, retainedBecause("Cluster c")},
+		"a container's Cluster is too": {given{deletedAndDrained, clusterDeleted, inContainer}, retainedBecause("delete the container")},
+		"Cluster is deleted, Reset":    {given{deletedAndDrained, clusterDeleted, releasePolicy(infrastructurev1.ReleaseReset)}, resets},
+		"Retain":                       {given{deletedAndDrained, releasePolicy(infrastructurev1.ReleaseRetain)}, retainedBecause("policy is Retain")},
+		"container":                    {given{deletedAndDrained, inContainer}, step{enters: infrastructurev1.HostRetained, call: hosts.ShutDown, reason: infrastructurev1.RetainedReason, message: "container"}},
 		"Machine was removed by force": {given{func(s *hosts.Snapshot) { s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting} }}, retainedBecause("was removed")},
-		"moved ahead of its Machine":   {given{claimantGone}, step{reason: infrastructurev1.RetainedReason, message: "hm does not exist"}},
-		"abandoned, then reset":        {given{claimantGone, maintenance}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"moved ahead of its Machine":   {given{machineGone}, step{reason: infrastructurev1.RetainedReason, message: "hm does not exist"}},
+		"abandoned, then reset":        {given{machineGone, inMaintenanceMode}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
 	})
 }
 
+// Unless a case says otherwise, the Machine is deleted and drained, and its node still runs because no reset has reached it.
 func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostReleasing, stepCases{
-		"call was lost":            {given{}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason}},
-		"call was just made":       {given{justCalled}, step{reason: infrastructurev1.ReleasingReason}},
-		"it has a last replica":    {given{dataAtRisk}, step{reason: infrastructurev1.ReleasingReason, message: "cannot be reset: last replica"}},
-		"resetting":                {given{starting}, step{reason: infrastructurev1.ReleasingReason}},
-		"rejected":                 {given{rejected}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason, message: "cannot be reset: it said no"}},
-		"other hardware":           {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
-		"other hardware, no state": {given{otherHardware, maintenance}, step{reason: infrastructurev1.IdentityMismatchReason}},
-		"another cluster":          {given{otherCA}, step{reason: infrastructurev1.ReleasingReason}},
-		"duplicate address":        {given{duplicate}, step{reason: infrastructurev1.DuplicateAddressReason}},
-		"policy changed":           {given{policy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
-		"never came back":          {given{unreachable, timedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
-		"does not respond":         {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns within 5m0s"}},
-		"came back too late":       {given{timedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
-		"wiped, old Node exists":   {given{maintenance}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
-		"wiped, Machine is gone":   {given{maintenance, claimantGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"call was lost":          {given{}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason}},
+		"call was just made":     {given{calledASecondAgo}, step{reason: infrastructurev1.ReleasingReason}},
+		"it has a last replica":  {given{dataAtRisk}, step{reason: infrastructurev1.ReleasingReason, message: "cannot be reset: last replica"}},
+		"resetting":              {given{nodeBusy}, step{reason: infrastructurev1.ReleasingReason}},
+		"rejected":               {given{lastCallRejected}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason, message: "cannot be reset: it said no"}},
+		"other hardware":         {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"other hardware, wiped":  {given{otherHardware, inMaintenanceMode}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"another cluster":        {given{nodeOfAnotherCA}, step{reason: infrastructurev1.ReleasingReason}},
+		"duplicate address":      {given{addressUsedByTwin}, step{reason: infrastructurev1.DuplicateAddressReason}},
+		"policy changed":         {given{releasePolicy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
+		"never came back":        {given{unreachable, releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
+		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns within 5m0s"}},
+		"came back too late":     {given{releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
+		"wiped, old Node exists": {given{inMaintenanceMode}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
+		"wiped, Machine is gone": {given{inMaintenanceMode, machineGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
 	})
 }
 
 func TestRetainedHostIsFreedOnlyAfterAManualResetOnceItsMachineIsGone(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostRetained, stepCases{
 		"still configured":       {given{}, step{reason: infrastructurev1.RetainedReason, message: "talosctl reset --nodes 192.0.2.1 "}},
-		"reset by hand":          {given{maintenance}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
-		"reset, old Node exists": {given{maintenance, drained}, step{reason: infrastructurev1.RetainedReason}},
-		"other hardware":         {given{maintenance, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
+		"reset by hand":          {given{inMaintenanceMode}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
+		"reset, old Node exists": {given{inMaintenanceMode, deletedAndDrained}, step{reason: infrastructurev1.RetainedReason}},
+		"other hardware":         {given{inMaintenanceMode, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
 	})
 }
 
 func TestNodeNameIsRecordedBeforeAProvisioningHostIsReset(t *testing.T) {
 	s := hostIn(infrastructurev1.HostProvisioning)
 	s.Node.NodeName = "node"
-	drained(&s)
+	deletedAndDrained(&s)
 
 	if decision := hosts.Next(s); decision.Call != hosts.Reset || decision.Record.NodeName != "node" {
 		t.Errorf("got %+v, want a reset and the Node's name", decision)

@@ -18,6 +18,7 @@ func TestSubnetLookupFallsBackToTalosDefaults(t *testing.T) {
 	g, cluster := NewWithT(t), &clusterv1.Cluster{}
 	cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"172.20.0.0/16", "malformed"}
 
+	// Talos' default service subnet is 10.96.0.0/12. Its default pod subnet, 10.244.0.0/16, is overridden. An empty kind means no subnet.
 	for address, want := range map[string]string{"10.100.0.11": "service", "172.20.3.4": "pod", "10.244.0.1": "", "2001:db8::1": "", "": ""} {
 		subnet, inside := hosts.SubnetContaining(cluster, address)
 		g.Expect(subnet.Kind).To(Equal(want), address)

@@ -26,8 +26,8 @@ const (
 type model struct {
 	hosts.Snapshot
 
-	t      *testing.T
 	random *rand.Rand
+	verify func(hosts.Decision)
 
 	hardware hardware
 
@@ -84,24 +84,6 @@ func (m *model) reconcile(faults bool) {
 		m.hardware, m.configs = accepting, m.configs+1
 	} else {
 		m.hardware, m.resets = resetting, m.resets+1
-	}
-}
-
-func (m *model) verify(decision hosts.Decision) {
-	mayReset := m.everDrained && m.Spec.Release.Policy != infrastructurev1.ReleaseRetain &&
-		(!m.Claimant.Teardown || m.Spec.Release.Policy == infrastructurev1.ReleaseReset)
-	freed := decision.Record.Phase == infrastructurev1.HostAvailable && m.Record.Phase != infrastructurev1.HostAvailable
-
-	for invariant, broken := range map[string]bool{
-		"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != ""),
-		"a config reaches only an empty host":      decision.Call == hosts.ApplyConfig && m.hardware != unconfigured,
-		"a config is sent only for a live Machine": decision.Call == hosts.ApplyConfig && m.Claimant.Machine != hosts.Present,
-		"a reset follows the drain and the policy": decision.Call == hosts.Reset && !mayReset,
-		"a host with secrets is never freed":       freed && m.hardware != unconfigured,
-	} {
-		if broken {
-			m.t.Fatalf("broken: %s\n%+v\n%+v", invariant, m.Snapshot, decision)
-		}
 	}
 }
 
@@ -172,8 +154,25 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 	var configs, resets int
 
 	for seed := range uint64(500) {
-		m := &model{Snapshot: hostIn(infrastructurev1.HostAvailable), t: t, random: rand.New(rand.NewPCG(seed, 0))}
+		m := &model{Snapshot: hostIn(infrastructurev1.HostAvailable), random: rand.New(rand.NewPCG(seed, 0))}
 		m.Record.Claim, m.Claimant = infrastructurev1.HostClaim{}, hosts.Claimant{}
+		m.verify = func(decision hosts.Decision) {
+			policy := m.Spec.Release.Policy
+			policyResets := policy == infrastructurev1.ReleaseReset || policy != infrastructurev1.ReleaseRetain && !m.Claimant.Teardown
+			freed := decision.Record.Phase == infrastructurev1.HostAvailable && m.Record.Phase != infrastructurev1.HostAvailable
+
+			for invariant, broken := range map[string]bool{
+				"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != ""),
+				"a config reaches only an empty host":      decision.Call == hosts.ApplyConfig && m.hardware != unconfigured,
+				"a config is sent only for a live Machine": decision.Call == hosts.ApplyConfig && m.Claimant.Machine != hosts.Present,
+				"a reset follows the drain and the policy": decision.Call == hosts.Reset && (!m.everDrained || !policyResets),
+				"a host with secrets is never freed":       freed && m.hardware != unconfigured,
+			} {
+				if broken {
+					t.Fatalf("seed %d: broken: %s\n%+v\n%+v", seed, invariant, m.Snapshot, decision)
+				}
+			}
+		}
 
 		for range 300 {
 			m.disturb()
@@ -197,6 +196,6 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 	}
 
 	if configs < 500 || resets < 200 {
-		t.Errorf("the sequences made only %d configs and %d resets", configs, resets)
+		t.Errorf("the sequences made only %d configs and %d resets, too few to test them", configs, resets)
 	}
 }
