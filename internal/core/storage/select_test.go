@@ -39,7 +39,7 @@ func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 
 	tests := map[string]struct {
 		targets []target
-		want    string
+		want    string // for Cluster ns/c with env=x, and a Machine with pool=a; empty if none is selected
 		wantErr string
 	}{
 		"none":                                   {},

@@ -59,8 +59,8 @@ func replay(t *testing.T, recording string) *fixture {
 
 type change func(*fixture)
 
-func without(names ...string) change   { return func(f *fixture) { f.Remove(names...) } }
-func disrupted(nodes ...string) change { return func(f *fixture) { f.request.Disrupted = nodes } }
+func withoutObjects(names ...string) change { return func(f *fixture) { f.Remove(names...) } }
+func disrupted(nodes ...string) change      { return func(f *fixture) { f.request.Disrupted = nodes } }
 func lossAccepted(osd string) change {
 	return func(f *fixture) { f.request.AcceptedLosses = []string{osd} }
 }
@@ -85,6 +85,9 @@ func portable(f *fixture) {
 		}
 	}
 }
+
+// The times of the last change in the recordings "healthy" and "moving".
+const recordedOSDUpSince, recordedOSDInSince = 1798823339, 1798823844
 
 type given []change
 
@@ -116,8 +119,9 @@ func (c cases) run(t *testing.T, question func(storage.System, storage.Request) 
 	}
 }
 
+// Nodes 0 to 3 run the OSD of their number, 0 to 2 the monitors a to c, and 4 the operator. "osd-down" lacks osd.3, and "monitor-down" mon.c.
 func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
-	alone := without("rook-ceph-osd-1", "rook-ceph-osd-2", "rook-ceph-osd-3", "rook-ceph-mon-b", "rook-ceph-mon-c")
+	otherDaemonsRemoved := withoutObjects("rook-ceph-osd-1", "rook-ceph-osd-2", "rook-ceph-osd-3", "rook-ceph-mon-b", "rook-ceph-mon-c")
 
 	cases{
 		"healthy":              {recording: "healthy", node: "node-0", want: allowed},
@@ -127,29 +131,29 @@ func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 		},
 		"remapped for good":         {recording: "no-spare", node: "node-0", want: blocked, message: "add OSDs or mark them in"},
 		"scrubbing and trimming":    {recording: "healthy", node: "node-0", given: given{statusWith("active+clean", "active+clean+scrubbing+deep+snaptrim")}, want: allowed},
-		"a node without daemons":    {recording: "osd-down", node: "node-4", given: given{without("operator")}, want: allowed},
+		"a node without daemons":    {recording: "osd-down", node: "node-4", given: given{withoutObjects("operator")}, want: allowed},
 		"another OSD is down":       {recording: "osd-down", node: "node-0", want: blocked, reason: storage.ReasonCephDaemonDown, message: "osd.3 is down"},
-		"before Ceph notices":       {recording: "healthy", node: "node-0", given: given{without("osd.3")}, want: blocked, message: "osd.3 is down"},
+		"before Ceph notices":       {recording: "healthy", node: "node-0", given: given{withoutObjects("osd.3")}, want: blocked, message: "osd.3 is down"},
 		"its own OSD is down":       {recording: "osd-down", node: "node-3", want: allowed},
-		"an emptied OSD is down":    {recording: "emptied", node: "node-0", given: given{without("osd.3")}, want: allowed},
+		"an emptied OSD is down":    {recording: "emptied", node: "node-0", given: given{withoutObjects("osd.3")}, want: allowed},
 		"a monitor is down":         {recording: "monitor-down", node: "node-0", want: blocked, message: "mon.c is down"},
-		"a monitor was removed":     {recording: "monitor-down", node: "node-0", given: given{without("rook-ceph-mon-c")}, want: blocked, message: "no quorum without mon.a"},
+		"a monitor was removed":     {recording: "monitor-down", node: "node-0", given: given{withoutObjects("rook-ceph-mon-c")}, want: blocked, message: "no quorum without mon.a"},
 		"recovering":                {recording: "moving", node: "node-0", want: blocked, reason: storage.ReasonCephRecovering, message: "degraded"},
 		"a pool has one copy":       {recording: "one-copy", node: "node-0", given: given{allowDowntime}, want: blocked, message: "inactive without osd.0"},
-		"the only node":             {recording: "one-copy", node: "node-0", given: given{alone, allowDowntime}, want: allowed},
+		"the only node":             {recording: "one-copy", node: "node-0", given: given{otherDaemonsRemoved, allowDowntime}, want: allowed},
 		"another node goes first":   {recording: "healthy", node: "node-0", given: given{disrupted("node-3")}, want: blocked, message: "operation on node node-3"},
 		"harmless disruptions":      {recording: "healthy", node: "node-0", given: given{disrupted("node-0", "node-4")}, want: allowed},
-		"drained with the operator": {recording: "healthy", node: "node-0", given: given{drained, without("osd.0", "mon.a", "operator")}, want: allowed},
+		"drained with the operator": {recording: "healthy", node: "node-0", given: given{drained, withoutObjects("osd.0", "mon.a", "operator")}, want: allowed},
 		"the drain skipped its OSD": {recording: "osd-down", node: "node-0", given: given{drained}, want: blocked},
 	}.run(t, storage.System.Reboot)
 }
 
 func TestStaleOrMissingAnswerIsUnknown(t *testing.T) {
 	cases{
-		"an OSD has just started": {recording: "healthy", node: "node-0", given: given{justAfter(1798823339)}, want: unknown, message: "just changed"},
+		"an OSD has just started": {recording: "healthy", node: "node-0", given: given{justAfter(recordedOSDUpSince)}, want: unknown, message: "just changed"},
 		"the manager hangs":       {recording: "no-manager", node: "node-0", want: unknown, message: "timed out, so check that a manager runs"},
 		"no manager":              {recording: "healthy", node: "node-0", given: given{statusWith(`"available":true`, `"available":false`)}, want: unknown, message: "no manager is active"},
-		"no operator":             {recording: "healthy", node: "node-0", given: given{without("operator")}, want: unknown, message: "no pod of rook-ceph-operator"},
+		"no operator":             {recording: "healthy", node: "node-0", given: given{withoutObjects("operator")}, want: unknown, message: "no pod of rook-ceph-operator"},
 		"no API":                  {recording: "healthy", node: "node-4", given: given{func(f *fixture) { f.Err = errors.New("forbidden") }}, want: unknown, message: "forbidden"},
 		"truncated":               {recording: "healthy", node: "node-0", given: given{statusWith("}}", "")}, want: unknown, message: "JSON"},
 		"another format":          {recording: "healthy", node: "node-0", given: given{answers("osd tree -f json", storage.Output{Stdout: "{}"})}, want: unknown},
@@ -163,16 +167,17 @@ func TestRepairIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 		"recovering":            {recording: "moving", node: "node-0", want: allowed},
 		"its OSD is needed":     {recording: "osd-down", node: "node-0", want: blocked, message: "inactive without osd.0"},
 		"its monitor is needed": {recording: "monitor-down", node: "node-0", want: blocked, message: "no quorum"},
-		"nothing runs on it":    {recording: "osd-down", node: "node-0", given: given{without("osd.0", "mon.a", "operator")}, want: allowed},
+		"nothing runs on it":    {recording: "osd-down", node: "node-0", given: given{withoutObjects("osd.0", "mon.a", "operator")}, want: allowed},
 	}.run(t, storage.System.Repair)
 }
 
 func TestNodeIsErasedOnlyOnceItsOSDsAreEmpty(t *testing.T) {
+	// Each node runs the OSD of its number, and the nodes 0 to 2 run a monitor.
 	both := cases{
 		"in use":                     {recording: "healthy", node: "node-3", want: blocked, reason: storage.ReasonOSDNotEmpty, message: ": kubectl -n rook-ceph exec deploy/rook-ceph-operator -- ceph --conf=.* osd out 3$"},
-		"its Node was deleted":       {recording: "osd-down", node: "node-3", given: given{without("node-3", "osd.3")}, want: blocked, reason: storage.ReasonOSDNotEmpty},
+		"its Node was deleted":       {recording: "osd-down", node: "node-3", given: given{withoutObjects("node-3", "osd.3")}, want: blocked, reason: storage.ReasonOSDNotEmpty},
 		"called safe too early":      {recording: "moving", node: "node-3", want: blocked, reason: storage.ReasonCephRecovering, message: "waiting until the data of osd.3 has moved"},
-		"just marked out":            {recording: "moving", node: "node-3", given: given{justAfter(1798823844)}, want: unknown, message: "just changed"},
+		"just marked out":            {recording: "moving", node: "node-3", given: given{justAfter(recordedOSDInSince)}, want: unknown, message: "just changed"},
 		"emptied":                    {recording: "emptied", node: "node-3", want: allowed},
 		"no spare host":              {recording: "no-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft, message: "adding osd.2 to the Machine annotation"},
 		"dead, and no spare host":    {recording: "dead-without-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft},
@@ -195,8 +200,8 @@ func TestCephDoesNotBlockTheDeletionOfADestroyedMachine(t *testing.T) {
 	gone := func(f *fixture) { f.request.Gone = true }
 
 	cases{
-		"its OSD is still in": {recording: "osd-down", node: "node-3", given: given{gone, without("node-3", "osd.3")}, want: allowed},
-		"no spare host":       {recording: "dead-without-spare", node: "node-2", given: given{gone, without("node-2", "osd.2", "mon.c")}, want: allowed},
+		"its OSD is still in": {recording: "osd-down", node: "node-3", given: given{gone, withoutObjects("node-3", "osd.3")}, want: allowed},
+		"no spare host":       {recording: "dead-without-spare", node: "node-2", given: given{gone, withoutObjects("node-2", "osd.2", "mon.c")}, want: allowed},
 	}.run(t, storage.System.Delete)
 }
 

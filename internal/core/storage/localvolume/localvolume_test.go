@@ -41,8 +41,8 @@ func (f *fixture) csi(driver, key string, values ...string) {
 
 func (f *fixture) replicated() { f.csi("linstor", corev1.LabelHostname, "a", "b") }
 
-// anywhere makes it a CSI volume without an affinity.
-func anywhere(driver string) func(*fixture) {
+// csiWithoutAffinity makes it a CSI volume without an affinity.
+func csiWithoutAffinity(driver string) func(*fixture) {
 	return func(f *fixture) {
 		f.csi(driver, "unused", "")
 		f.volume.Spec.NodeAffinity = nil
@@ -58,6 +58,7 @@ func (f *fixture) ownedBy(kind string) {
 	f.claim.OwnerReferences = []metav1.OwnerReference{{Kind: kind, Controller: new(true)}}
 }
 
+// Unless a case says otherwise, node a is deleted, and has the local volume pv-db of the claim db.
 func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
 	for want, changes := range map[storage.Result]map[string]func(*fixture){
 		storage.ResultBlocked: {
@@ -77,9 +78,9 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
 				f.csi("io.openebs.csi-mayastor", "openebs.io/csi-node", "mayastor")
 				f.request.Node = "b"
 			},
-			"LINSTOR":                  anywhere("linstor.csi.linbit.com"),
+			"LINSTOR":                  csiWithoutAffinity("linstor.csi.linbit.com"),
 			"LINSTOR in a zone":        func(f *fixture) { f.csi("linstor.csi.linbit.com", corev1.LabelTopologyZone, "z") },
-			"an unknown driver":        anywhere("csi.example.org"),
+			"an unknown driver":        csiWithoutAffinity("csi.example.org"),
 			"democratic-csi on a node": func(f *fixture) { f.csi("org.democratic-csi.zfs", "org.democratic-csi.topology/node", "a") },
 			"a directory on any node":  func(f *fixture) { f.volume.Spec.NodeAffinity = nil },
 			"released, with Retain":    (*fixture).released,
@@ -97,9 +98,9 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
 				f.volume.Spec.NFS = &corev1.NFSVolumeSource{}
 			},
 			"Longhorn's":            func(f *fixture) { f.csi(storage.LonghornCSIDriver, corev1.LabelHostname, "a") },
-			"Ceph's":                anywhere("rook-ceph.rbd.csi.ceph.com"),
-			"a network driver":      anywhere("nfs.csi.k8s.io"),
-			"a cloud disk, no zone": anywhere("csi.vsphere.vmware.com"),
+			"Ceph's":                csiWithoutAffinity("rook-ceph.rbd.csi.ceph.com"),
+			"a network driver":      csiWithoutAffinity("nfs.csi.k8s.io"),
+			"a cloud disk, no zone": csiWithoutAffinity("csi.vsphere.vmware.com"),
 			"an unknown zonal disk": func(f *fixture) { f.csi("any", "example.org/location", "a") },
 			"the node was emptied":  func(f *fixture) { f.replicated(); f.request.AcceptedLosses = []string{"linstor"} },
 			"retained, but deleted": func(f *fixture) { f.released(); f.volume.DeletionTimestamp = new(metav1.Now()) },

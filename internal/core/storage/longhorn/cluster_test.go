@@ -21,7 +21,7 @@ import (
 
 const (
 	gib            = 1 << 30
-	rebuildPercent = 47
+	rebuildPercent = 47 // Messages round it down to 40.
 
 	earlier = "2026-01-01T00:00:00Z"
 	later   = "2026-01-02T00:00:00Z"
@@ -196,7 +196,7 @@ func manager(name string, edit func(*longhorn.InstanceManager)) change {
 	}
 }
 
-func down(name string) change {
+func nodeDown(name string) change {
 	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Status.Conditions = notReady("") })
 }
 
@@ -204,12 +204,12 @@ func cordoned(name string) change {
 	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Spec.Unschedulable = true })
 }
 
-func labeled(name string) change {
+func labeledForStorage(name string) change {
 	return kubeNode(name, func(n *longhorn.KubernetesNode) { n.Labels.CreateDisk = "config" })
 }
 
-// deleted removes the Kubernetes Node. Longhorn keeps its own node.
-func deleted(name string) change {
+// nodeDeleted removes the Kubernetes Node. Longhorn keeps its own node.
+func nodeDeleted(name string) change {
 	return all(longhornNotReady(name, "KubernetesNodeGone"), withoutKubeNode(name))
 }
 
@@ -322,7 +322,7 @@ func addReplica(on string) change {
 	}
 }
 
-func edit(edit func(*longhorn.Volume)) change { return func(c *cluster) { edit(c.volume()) } }
+func editVolume(edit func(*longhorn.Volume)) change { return func(c *cluster) { edit(c.volume()) } }
 
 func engine(edit func(*longhorn.Engine)) change { return func(c *cluster) { edit(c.engine()) } }
 
@@ -347,41 +347,41 @@ func attachedTo(to string) change {
 }
 
 func wantsReplicas(replicas int) change {
-	return edit(func(v *longhorn.Volume) { v.Spec.NumberOfReplicas = replicas })
+	return editVolume(func(v *longhorn.Volume) { v.Spec.NumberOfReplicas = replicas })
 }
 
 func robustness(value string) change {
-	return edit(func(v *longhorn.Volume) { v.Status.Robustness = value })
+	return editVolume(func(v *longhorn.Volume) { v.Status.Robustness = value })
 }
 
-func failedOn(on string) change {
+func replicaFailedOn(on string) change {
 	return replica(on, func(r *longhorn.Replica) { r.Spec.FailedAt = later })
 }
 
-func emptyOn(on string) change {
+func replicaEmptyOn(on string) change {
 	return replica(on, func(r *longhorn.Replica) { r.Spec.HealthyAt = "" })
 }
 
-func mode(on, value string) change {
+func engineModeOf(on, value string) change {
 	return func(c *cluster) { c.engine().Status.ReplicaModeMap[c.replica(on).Name] = value }
 }
 
-// rebuilding makes a replica of an attached volume partly rebuilt.
-func rebuilding(on string) change {
-	return all(emptyOn(on), mode(on, "WO"), engine(func(e *longhorn.Engine) {
+// rebuildingOn makes a replica of an attached volume partly rebuilt.
+func rebuildingOn(on string) change {
+	return all(replicaEmptyOn(on), engineModeOf(on, "WO"), engine(func(e *longhorn.Engine) {
 		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": %d}, "old": {"progress": 100}}`, rebuildPercent)
 	}))
 }
 
-// unscheduled adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
+// unscheduledReplica adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
 // it to be on.
-func unscheduled(affinity string) change {
-	return all(addReplica(""), emptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
+func unscheduledReplica(affinity string) change {
+	return all(addReplica(""), replicaEmptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
 }
 
 var (
-	strictLocal = edit(func(v *longhorn.Volume) { v.Spec.DataLocality = "strict-local" })
-	expanding   = edit(func(v *longhorn.Volume) { v.Status.ExpansionRequired = true })
+	strictLocal = editVolume(func(v *longhorn.Volume) { v.Spec.DataLocality = "strict-local" })
+	expanding   = editVolume(func(v *longhorn.Volume) { v.Status.ExpansionRequired = true })
 	faulted     = robustness("faulted")
 )
 
@@ -414,8 +414,8 @@ func shardFailed(on string) change {
 	})
 }
 
-// image adds a file in the given state to the backing image "base".
-func image(on, state string) change {
+// backingImageOn adds a file in the given state to the backing image "base".
+func backingImageOn(on, state string) change {
 	return func(c *cluster) {
 		if len(c.BackingImages) == 0 {
 			c.BackingImages = []longhorn.BackingImage{{Metadata: longhorn.Metadata{Name: "base"}}}
@@ -435,7 +435,7 @@ var rebuildsDisabled = setting("concurrent-replica-rebuild-per-node-limit", "0")
 
 // The following helpers modify the request for the storage check.
 
-func drained(c *cluster)       { c.request.Drained = true }
+func afterTheDrain(c *cluster) { c.request.Drained = true }
 func allowDowntime(c *cluster) { c.request.AllowDowntime = true }
 
 func disrupted(names string) change {

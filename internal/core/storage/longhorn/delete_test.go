@@ -31,7 +31,7 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		"no data, faulted":       {given{volumeOn("b c"), attachedTo("a"), faulted, expanding}, allowed()},
 		"no data, busy":          {given{volumeOn("b c"), attachedTo("a"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
 		"a replica must move":    {given{volumeOn("a b")}, waitsForEviction.reporting("must move to another node\n")},
-		"it is being copied":     {given{volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuilding("c")}, waitsForEviction.reporting("(40% copied)")},
+		"it is being copied":     {given{volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuildingOn("c")}, waitsForEviction.reporting("(40% copied)")},
 		"copied but not removed": {given{volumeOn("a b c"), wantsReplicas(2)}, waitsForEviction},
 		"busy and movable":       {given{volumeOn("a b"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
 		"busy and not movable":   {given{volumeOn("a b c"), expanding}, noNodeLeft},
@@ -52,27 +52,27 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		"drained with another copy":   {given{volumeOn("a b"), noInstanceManager("a")}, waitsForEviction},
 		"detached, owner drained":     {given{volumeOn("a"), ownedBy("c"), noInstanceManager("c")}, stranded.reporting("uncordon node c")},
 		"attached, owner drained":     {given{volumeOn("a"), attachedTo("b"), ownedBy("c"), noInstanceManager("c")}, waitsForEviction},
-		"detached, owner down":        {given{volumeOn("a"), ownedBy("c"), noInstanceManager("c"), down("c")}, waitsForEviction},
+		"detached, owner down":        {given{volumeOn("a"), ownedBy("c"), noInstanceManager("c"), nodeDown("c")}, waitsForEviction},
 		"detached, owner works":       {given{volumeOn("a"), ownedBy("c")}, waitsForEviction},
-		"local replica has no disk":   {given{volumeOn("a"), attachedTo("c"), unscheduled("c")}, blocked(storage.ReasonLocalReplicaUnscheduled).notEvictable()},
-		"another replica has no disk": {given{volumeOn("a"), attachedTo("c"), unscheduled("")}, waitsForEviction},
-		"local replica, copy started": {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), rebuilding("b"), unscheduled("c")}, waitsForEviction},
-		"local replica, copy done":    {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), unscheduled("c")}, waitsForEviction},
-		"local replica, own failed":   {given{volumeOn("a b"), attachedTo("c"), failedOn("a"), unscheduled("c")}, rebuilds},
+		"local replica has no disk":   {given{volumeOn("a"), attachedTo("c"), unscheduledReplica("c")}, blocked(storage.ReasonLocalReplicaUnscheduled).notEvictable()},
+		"another replica has no disk": {given{volumeOn("a"), attachedTo("c"), unscheduledReplica("")}, waitsForEviction},
+		"local replica, copy started": {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), rebuildingOn("b"), unscheduledReplica("c")}, waitsForEviction},
+		"local replica, copy done":    {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), unscheduledReplica("c")}, waitsForEviction},
+		"local replica, own failed":   {given{volumeOn("a b"), attachedTo("c"), replicaFailedOn("a"), unscheduledReplica("c")}, rebuilds},
 
-		"failed here, replaceable":     {given{volumeOn("a b"), failedOn("a")}, rebuilds},
-		"failed here, not replaceable": {given{volumeOn("a b c"), failedOn("a")}, allowed().reporting("stays degraded")},
-		"failed here, replaced":        {given{volumeOn("a b c"), wantsReplicas(2), failedOn("a")}, allowed()},
-		"failed here, replaced, busy":  {given{volumeOn("a b c"), wantsReplicas(2), failedOn("a"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
-		"failed here, volume healthy":  {given{volumeOn("a b"), failedOn("a"), robustness("healthy")}, allowed()},
-		"failed here, other unusable":  {given{volumeOn("a b"), failedOn("a"), cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).notEvictable()},
+		"failed here, replaceable":     {given{volumeOn("a b"), replicaFailedOn("a")}, rebuilds},
+		"failed here, not replaceable": {given{volumeOn("a b c"), replicaFailedOn("a")}, allowed().reporting("stays degraded")},
+		"failed here, replaced":        {given{volumeOn("a b c"), wantsReplicas(2), replicaFailedOn("a")}, allowed()},
+		"failed here, replaced, busy":  {given{volumeOn("a b c"), wantsReplicas(2), replicaFailedOn("a"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
+		"failed here, volume healthy":  {given{volumeOn("a b"), replicaFailedOn("a"), robustness("healthy")}, allowed()},
+		"failed here, other unusable":  {given{volumeOn("a b"), replicaFailedOn("a"), cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).notEvictable()},
 	})
 }
 
 func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing.T) {
 	const warning = "was never attached and loses an empty replica"
 
-	unused := all(volumeOn("a b"), emptyOn("a"), emptyOn("b"))
+	unused := all(volumeOn("a b"), replicaEmptyOn("a"), replicaEmptyOn("b"))
 
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"its replica moves":        {given{unused}, waitsForEviction},
@@ -81,10 +81,10 @@ func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing
 		"strict-local":             {given{unused, strictLocal}, allowed().reporting(warning)},
 		"faulted":                  {given{unused, faulted}, allowed().reporting(warning)},
 		"busy":                     {given{unused, expanding}, allowed().reporting(warning)},
-		"a replica has no disk":    {given{unused, unscheduled("")}, allowed().reporting(warning)},
+		"a replica has no disk":    {given{unused, unscheduledReplica("")}, allowed().reporting(warning)},
 		"a disk was removed":       {given{unused, diskless("b")}, allowed().reporting(warning)},
 		"a disk is not ready":      {given{unused, diskConditions("b", notReady(""))}, allowed().reporting(warning)},
-		"a node is down":           {given{unused, down("b")}, allowed().reporting(warning)},
+		"a node is down":           {given{unused, nodeDown("b")}, allowed().reporting(warning)},
 		"no instance manager runs": {given{unused, noInstanceManager("b")}, allowed().reporting(warning)},
 	})
 }
@@ -94,29 +94,29 @@ func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"enough replicas":            {given{waitHealthy, volumeOn("a b c")}, allowed()},
-		"too few":                    {given{waitHealthy, volumeOn("a b c"), failedOn("c")}, degraded},
-		"replacement is registering": {given{waitHealthy, volumeOn("a b c"), deleted("c"), unregistered("d", "config")}, degraded.reporting("add a disk on d")},
+		"too few":                    {given{waitHealthy, volumeOn("a b c"), replicaFailedOn("c")}, degraded},
+		"replacement is registering": {given{waitHealthy, volumeOn("a b c"), nodeDeleted("c"), unregistered("d", "config")}, degraded.reporting("add a disk on d")},
 		"minimum 0 keeps last copy":  {given{waitHealthy, volumeOn("a"), minHealthy(0)}, noOtherCopy},
 		"sharded":                    {given{waitHealthy, sharded("a b c", parity(1))}, allowed()},
-		"sharded, second loss":       {given{waitHealthy, sharded("a b c", parity(1)), down("b")}, blocked(storage.ReasonShardGroupNotTolerant).notEvictable()},
+		"sharded, second loss":       {given{waitHealthy, sharded("a b c", parity(1)), nodeDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).notEvictable()},
 
-		"down, one other copy":       {given{down("a"), volumeOn("a b c"), failedOn("c")}, allowed()},
-		"down, only its engine":      {given{down("a"), volumeOn("b"), attachedTo("a"), expanding}, allowed()},
-		"down, last copy":            {given{down("a"), volumeOn("a")}, noOtherCopy.reporting("bring the node back, or accept the loss by adding data")},
-		"down, other Node deleted":   {given{down("a"), volumeOn("a b"), deleted("b")}, noOtherCopy.reporting("bring the node back")},
-		"down, other copy unusable":  {given{down("a"), volumeOn("a b"), cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).notEvictable().reporting("uncordon node b")},
-		"down, sharded":              {given{down("a"), sharded("a b c", parity(1)), shardFailed("a")}, allowed()},
-		"loss accepted":              {given{down("a"), volumeOn("a"), acceptLoss("other,data")}, allowed().reporting("loss of its data on this node was accepted")},
-		"another loss accepted":      {given{down("a"), volumeOn("a"), acceptLoss("true")}, noOtherCopy},
+		"down, one other copy":       {given{nodeDown("a"), volumeOn("a b c"), replicaFailedOn("c")}, allowed()},
+		"down, only its engine":      {given{nodeDown("a"), volumeOn("b"), attachedTo("a"), expanding}, allowed()},
+		"down, last copy":            {given{nodeDown("a"), volumeOn("a")}, noOtherCopy.reporting("bring the node back, or accept the loss by adding data")},
+		"down, other Node deleted":   {given{nodeDown("a"), volumeOn("a b"), nodeDeleted("b")}, noOtherCopy.reporting("bring the node back")},
+		"down, other copy unusable":  {given{nodeDown("a"), volumeOn("a b"), cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).notEvictable().reporting("uncordon node b")},
+		"down, sharded":              {given{nodeDown("a"), sharded("a b c", parity(1)), shardFailed("a")}, allowed()},
+		"loss accepted":              {given{nodeDown("a"), volumeOn("a"), acceptLoss("other,data")}, allowed().reporting("loss of its data on this node was accepted")},
+		"another loss accepted":      {given{nodeDown("a"), volumeOn("a"), acceptLoss("true")}, noOtherCopy},
 		"accepted, but data movable": {given{volumeOn("a"), acceptLoss("data")}, waitsForEviction},
-		"accepted, but nothing lost": {given{down("a"), volumeOn("a b"), acceptLoss("data")}, allowed()},
+		"accepted, but nothing lost": {given{nodeDown("a"), volumeOn("a b"), acceptLoss("data")}, allowed()},
 	})
 }
 
 func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 	copied, stuck := blocked(storage.ReasonBackingImageOnNode).evictable(), blocked(storage.ReasonBackingImageOnNode).notEvictable()
 
-	here := image("a", "ready")
+	here := backingImageOn("a", "ready")
 	scheduled := func(size int64) change {
 		return diskStatus("a", func(d *longhorn.DiskStatus) { d.ScheduledBackingImage = map[string]int64{"base": size} })
 	}
@@ -124,14 +124,14 @@ func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"only copy":             {given{here}, copied.reporting("base: is a backing image that must be copied")},
 		"only scheduled":        {given{scheduled(gib)}, copied},
-		"not on this node":      {given{image("b", "ready"), down("b")}, allowed()},
-		"another copy":          {given{here, image("b", "ready")}, allowed()},
-		"other copy incomplete": {given{here, image("b", "in-progress")}, copied},
-		"other disk unknown":    {given{here, image("z", "ready")}, copied},
-		"other node down":       {given{here, image("b", "ready"), down("b")}, copied},
-		"other node disrupted":  {given{here, image("b", "ready"), disrupted("b")}, copied},
+		"not on this node":      {given{backingImageOn("b", "ready"), nodeDown("b")}, allowed()},
+		"another copy":          {given{here, backingImageOn("b", "ready")}, allowed()},
+		"other copy incomplete": {given{here, backingImageOn("b", "in-progress")}, copied},
+		"other disk unknown":    {given{here, backingImageOn("z", "ready")}, copied},
+		"other node down":       {given{here, backingImageOn("b", "ready"), nodeDown("b")}, copied},
+		"other node disrupted":  {given{here, backingImageOn("b", "ready"), disrupted("b")}, copied},
 		"too large":             {given{here, scheduled(100 * gib)}, stuck.reporting("copy or delete it")},
 		"WaitHealthy":           {given{here, waitHealthy}, stuck},
-		"loss accepted":         {given{here, down("a"), acceptLoss("base")}, allowed().reporting("was accepted")},
+		"loss accepted":         {given{here, nodeDown("a"), acceptLoss("base")}, allowed().reporting("was accepted")},
 	})
 }

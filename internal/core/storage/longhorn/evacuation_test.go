@@ -48,20 +48,20 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	terminating := func(d *storage.Deletion) { d.Terminating = true }
 	upgrading := func(node string) holders { return holders{node: {Node: node}} }
 	evacuating := func(node string) holders { return holders{node: {Node: node, Evacuating: true}} }
-	copyingToB := all(volume("copy", "c b"), attachedTo("c"), rebuilding("b"), evicting("c"))
+	copyingToB := all(volume("copy", "c b"), attachedTo("c"), rebuildingOn("b"), evicting("c"))
 
 	for name, test := range map[string]struct {
 		given    given
-		deleting string
+		deleting string // the nodes, in the order of want
 		change   func(*storage.Deletion)
-		holders  holders
+		holders  holders // of the disruption lease
 		want     steps
 	}{
 		"one at a time":                   {deleting: "a b c", want: steps{evict, queued, queued}},
 		"budget of two":                   {given: given{budgetOfTwo}, deleting: "a c b", want: steps{evict, evict, queued}},
 		"a blocked deletion is passed":    {given: given{immovable}, deleting: "a c", want: steps{blocked, evict}},
 		"a blocked holder yields":         {given: given{immovable}, deleting: "a", holders: evacuating("a"), want: steps{yield}},
-		"a drained holder does not":       {given: given{immovable, drained}, deleting: "a", holders: evacuating("a"), want: steps{blocked}},
+		"a drained holder does not":       {given: given{immovable, afterTheDrain}, deleting: "a", holders: evacuating("a"), want: steps{blocked}},
 		"blocked despite an evacuation":   {given: given{immovable}, deleting: "a", holders: evacuating("c"), want: steps{blocked}},
 		"an upgrade uses the budget":      {deleting: "a", holders: upgrading("c"), want: steps{queued}},
 		"an upgrade without data":         {deleting: "a", holders: upgrading("idle"), want: steps{evict}},
@@ -69,14 +69,14 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 		"an evacuated holder counts":      {deleting: "a", holders: evacuating("idle"), want: steps{queued}},
 		"it keeps its entry":              {deleting: "idle", holders: evacuating("idle"), want: steps{drainWithLease}},
 		"an empty worker does not queue":  {deleting: "a idle", want: steps{evict, drain}},
-		"a node that is down does not":    {given: given{down("a")}, deleting: "c a", want: steps{evict, skippingInstanceManagers(drain)}},
+		"a node that is down does not":    {given: given{nodeDown("a")}, deleting: "c a", want: steps{evict, skippingInstanceManagers(drain)}},
 		"pre-terminate evicts too":        {deleting: "a idle", change: terminating, want: steps{evict, terminate}},
 		"no Node":                         {deleting: "a", change: func(d *storage.Deletion) { d.Request.Node = "" }, want: steps{terminate}},
 		"strategy None":                   {given: given{strategy("None")}, deleting: "c", want: steps{terminate}},
 		"no spare node":                   {given: given{volume("all", "a b c idle spare")}, deleting: "a", want: steps{{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason}}},
 		"missing objects":                 {given: given{noVolumes}, deleting: "a", want: steps{waitUntilKnown}},
 		"loss accepted":                   {given: given{strictLocal, acceptLoss("c")}, deleting: "c", want: steps{skippingInstanceManagers(drainWithLease)}},
-		"replica on a deleted Node":       {given: given{waitHealthy, volume("old", "a b spare"), deleted("spare"), minHealthy(1)}, deleting: "a", want: steps{skippingInstanceManagers(drainWithLease)}},
+		"replica on a deleted Node":       {given: given{waitHealthy, volume("old", "a b spare"), nodeDeleted("spare"), minHealthy(1)}, deleting: "a", want: steps{skippingInstanceManagers(drainWithLease)}},
 		"WaitHealthy keeps one copy":      {given: given{waitHealthy, budgetOfTwo}, deleting: "a b", want: steps{drainWithLease, queued}},
 		"target of a manual eviction":     {given: given{copyingToB}, deleting: "b", holders: upgrading("idle"), want: steps{blocked}},
 		"target of another evacuation":    {given: given{copyingToB}, deleting: "b", holders: evacuating("c"), want: steps{queued}},
@@ -111,7 +111,7 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 }
 
 func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T) {
-	own := holders{"a": {Node: "a", Evacuating: true}}
+	leaseHeldByA := holders{"a": {Node: "a", Evacuating: true}}
 
 	for name, test := range map[string]struct {
 		given           given
@@ -119,14 +119,14 @@ func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T
 		terminating     bool
 		needsFreshState bool
 	}{
-		"blocked":                    {given: given{cached, volumeOn("a b c")}, needsFreshState: false},
-		"the evacuation starts":      {given: given{cached, volumeOn("a b")}, needsFreshState: true},
-		"the evacuation runs":        {given: given{cached, volumeOn("a b")}, holders: own, needsFreshState: false},
-		"the evacuation is undone":   {given: given{cached, volumeOn("a b c")}, holders: own, needsFreshState: true},
-		"the drain starts":           {given: given{cached}, holders: own, needsFreshState: true},
-		"the drain runs":             {given: given{cached, drained}, holders: own, needsFreshState: false},
-		"the Machine is terminated":  {given: given{cached, drained}, holders: own, terminating: true, needsFreshState: true},
-		"the state is already fresh": {given: given{drained}, holders: own, terminating: true, needsFreshState: false},
+		"blocked":                    {given: given{fromCache, volumeOn("a b c")}, needsFreshState: false},
+		"the evacuation starts":      {given: given{fromCache, volumeOn("a b")}, needsFreshState: true},
+		"the evacuation runs":        {given: given{fromCache, volumeOn("a b")}, holders: leaseHeldByA, needsFreshState: false},
+		"the evacuation is undone":   {given: given{fromCache, volumeOn("a b c")}, holders: leaseHeldByA, needsFreshState: true},
+		"the drain starts":           {given: given{fromCache}, holders: leaseHeldByA, needsFreshState: true},
+		"the drain runs":             {given: given{fromCache, afterTheDrain}, holders: leaseHeldByA, needsFreshState: false},
+		"the Machine is terminated":  {given: given{fromCache, afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: true},
+		"the state is already fresh": {given: given{afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: false},
 	} {
 		c := test.given.build()
 		step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]

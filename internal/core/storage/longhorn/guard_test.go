@@ -31,7 +31,7 @@ func justRebooted(on string) change {
 }
 
 func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
-	reinstalledEmpty := all(reinstalled("a"), wiped("a"))
+	reinstalledEmpty := all(reinstalled("a"), diskWiped("a"))
 	onB := replica("a", func(r *longhorn.Replica) { r.Spec.NodeID = "b" })
 
 	for name, test := range map[string]struct {
@@ -40,9 +40,9 @@ func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 	}{
 		"under a later name":     {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
 		"under an earlier name":  {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "aaa")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"the other is deleted":   {given{volumeOn("a b"), deleted("b"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"the other is deleted":   {given{volumeOn("a b"), nodeDeleted("b"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
 		"to another node":        {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB, down("b")}, recovery{Pending: true}},
+		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB, nodeDown("b")}, recovery{Pending: true}},
 		"the record is cleared":  {given{volumeOn("a"), reinstalled("a"), newDisk("a"), addedAgain("a", "old")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 	} {
 		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
@@ -52,7 +52,7 @@ func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 	for name, given := range map[string]given{
 		"a reinstalled disk does not count as intact": {volumeOn("a b"), reinstalled("a"), justRebooted("a")},
-		"a replica on it does not count as a copy":    {volumeOn("a b"), reinstalled("a"), wiped("a"), justRebooted("b")},
+		"a replica on it does not count as a copy":    {volumeOn("a b"), reinstalled("a"), diskWiped("a"), justRebooted("b")},
 	} {
 		check.EqualIn(t, name, recovery{Pending: true}, plannedRecovery(given))
 	}
@@ -63,7 +63,7 @@ func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 }
 
 func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *testing.T) {
-	lost := all(volumeOn("a b"), wiped("a"))
+	lost := all(volumeOn("a b"), diskWiped("a"))
 
 	for name, test := range map[string]struct {
 		given           given
@@ -71,8 +71,8 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 		advisesDeletion bool
 	}{
 		"live":            {given: given{lost}, advice: "longhorndiskuuid=a/disk", advisesDeletion: true},
-		"cached":          {given: given{lost, cached}, advice: "storage check --node a --for delete"},
-		"dump":            {given: given{lost, dump}, advice: "storage check --node a --for delete"},
+		"cached":          {given: given{lost, fromCache}, advice: "storage check --node a --for delete"},
+		"dump":            {given: given{lost, fromDump}, advice: "storage check --node a --for delete"},
 		"frozen status":   {given: given{lost, attachedTo("c"), managerDown("c")}, advice: "not running on node c"},
 		"unsampled copy":  {given: given{lost, justRebooted("b")}, advice: "keep its replicas for now"},
 		"a last replica":  {given: given{lost, volume("only", "a")}, advice: "last replica on it: only"},
@@ -88,20 +88,20 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 func TestEraseNeedsOneCopyOnAnotherNode(t *testing.T) {
 	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
-	swapped := all(volumeOn("b"), wiped("a"), wiped("b"))
+	swapped := all(volumeOn("b"), diskWiped("a"), diskWiped("b"))
 
 	checkNodeA(t, (*longhorn.State).Erase, map[string]verdictCase{
-		"one is enough":        {given{volumeOn("a b c"), failedOn("b")}, allowed()},
+		"one is enough":        {given{volumeOn("a b c"), replicaFailedOn("b")}, allowed()},
 		"only replica":         {given{volumeOn("a")}, lastReplica.reporting("no complete replica on another ready disk")},
 		"both on the node":     {given{volumeOn("a a")}, lastReplica.reporting("data")},
 		"the other goes too":   {given{volumeOn("a b"), disrupted("b")}, lastReplica.reporting("data")},
-		"the other is wiped":   {given{volumeOn("a b"), wiped("b")}, lastReplica.reporting("data")},
-		"never attached":       {given{volumeOn("a"), emptyOn("a")}, allowed()},
+		"the other is wiped":   {given{volumeOn("a b"), diskWiped("b")}, lastReplica.reporting("data")},
+		"never attached":       {given{volumeOn("a"), replicaEmptyOn("a")}, allowed()},
 		"loss accepted":        {given{volumeOn("a"), acceptLoss("data")}, allowed().reporting("was accepted")},
-		"sharded":              {given{sharded("a b c", parity(1)), down("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
+		"sharded":              {given{sharded("a b c", parity(1)), nodeDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
 		"may have moved here":  {given{swapped}, blocked(storage.ReasonDiskChanged).reporting("accept-data-loss")},
-		"is not on this node":  {given{volumeOn("b"), wiped("b")}, allowed()},
-		"is on a known disk":   {given{volumeOn("b"), failedOn("b"), wiped("a")}, allowed()},
+		"is not on this node":  {given{volumeOn("b"), diskWiped("b")}, allowed()},
+		"is on a known disk":   {given{volumeOn("b"), replicaFailedOn("b"), diskWiped("a")}, allowed()},
 		"moved, loss accepted": {given{swapped, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
@@ -110,12 +110,12 @@ func TestEraseNeedsOneCopyOnAnotherNode(t *testing.T) {
 }
 
 func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
-	history := func(healthy, failed string) change {
+	lastHealthyAndFailedAt := func(healthy, failed string) change {
 		return replica("b", func(r *longhorn.Replica) {
 			merge(r, `{"spec": {"lastHealthyAt": %q, "lastFailedAt": %q}}`, healthy, failed)
 		})
 	}
-	failedLast, servedLast := history(earlier, later), history(later, earlier)
+	failedLast, servedLast := lastHealthyAndFailedAt(earlier, later), lastHealthyAndFailedAt(later, earlier)
 
 	for name, test := range map[string]struct {
 		replica      change
@@ -125,7 +125,7 @@ func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
 		"it has served since": {replica: servedLast, countsAsCopy: true},
 		"an engine uses it":   {replica: all(failedLast, attachedTo("c")), countsAsCopy: true},
 	} {
-		c := given{volumeOn("a b"), test.replica, failedOn("a"), down("a")}.build()
+		c := given{volumeOn("a b"), test.replica, replicaFailedOn("a"), nodeDown("a")}.build()
 		check.EqualIn(t, name, test.countsAsCopy, c.state().Delete(c.request).OK())
 		check.EqualIn(t, name, test.countsAsCopy, c.state().Erase(c.request).OK())
 	}

@@ -14,7 +14,7 @@ import (
 func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	state := given{
 		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregistered("d", ""),
-		volumeOn("a b"), failedOn("b"), replica("a", func(r *longhorn.Replica) { r.Spec.FailedAt = earlier }),
+		volumeOn("a b"), replicaFailedOn("b"), replica("a", func(r *longhorn.Replica) { r.Spec.FailedAt = earlier }),
 	}.build().state()
 
 	for node, want := range map[string]longhorn.Baseline{
@@ -27,66 +27,66 @@ func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 
 func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	var (
-		starting   = blocked(storage.ReasonStorageNotReady)
-		rebuilds   = blocked(storage.ReasonWaitingForRebuild)
-		degraded   = "stays degraded"
-		notWaiting = "Not waiting for the replicas of node a"
+		notRecovered = blocked(storage.ReasonStorageNotReady)
+		rebuilds     = blocked(storage.ReasonWaitingForRebuild)
+		degraded     = "stays degraded"
+		notWaiting   = "Not waiting for the replicas of node a"
 	)
 
 	pod := func(edit func(*longhorn.Pod)) change { return func(c *cluster) { edit(&c.InstanceManagerPods[0]) } }
-	restarted := pod(func(p *longhorn.Pod) { p.UID = "new" })
-	process := func(state string) change {
+	podRestarted := pod(func(p *longhorn.Pod) { p.UID = "new" })
+	replicaProcess := func(state string) change {
 		return manager("a", func(m *longhorn.InstanceManager) {
 			merge(&m.Status.InstanceReplicas, `{"replica-0": {"status": {"state": %q}}}`, state)
 		})
 	}
 	uncordoned := kubeNode("a", func(n *longhorn.KubernetesNode) { n.Spec.Unschedulable = false })
 	uuid := func(value string) change { return diskStatus("a", func(d *longhorn.DiskStatus) { d.UUID = value }) }
-	inUse, lost := given{volumeOn("a b"), attachedTo("b")}, all(restarted, failedOn("a"))
+	volumeInUse, restartedWithAFailedReplica := given{volumeOn("a b"), attachedTo("b")}, all(podRestarted, replicaFailedOn("a"))
 
 	// In each case, before sets up the cluster as it was before the reboot, and after lists the changes since then.
 	for name, test := range map[string]struct {
 		before, after given
 		want          outcome
 	}{
-		"recovered":                {before: inUse, after: given{restarted, process("running")}, want: allowed()},
-		"objects are still stale":  {before: inUse, after: given{process("running")}, want: starting.reporting("has not restarted")},
-		"new pod is not ready":     {after: given{restarted, pod(func(p *longhorn.Pod) { p.Status.Conditions = nil })}, want: starting.reporting("has not restarted")},
-		"new pod of another name":  {after: given{restarted, pod(func(p *longhorn.Pod) { p.Name = "other" })}, want: starting.reporting("has not restarted")},
-		"instance manager stopped": {after: given{restarted, noInstanceManager("a")}, want: starting.reporting("has not restarted")},
+		"recovered":                {before: volumeInUse, after: given{podRestarted, replicaProcess("running")}, want: allowed()},
+		"objects are still stale":  {before: volumeInUse, after: given{replicaProcess("running")}, want: notRecovered.reporting("has not restarted")},
+		"new pod is not ready":     {after: given{podRestarted, pod(func(p *longhorn.Pod) { p.Status.Conditions = nil })}, want: notRecovered.reporting("has not restarted")},
+		"new pod of another name":  {after: given{podRestarted, pod(func(p *longhorn.Pod) { p.Name = "other" })}, want: notRecovered.reporting("has not restarted")},
+		"instance manager stopped": {after: given{podRestarted, noInstanceManager("a")}, want: notRecovered.reporting("has not restarted")},
 		"there was no pod":         {before: given{func(c *cluster) { c.InstanceManagerPods = nil }}, want: allowed()},
-		"cordoned meanwhile":       {after: given{restarted, cordoned("a")}, want: starting.reporting("uncordon it")},
-		"manager does not start":   {after: given{restarted, longhornNotReady("a", "ManagerPodDown")}, want: starting.reporting("system extensions")},
-		"not schedulable yet":      {after: given{restarted, node("a", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, want: starting.reporting("not ready")},
+		"cordoned meanwhile":       {after: given{podRestarted, cordoned("a")}, want: notRecovered.reporting("uncordon it")},
+		"manager does not start":   {after: given{podRestarted, longhornNotReady("a", "ManagerPodDown")}, want: notRecovered.reporting("system extensions")},
+		"not schedulable yet":      {after: given{podRestarted, node("a", func(n *longhorn.Node) { n.Status.Conditions = unschedulable() })}, want: notRecovered.reporting("not ready")},
 
-		"disk not ready":          {after: given{restarted, diskConditions("a", notReady(""))}, want: starting.reporting("check that /var/mnt/longhorn is mounted")},
-		"disk was not ready":      {before: given{diskConditions("a", notReady("DiskFilesystemChanged"))}, after: given{restarted}, want: allowed()},
-		"disk has no UUID yet":    {after: given{restarted, uuid("")}, want: allowed()},
+		"disk not ready":          {after: given{podRestarted, diskConditions("a", notReady(""))}, want: notRecovered.reporting("check that /var/mnt/longhorn is mounted")},
+		"disk was not ready":      {before: given{diskConditions("a", notReady("DiskFilesystemChanged"))}, after: given{podRestarted}, want: allowed()},
+		"disk has no UUID yet":    {after: given{podRestarted, uuid("")}, want: allowed()},
 		"disk has another UUID":   {after: given{uuid("other")}, want: blocked(storage.ReasonDiskChanged).reporting("wiped or replaced")},
 		"disk reported as wiped":  {after: given{diskConditions("a", notReady("DiskFilesystemChanged"))}, want: blocked(storage.ReasonDiskChanged)},
 		"no Longhorn on the node": {before: given{withoutLonghornNode("a")}, want: allowed()},
-		"node was not ready":      {before: given{down("a")}, want: allowed().reporting(notWaiting)},
+		"node was not ready":      {before: given{nodeDown("a")}, want: allowed().reporting(notWaiting)},
 		"node stays cordoned":     {before: given{cordoned("a")}, want: allowed().reporting(notWaiting)},
-		"node was uncordoned":     {before: given{cordoned("a")}, after: given{uncordoned}, want: starting.reporting("has not restarted")},
+		"node was uncordoned":     {before: given{cordoned("a")}, after: given{uncordoned}, want: notRecovered.reporting("has not restarted")},
 
-		"replica has not started":   {before: inUse, after: given{restarted, process("starting")}, want: rebuilds},
-		"detached replica":          {before: given{volumeOn("a b")}, after: given{restarted}, want: allowed()},
-		"replica failed":            {before: inUse, after: given{lost}, want: rebuilds},
-		"replica is being rebuilt":  {before: inUse, after: given{restarted, rebuilding("a")}, want: rebuilds.reporting("(40% copied)")},
-		"rebuilt on another node":   {before: inUse, after: given{lost, addReplica("c"), mode("c", "RW")}, want: allowed()},
-		"rebuilding on another":     {before: inUse, after: given{lost, diskDisabled("a"), addReplica("c"), rebuilding("c")}, want: rebuilds},
-		"inactive replica":          {before: inUse, after: given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.Active = false })}, want: allowed()},
-		"another node's replica":    {before: inUse, after: given{restarted, process("running"), failedOn("b")}, want: allowed()},
-		"failed while detached":     {before: given{volumeOn("a b")}, after: given{lost}, want: allowed().reporting(degraded)},
-		"failed before the reboot":  {before: given{all(inUse...), failedOn("a")}, after: given{restarted}, want: allowed().reporting(degraded)},
-		"rebuilds are disabled":     {before: inUse, after: given{lost, rebuildsDisabled}, want: allowed().reporting(degraded)},
-		"retries are used up":       {before: inUse, after: given{lost, replica("a", func(r *longhorn.Replica) { r.Spec.RebuildRetryCount = 5 })}, want: allowed().reporting(degraded)},
-		"healthy without it":        {before: inUse, after: given{lost, robustness("healthy")}, want: allowed().reporting(degraded)},
-		"its disk is disabled":      {before: inUse, after: given{lost, diskDisabled("a")}, want: allowed().reporting(degraded)},
-		"its disk is full":          {before: inUse, after: given{lost, diskConditions("a", unschedulable())}, want: allowed().reporting(degraded)},
-		"shard group degraded":      {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{restarted, groupDegraded}, want: rebuilds},
-		"shard group healthy":       {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{restarted}, want: allowed()},
-		"detached group is ignored": {before: given{sharded("a b c", parity(1))}, after: given{restarted, groupDegraded}, want: allowed()},
+		"replica has not started":   {before: volumeInUse, after: given{podRestarted, replicaProcess("starting")}, want: rebuilds},
+		"detached replica":          {before: given{volumeOn("a b")}, after: given{podRestarted}, want: allowed()},
+		"replica failed":            {before: volumeInUse, after: given{restartedWithAFailedReplica}, want: rebuilds},
+		"replica is being rebuilt":  {before: volumeInUse, after: given{podRestarted, rebuildingOn("a")}, want: rebuilds.reporting("(40% copied)")},
+		"rebuilt on another node":   {before: volumeInUse, after: given{restartedWithAFailedReplica, addReplica("c"), engineModeOf("c", "RW")}, want: allowed()},
+		"rebuilding on another":     {before: volumeInUse, after: given{restartedWithAFailedReplica, diskDisabled("a"), addReplica("c"), rebuildingOn("c")}, want: rebuilds},
+		"inactive replica":          {before: volumeInUse, after: given{restartedWithAFailedReplica, replica("a", func(r *longhorn.Replica) { r.Spec.Active = false })}, want: allowed()},
+		"another node's replica":    {before: volumeInUse, after: given{podRestarted, replicaProcess("running"), replicaFailedOn("b")}, want: allowed()},
+		"failed while detached":     {before: given{volumeOn("a b")}, after: given{restartedWithAFailedReplica}, want: allowed().reporting(degraded)},
+		"failed before the reboot":  {before: given{all(volumeInUse...), replicaFailedOn("a")}, after: given{podRestarted}, want: allowed().reporting(degraded)},
+		"rebuilds are disabled":     {before: volumeInUse, after: given{restartedWithAFailedReplica, rebuildsDisabled}, want: allowed().reporting(degraded)},
+		"retries are used up":       {before: volumeInUse, after: given{restartedWithAFailedReplica, replica("a", func(r *longhorn.Replica) { r.Spec.RebuildRetryCount = 5 })}, want: allowed().reporting(degraded)},
+		"healthy without it":        {before: volumeInUse, after: given{restartedWithAFailedReplica, robustness("healthy")}, want: allowed().reporting(degraded)},
+		"its disk is disabled":      {before: volumeInUse, after: given{restartedWithAFailedReplica, diskDisabled("a")}, want: allowed().reporting(degraded)},
+		"its disk is full":          {before: volumeInUse, after: given{restartedWithAFailedReplica, diskConditions("a", unschedulable())}, want: allowed().reporting(degraded)},
+		"shard group degraded":      {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{podRestarted, groupDegraded}, want: rebuilds},
+		"shard group healthy":       {before: given{sharded("a b c", parity(1)), attachedTo("b")}, after: given{podRestarted}, want: allowed()},
+		"detached group is ignored": {before: given{sharded("a b c", parity(1))}, after: given{podRestarted, groupDegraded}, want: allowed()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			baseline := test.before.build().state().Baseline("a")

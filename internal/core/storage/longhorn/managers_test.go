@@ -21,7 +21,9 @@ var statusOutdated = unknown(storage.ReasonManagerDown)
 
 var allManagersDown = managerDown("a b c")
 
-func ownedBy(node string) change { return edit(func(v *longhorn.Volume) { v.Status.OwnerID = node }) }
+func ownedBy(node string) change {
+	return editVolume(func(v *longhorn.Volume) { v.Status.OwnerID = node })
+}
 
 func managerPod(node string, edit func(*longhorn.ManagerPod)) change {
 	return func(c *cluster) {
@@ -38,71 +40,71 @@ func managerReadyFor(node string, age time.Duration) change {
 }
 
 func TestRebootNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
-	used := all(volumeOn("a b"), attachedTo("c"), ownedBy("c"))
+	attachedToC := all(volumeOn("a b"), attachedTo("c"), ownedBy("c"))
 	unready := managerPod("c", func(p *longhorn.ManagerPod) { p.Status.Conditions[0].Status = "False" })
 	terminating := managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later })
 	crashed := replica("b", func(r *longhorn.Replica) { r.Status.CurrentState = "error" })
 	noPods := func(c *cluster) { c.ManagerPods, c.InstanceManagerPods = nil, nil }
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"all run":                 {given{used}, allowed()},
-		"all down":                {given{used, allManagersDown}, statusOutdated.reporting("may be outdated, so check why longhorn-manager is not running on node c")},
-		"all down, detached":      {given{volumeOn("a b"), allManagersDown}, statusOutdated.reporting("0 of 1 required healthy replicas on other nodes, so check why longhorn-manager")},
-		"all down, no volume":     {given{volumeOn("b c"), allManagersDown}, allowed()},
-		"the owner's is unready":  {given{used, unready}, statusOutdated.reporting("node c")},
-		"the owner's terminates":  {given{used, terminating}, statusOutdated.reporting("node c")},
-		"the owner is down":       {given{used, down("c")}, statusOutdated.reporting("node c")},
-		"taken over from it":      {given{used, down("c"), ownedBy("b")}, allowed()},
-		"its engine may run on":   {given{used, managerDown("c"), ownedBy("b")}, statusOutdated.reporting("node c")},
-		"a replica crashed since": {given{used, down("c"), ownedBy("b"), crashed}, blocked(storage.ReasonVolumeDegraded).reporting("crashed replica on node b")},
-		"detached, owner's down":  {given{volumeOn("a b"), ownedBy("c"), managerDown("c")}, allowed()},
-		"the node's own is down":  {given{used, managerDown("a")}, allowed()},
-		"a needed replica's":      {given{used, managerDown("b")}, statusOutdated.reporting("node b")},
-		"a spare replica's":       {given{volumeOn("a b c"), minHealthy(1), managerDown("b")}, allowed()},
-		"reported by another":     {given{used, managerDown("b"), longhornNotReady("b", "ManagerPodMissing")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
-		"sharded":                 {given{sharded("a b c", parity(1)), managerDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
+		"all run":                        {given{attachedToC}, allowed()},
+		"all down":                       {given{attachedToC, allManagersDown}, statusOutdated.reporting("may be outdated, so check why longhorn-manager is not running on node c")},
+		"all down, detached":             {given{volumeOn("a b"), allManagersDown}, statusOutdated.reporting("0 of 1 required healthy replicas on other nodes, so check why longhorn-manager")},
+		"all down, no volume":            {given{volumeOn("b c"), allManagersDown}, allowed()},
+		"owner's manager is unready":     {given{attachedToC, unready}, statusOutdated.reporting("node c")},
+		"owner's manager terminates":     {given{attachedToC, terminating}, statusOutdated.reporting("node c")},
+		"the owner is down":              {given{attachedToC, nodeDown("c")}, statusOutdated.reporting("node c")},
+		"taken over from it":             {given{attachedToC, nodeDown("c"), ownedBy("b")}, allowed()},
+		"its engine may run on":          {given{attachedToC, managerDown("c"), ownedBy("b")}, statusOutdated.reporting("node c")},
+		"a replica crashed since":        {given{attachedToC, nodeDown("c"), ownedBy("b"), crashed}, blocked(storage.ReasonVolumeDegraded).reporting("crashed replica on node b")},
+		"detached, owner's manager down": {given{volumeOn("a b"), ownedBy("c"), managerDown("c")}, allowed()},
+		"its own manager is down":        {given{attachedToC, managerDown("a")}, allowed()},
+		"manager of a needed replica":    {given{attachedToC, managerDown("b")}, statusOutdated.reporting("node b")},
+		"manager of a spare replica":     {given{volumeOn("a b c"), minHealthy(1), managerDown("b")}, allowed()},
+		"reported by another":            {given{attachedToC, managerDown("b"), longhornNotReady("b", "ManagerPodMissing")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
+		"sharded":                        {given{sharded("a b c", parity(1)), managerDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
 
-		"just started":      {given{used, managerReadyFor("c", 59*time.Second)}, statusOutdated.reporting("has run for a minute on node c")},
-		"ready long enough": {given{used, managerReadyFor("c", time.Minute)}, allowed()},
+		"just started":      {given{attachedToC, managerReadyFor("c", 59*time.Second)}, statusOutdated.reporting("has run for a minute on node c")},
+		"ready long enough": {given{attachedToC, managerReadyFor("c", time.Minute)}, allowed()},
 
-		"dump with pods":    {given{used, dump, allManagersDown}, statusOutdated.reporting("node c")},
-		"dump without pods": {given{used, dump, noPods}, allowed().reporting("The dump has none of Longhorn's pods")},
-		"live without pods": {given{used, noPods}, statusOutdated.reporting("node c")},
+		"dump with pods":    {given{attachedToC, fromDump, allManagersDown}, statusOutdated.reporting("node c")},
+		"dump without pods": {given{attachedToC, fromDump, noPods}, allowed().reporting("The dump has none of Longhorn's pods")},
+		"live without pods": {given{attachedToC, noPods}, statusOutdated.reporting("node c")},
 	})
 }
 
 func TestDeletionNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
-	held := statusOutdated.notEvictable()
+	heldAsOutdated := statusOutdated.notEvictable()
 
-	used := all(volumeOn("a b"), attachedTo("a"), ownedBy("a"))
+	attachedToA := all(volumeOn("a b"), attachedTo("a"), ownedBy("a"))
 
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"Evict":                   {given{used, allManagersDown}, held.reporting("not running on node a")},
-		"WaitHealthy":             {given{used, waitHealthy, allManagersDown}, held.reporting("not running on node a")},
-		"detached":                {given{volumeOn("a b"), allManagersDown}, held.reporting("must move to another node, so check why")},
-		"detached, owner's down":  {given{volumeOn("a"), ownedBy("c"), managerDown("c")}, held.reporting("only by the manager of its owner node")},
-		"unreachable":             {given{used, down("a"), allManagersDown}, held.reporting("accept-data-loss")},
-		"unreachable, taken over": {given{used, down("a"), ownedBy("b")}, allowed()},
-		"loss accepted":           {given{used, down("a"), allManagersDown, acceptLoss("data")}, allowed().reporting("was accepted")},
+		"Evict":                          {given{attachedToA, allManagersDown}, heldAsOutdated.reporting("not running on node a")},
+		"WaitHealthy":                    {given{attachedToA, waitHealthy, allManagersDown}, heldAsOutdated.reporting("not running on node a")},
+		"detached":                       {given{volumeOn("a b"), allManagersDown}, heldAsOutdated.reporting("must move to another node, so check why")},
+		"detached, owner's manager down": {given{volumeOn("a"), ownedBy("c"), managerDown("c")}, heldAsOutdated.reporting("only by the manager of its owner node")},
+		"unreachable":                    {given{attachedToA, nodeDown("a"), allManagersDown}, heldAsOutdated.reporting("accept-data-loss")},
+		"unreachable, taken over":        {given{attachedToA, nodeDown("a"), ownedBy("b")}, allowed()},
+		"loss accepted":                  {given{attachedToA, nodeDown("a"), allManagersDown, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})
 }
 
 func TestManagersDoNotCountWhileAnOldPodBlocksTheirUpgrade(t *testing.T) {
-	runs := func(node, version string) change {
+	managerImage := func(node, version string) change {
 		return managerPod(node, func(p *longhorn.ManagerPod) {
 			p.Spec.Containers = []longhorn.Container{{Name: "longhorn-manager", Image: version}, {Name: "sidecar", Image: node}}
 		})
 	}
-	upgraded := all(volumeOn("a b"), attachedTo("b"), ownedBy("b"), runs("a", "new"), runs("b", "new"), runs("c", "new"), down("c"))
-	stuck := all(runs("c", "old"), managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later }))
+	upgraded := all(volumeOn("a b"), attachedTo("b"), ownedBy("b"), managerImage("a", "new"), managerImage("b", "new"), managerImage("c", "new"), nodeDown("c"))
+	oldPodStuckOnC := all(managerImage("c", "old"), managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later }))
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"one image":          {given{upgraded}, allowed()},
-		"old on a dead node": {given{upgraded, stuck}, statusOutdated.reporting("delete it with --force")},
-		"old pod is deleted": {given{upgraded, stuck, managerDown("c")}, allowed()},
+		"old on a dead node": {given{upgraded, oldPodStuckOnC}, statusOutdated.reporting("delete it with --force")},
+		"old pod is deleted": {given{upgraded, oldPodStuckOnC, managerDown("c")}, allowed()},
 	})
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"deletion": {given{upgraded, stuck, waitHealthy, minHealthy(1)}, statusOutdated.notEvictable().reporting("Longhorn's upgrade")},
+		"deletion": {given{upgraded, oldPodStuckOnC, waitHealthy, minHealthy(1)}, statusOutdated.notEvictable().reporting("Longhorn's upgrade")},
 	})
 }
 
@@ -114,7 +116,7 @@ func TestRepairDoesNotWaitForManagersThatTheChangeMayHaveStopped(t *testing.T) {
 }
 
 func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
-	onlyMemberDown := nodeopstest.Etcd("-")
+	onlyMemberDown := nodeopstest.Etcd(nodeopstest.Down)
 	unreadable := longhorn.Unreadable(errors.New("connection refused"))
 
 	for name, test := range map[string]struct {
@@ -152,7 +154,7 @@ func TestAttachmentInProgressDelaysButDoesNotFailACheck(t *testing.T) {
 
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"only replica":   {given{volumeOn("a"), attaching}, blocked(storage.ReasonVolumeBusy).evictable().reporting("waiting for its attachment")},
-		"never attached": {given{volumeOn("a"), emptyOn("a"), attaching}, waitsForEviction.reporting("must move")},
+		"never attached": {given{volumeOn("a"), replicaEmptyOn("a"), attaching}, waitsForEviction.reporting("must move")},
 		"without room":   {given{volumeOn("a b c"), attaching}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("add a storage node")},
 	})
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{

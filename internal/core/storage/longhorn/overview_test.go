@@ -17,12 +17,12 @@ func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 		replicas        []longhorn.Health // on nodes a, b and c
 	}{
 		"healthy":      {given: given{volumeOn("a b c"), attachedTo("a")}, health: longhorn.HealthHealthy, healthy: 3, wanted: 3, replicas: []longhorn.Health{"Healthy", "Healthy", "Healthy"}},
-		"failed":       {given: given{volumeOn("a b"), failedOn("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Failed"}},
-		"rebuilding":   {given: given{volumeOn("a b"), attachedTo("a"), rebuilding("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Rebuilding"}},
-		"node down":    {given: given{volumeOn("a b"), down("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Unavailable"}},
+		"failed":       {given: given{volumeOn("a b"), replicaFailedOn("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Failed"}},
+		"rebuilding":   {given: given{volumeOn("a b"), attachedTo("a"), rebuildingOn("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Rebuilding"}},
+		"node down":    {given: given{volumeOn("a b"), nodeDown("b")}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy", "Unavailable"}},
 		"too few":      {given: given{volumeOn("a"), wantsReplicas(2)}, health: longhorn.HealthDegraded, healthy: 1, wanted: 2, replicas: []longhorn.Health{"Healthy"}},
-		"faulted":      {given: given{volumeOn("a"), failedOn("a"), robustness("faulted")}, health: longhorn.HealthFaulted, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Failed"}},
-		"never used":   {given: given{volumeOn("a"), emptyOn("a")}, health: longhorn.HealthEmpty, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Empty"}},
+		"faulted":      {given: given{volumeOn("a"), replicaFailedOn("a"), robustness("faulted")}, health: longhorn.HealthFaulted, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Failed"}},
+		"never used":   {given: given{volumeOn("a"), replicaEmptyOn("a")}, health: longhorn.HealthEmpty, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Empty"}},
 		"failed shard": {given: given{sharded("a b c", parity(1)), shardFailed("c")}, health: longhorn.HealthDegraded, healthy: 2, wanted: 3, replicas: []longhorn.Health{"Healthy", "Healthy", "Failed"}},
 	} {
 		v := test.given.build().state().Overview().Volumes[0]
@@ -38,7 +38,7 @@ func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 }
 
 func TestOverviewReportsTheStateAndReplicasOfEachNode(t *testing.T) {
-	got := given{volumeOn("a b"), cordoned("a"), down("b"), evicting("c")}.build().state().Overview().Nodes
+	got := given{volumeOn("a b"), cordoned("a"), nodeDown("b"), evicting("c")}.build().state().Overview().Nodes
 	want := []longhorn.NodeOverview{{Name: "a", Ready: true, Cordoned: true, Replicas: 1}, {Name: "b", Replicas: 1}, {Name: "c", Ready: true, Evicting: true}}
 
 	check.Equal(t, want, got)

@@ -28,27 +28,27 @@ func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"all replicas healthy":    {given{threeReplicas}, allowed()},
-		"own replica failed":      {given{threeReplicas, failedOn("a")}, allowed()},
-		"own node down":           {given{threeReplicas, down("a")}, allowed()},
+		"own replica failed":      {given{threeReplicas, replicaFailedOn("a")}, allowed()},
+		"own node down":           {given{threeReplicas, nodeDown("a")}, allowed()},
 		"own node holds lease":    {given{threeReplicas, disrupted("a")}, allowed()},
-		"rebuilding here":         {given{threeReplicas, rebuilding("a")}, allowed().reporting("will be interrupted")},
-		"unscheduled replica":     {given{twoReplicas, wantsReplicas(3), unscheduled("")}, blocked(storage.ReasonVolumeDegraded).reporting("check why it cannot")},
-		"rebuilding elsewhere":    {given{threeReplicas, rebuilding("c")}, blocked(storage.ReasonRebuildInProgress).reporting("rebuild to finish (40% copied)")},
-		"one other failed":        {given{threeReplicas, failedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("has 1 of 2 required healthy replicas")},
-		"the only other failed":   {given{twoReplicas, failedOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("wait for Longhorn to rebuild it")},
-		"detached and degraded":   {given{volumeOn("a b c"), failedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
-		"detached, empty replica": {given{volumeOn("a b c"), emptyOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("attach it")},
+		"rebuilding here":         {given{threeReplicas, rebuildingOn("a")}, allowed().reporting("will be interrupted")},
+		"unscheduled replica":     {given{twoReplicas, wantsReplicas(3), unscheduledReplica("")}, blocked(storage.ReasonVolumeDegraded).reporting("check why it cannot")},
+		"rebuilding elsewhere":    {given{threeReplicas, rebuildingOn("c")}, blocked(storage.ReasonRebuildInProgress).reporting("rebuild to finish (40% copied)")},
+		"one other failed":        {given{threeReplicas, replicaFailedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("has 1 of 2 required healthy replicas")},
+		"the only other failed":   {given{twoReplicas, replicaFailedOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("wait for Longhorn to rebuild it")},
+		"detached and degraded":   {given{volumeOn("a b c"), replicaFailedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
+		"detached, empty replica": {given{volumeOn("a b c"), replicaEmptyOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("attach it")},
 		"two share another node":  {given{volumeOn("a b b")}, blocked(storage.ReasonColocatedReplicas).reporting("spread the replicas")},
 		"two share this node":     {given{volumeOn("a a b")}, blocked(storage.ReasonColocatedReplicas).reporting("spread the replicas")},
-		"never attached":          {given{volumeOn("a"), emptyOn("a")}, allowed()},
-		"first attachment":        {given{volumeOn("a b"), attachedTo("b"), emptyOn("a"), emptyOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
-		"only an empty replica":   {given{volumeOn("a b"), emptyOn("a"), down("b")}, allowed()},
-		"volume is being deleted": {given{volumeOn("a"), edit(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, allowed()},
+		"never attached":          {given{volumeOn("a"), replicaEmptyOn("a")}, allowed()},
+		"first attachment":        {given{volumeOn("a b"), attachedTo("b"), replicaEmptyOn("a"), replicaEmptyOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"only an empty replica":   {given{volumeOn("a b"), replicaEmptyOn("a"), nodeDown("b")}, allowed()},
+		"volume is being deleted": {given{volumeOn("a"), editVolume(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, allowed()},
 		"faulted":                 {given{twoReplicas, faulted}, blocked(storage.ReasonVolumeFaulted).reporting("salvage")},
 		"strategy None":           {given{volumeOn("a"), strategy("None")}, allowed()},
 
 		"only the engine is here":           {given{volumeOn("b c"), attachedTo("a")}, allowed()},
-		"only the engine is here, degraded": {given{volumeOn("b c"), attachedTo("a"), failedOn("b"), failedOn("c")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"only the engine is here, degraded": {given{volumeOn("b c"), attachedTo("a"), replicaFailedOn("b"), replicaFailedOn("c")}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
 		"only the engine is here, faulted":  {given{volumeOn("b c"), attachedTo("a"), faulted}, allowed()},
 		"only the engine is here, minimum":  {given{volumeOn("b"), attachedTo("a"), minHealthy(2)}, allowed()},
 	})
@@ -60,27 +60,27 @@ func TestNodeRepairIsBlockedByTheLastHealthyReplicaOfAnAttachedVolume(t *testing
 	twoReplicas := all(volumeOn("a b"), attachedTo("c"))
 
 	checkNodeA(t, (*longhorn.State).Repair, map[string]verdictCase{
-		"degraded volume":             {given{volumeOn("a b c"), attachedTo("b"), failedOn("c")}, allowed()},
-		"last replica":                {given{twoReplicas, failedOn("b")}, lastReplica.reporting("stop the workload")},
+		"degraded volume":             {given{volumeOn("a b c"), attachedTo("b"), replicaFailedOn("c")}, allowed()},
+		"last replica":                {given{twoReplicas, replicaFailedOn("b")}, lastReplica.reporting("stop the workload")},
 		"other node is disrupted":     {given{twoReplicas, disrupted("b")}, lastReplica},
 		"other node runs no replica":  {given{twoReplicas, noInstanceManager("b")}, lastReplica},
-		"own node runs no replica":    {given{twoReplicas, failedOn("b"), noInstanceManager("a")}, allowed()},
-		"last replica, but detached":  {given{volumeOn("a b"), failedOn("b")}, allowed()},
-		"last replica, strategy None": {given{twoReplicas, failedOn("b"), strategy("None")}, allowed()},
+		"own node runs no replica":    {given{twoReplicas, replicaFailedOn("b"), noInstanceManager("a")}, allowed()},
+		"last replica, but detached":  {given{volumeOn("a b"), replicaFailedOn("b")}, allowed()},
+		"last replica, strategy None": {given{twoReplicas, replicaFailedOn("b"), strategy("None")}, allowed()},
 	})
 }
 
 func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
-	lost := blocked(storage.ReasonNoHealthyReplicaElsewhere)
+	noCopyElsewhere := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
 	twoReplicas := all(volumeOn("a b"), attachedTo("c"))
 	stopped := engine(func(e *longhorn.Engine) { e.Status.CurrentState = "stopped" })
 	noModes := engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil })
-	inState := func(state string) change { return edit(func(v *longhorn.Volume) { v.Status.State = state }) }
+	inState := func(state string) change { return editVolume(func(v *longhorn.Volume) { v.Status.State = state }) }
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"node disrupted":      {given{twoReplicas, disrupted("b")}, blocked(storage.ReasonReplicaNodeDisrupted).reporting("operation on node b")},
-		"node down":           {given{twoReplicas, down("b")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
+		"node down":           {given{twoReplicas, nodeDown("b")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
 		"Longhorn not ready":  {given{twoReplicas, longhornNotReady("b", "")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
 		"node cordoned":       {given{twoReplicas, cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).reporting("uncordon node b")},
 		"disk not ready":      {given{twoReplicas, diskConditions("b", notReady(""))}, blocked(storage.ReasonReplicaNodeNotReady).reporting("disk of node b")},
@@ -92,18 +92,18 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 			given{twoReplicas, kubeNode("b", func(n *longhorn.KubernetesNode) { n.DeletionTimestamp = later })}, blocked(storage.ReasonReplicaNodeNotReady),
 		},
 		"instance manager of the other data engine": {
-			given{twoReplicas, edit(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" })}, blocked(storage.ReasonReplicaNodeNotReady).reporting("instance manager"),
+			given{twoReplicas, editVolume(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" })}, blocked(storage.ReasonReplicaNodeNotReady).reporting("instance manager"),
 		},
 		"disk evicting":    {given{twoReplicas, diskSpec("b", func(d *longhorn.DiskSpec) { d.EvictionRequested = true })}, blocked(storage.ReasonReplicaEvicting)},
 		"replica evicting": {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.Spec.EvictionRequested = true })}, blocked(storage.ReasonReplicaEvicting)},
-		"replica inactive": {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.Spec.Active = false })}, lost},
-		"replica deleted":  {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.DeletionTimestamp = later })}, lost},
+		"replica inactive": {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.Spec.Active = false })}, noCopyElsewhere},
+		"replica deleted":  {given{twoReplicas, replica("b", func(r *longhorn.Replica) { r.DeletionTimestamp = later })}, noCopyElsewhere},
 
-		"the engine reports an error":     {given{twoReplicas, mode("b", "ERR")}, lost},
+		"the engine reports an error":     {given{twoReplicas, engineModeOf("b", "ERR")}, noCopyElsewhere},
 		"a running engine has no modes":   {given{twoReplicas, noModes}, blocked(storage.ReasonVolumeBusy).reporting("attachment")},
 		"a stopped engine has no modes":   {given{twoReplicas, stopped, noModes}, allowed()},
-		"a stopped engine saw an error":   {given{twoReplicas, stopped, mode("b", "ERR")}, lost},
-		"a detached volume ignores modes": {given{twoReplicas, mode("b", "ERR"), inState("detached")}, allowed()},
+		"a stopped engine saw an error":   {given{twoReplicas, stopped, engineModeOf("b", "ERR")}, noCopyElsewhere},
+		"a detached volume ignores modes": {given{twoReplicas, engineModeOf("b", "ERR"), inState("detached")}, allowed()},
 		"attaching without an engine":     {given{volumeOn("a b"), inState("attaching")}, allowed()},
 	})
 }
@@ -113,27 +113,27 @@ func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *test
 
 	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one such replica.
 	degraded := all(volumeOn("a b"), wantsReplicas(3))
-	replaced := all(volumeOn("a b c"), deleted("c"))
+	replaced := all(volumeOn("a b c"), nodeDeleted("c"))
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"three storage nodes":            {given{degraded}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
-		"the third is down":              {given{degraded, down("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
-		"the third was deleted":          {given{degraded, deleted("c")}, allowed()},
+		"the third is down":              {given{degraded, nodeDown("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"the third was deleted":          {given{degraded, nodeDeleted("c")}, allowed()},
 		"the third has no disk":          {given{degraded, diskless("c")}, allowed()},
-		"the third's disk is disabled":   {given{degraded, labeled("c"), diskDisabled("c")}, allowed()},
+		"the third's disk is disabled":   {given{degraded, labeledForStorage("c"), diskDisabled("c")}, allowed()},
 		"the third is disabled":          {given{degraded, schedulingDisabled("c")}, allowed()},
-		"a disabled third has a replica": {given{volumeOn("a b c"), failedOn("c"), schedulingDisabled("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
+		"a disabled third has a replica": {given{volumeOn("a b c"), replicaFailedOn("c"), schedulingDisabled("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
 		"this node is disabled":          {given{degraded, schedulingDisabled("a")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
 		"this and the third disabled":    {given{degraded, schedulingDisabled("a"), schedulingDisabled("c")}, allowed()},
 
-		"at most two":        {given{addNodes("d"), volumeOn("a b c d"), failedOn("d")}, allowed()},
+		"at most two":        {given{addNodes("d"), volumeOn("a b c d"), replicaFailedOn("d")}, allowed()},
 		"explicit minimum":   {given{degraded, minHealthy(1)}, allowed()},
 		"unreachable target": {given{volumeOn("a b"), minHealthy(2)}, blocked(storage.ReasonVolumeDegraded).reporting("raise its numberOfReplicas")},
 
 		"the replacement is not registered": {given{replaced, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
 		"labeled for the default disk":      {given{replaced, unregistered("d", "True")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
-		"the replacement has no disk yet":   {given{replaced, addNodes("d"), labeled("d"), diskless("d")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
-		"the diskless one is disabled":      {given{replaced, addNodes("d"), labeled("d"), diskless("d"), schedulingDisabled("d")}, allowed()},
+		"the replacement has no disk yet":   {given{replaced, addNodes("d"), labeledForStorage("d"), diskless("d")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"the diskless one is disabled":      {given{replaced, addNodes("d"), labeledForStorage("d"), diskless("d"), schedulingDisabled("d")}, allowed()},
 		"an unlabeled Node is no storage":   {given{replaced, unregistered("d", "")}, allowed()},
 		"a joining node is not the cause":   {given{degraded, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
 
@@ -164,23 +164,23 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 		"a second copy needs no consent": {given{volumeOn("a b"), wantsReplicas(1)}, allowed()},
 
 		"AllowStopped, detached":              {given{volumeOn("a"), allowStopped}, allowed().reporting(offline)},
-		"AllowStopped, detached by the drain": {given{volumeOn("a"), allowStopped, drained}, allowed().reporting(offline)},
+		"AllowStopped, detached by the drain": {given{volumeOn("a"), allowStopped, afterTheDrain}, allowed().reporting(offline)},
 		"AllowStopped, the drain will detach": {given{volumeOn("a"), attachedTo("a"), allowStopped}, allowed().reporting(offline)},
-		"AllowStopped, attached after drain":  {given{volumeOn("a"), attachedTo("a"), allowStopped, drained}, onlyReplica.reporting("stop the workload")},
+		"AllowStopped, attached after drain":  {given{volumeOn("a"), attachedTo("a"), allowStopped, afterTheDrain}, onlyReplica.reporting("stop the workload")},
 		"AllowStopped, used on another node":  {given{volumeOn("a"), attachedTo("b"), allowStopped}, onlyReplica.reporting("stop the workload")},
-		"AllowStopped, last of two replicas":  {given{volumeOn("a b"), failedOn("b"), allowStopped}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"AllowStopped, last of two replicas":  {given{volumeOn("a b"), replicaFailedOn("b"), allowStopped}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
 
 		"strict-local":                          {given{volumeOn("a"), strictLocal}, local.reporting("spec.reboot.strictLocal")},
 		"strict-local, AllowStopped":            {given{volumeOn("a"), strictLocal, allowStopped}, local.reporting("spec.reboot.strictLocal")},
 		"strict-local, only acknowledged":       {given{volumeOn("a"), strictLocal, acknowledge("data")}, local.reporting("spec.reboot.strictLocal")},
 		"strict-local, another is acknowledged": {given{volumeOn("a"), strictLocal, allowStrictLocal, acknowledge("other")}, local.reporting("adding data to")},
 		"strict-local, acknowledged":            {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged}, allowed().reporting(offline)},
-		"strict-local, attached after drain":    {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged, drained}, local.reporting("stop the workload")},
+		"strict-local, attached after drain":    {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged, afterTheDrain}, local.reporting("stop the workload")},
 
 		"only node":                       {given{onlyNodes("a"), volumeOn("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
 		"only node, two replicas":         {given{onlyNodes("a"), volumeOn("a a")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("allowDowntime")},
 		"only node, allowDowntime":        {given{onlyNodes("a"), volumeOn("a a"), allowDowntime}, allowed().reporting(offline)},
-		"only node, attached after drain": {given{onlyNodes("a"), volumeOn("a"), attachedTo("a"), allowDowntime, drained}, onlyReplica.reporting("stop the workload")},
+		"only node, attached after drain": {given{onlyNodes("a"), volumeOn("a"), attachedTo("a"), allowDowntime, afterTheDrain}, onlyReplica.reporting("stop the workload")},
 	})
 }
 
@@ -188,20 +188,20 @@ func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T
 	migrating, busy := blocked(storage.ReasonVolumeMigrating), blocked(storage.ReasonVolumeBusy)
 
 	threeReplicas := all(volumeOn("a b c"), attachedTo("b"))
-	restoreRequired := edit(func(v *longhorn.Volume) { v.Status.RestoreRequired = true })
-	standby := edit(func(v *longhorn.Volume) { v.Spec.Standby = true })
+	restoreRequired := editVolume(func(v *longhorn.Volume) { v.Status.RestoreRequired = true })
+	standby := editVolume(func(v *longhorn.Volume) { v.Spec.Standby = true })
 	restoring := engine(func(e *longhorn.Engine) { merge(&e.Status.RestoreStatus, `{"replica": {"isRestoring": true}}`) })
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"migration requested": {given{volumeOn("b c"), attachedTo("b"), edit(func(v *longhorn.Volume) { v.Spec.MigrationNodeID = "a" })}, migrating},
-		"migration running":   {given{threeReplicas, edit(func(v *longhorn.Volume) { v.Status.CurrentMigrationNodeID = "c" })}, migrating},
+		"migration requested": {given{volumeOn("b c"), attachedTo("b"), editVolume(func(v *longhorn.Volume) { v.Spec.MigrationNodeID = "a" })}, migrating},
+		"migration running":   {given{threeReplicas, editVolume(func(v *longhorn.Volume) { v.Status.CurrentMigrationNodeID = "c" })}, migrating},
 		"two active engines":  {given{threeReplicas, attachedTo("c")}, migrating},
 		"an inactive engine":  {given{threeReplicas, attachedTo("c"), engine(func(e *longhorn.Engine) { e.Spec.Active = false })}, allowed()},
 		"a deleted engine":    {given{threeReplicas, attachedTo("c"), engine(func(e *longhorn.Engine) { e.DeletionTimestamp = later })}, allowed()},
 		"restore":             {given{threeReplicas, restoreRequired}, busy.reporting("restore")},
 		"idle standby":        {given{threeReplicas, restoreRequired, standby}, allowed()},
 		"restoring standby":   {given{threeReplicas, restoreRequired, standby, restoring}, busy.reporting("restore")},
-		"clone":               {given{threeReplicas, edit(func(v *longhorn.Volume) { v.Status.CloneStatus.State = "initiated" })}, busy.reporting("clone")},
+		"clone":               {given{threeReplicas, editVolume(func(v *longhorn.Volume) { v.Status.CloneStatus.State = "initiated" })}, busy.reporting("clone")},
 		"expansion":           {given{threeReplicas, expanding}, busy.reporting("expansion")},
 	})
 }
@@ -213,7 +213,7 @@ func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.
 		"healthy":                {given{sharded("a b c", parity(1))}, allowed()},
 		"own shard failed":       {given{sharded("a b c", parity(1)), shardFailed("a")}, allowed()},
 		"another shard failed":   {given{sharded("a b c", parity(1)), shardFailed("b")}, intolerant.reporting("would lose 2 shards")},
-		"another node down":      {given{sharded("a b c", parity(1)), down("b")}, intolerant.reporting("would lose 2 shards")},
+		"another node down":      {given{sharded("a b c", parity(1)), nodeDown("b")}, intolerant.reporting("would lose 2 shards")},
 		"another node cordoned":  {given{sharded("a b c", parity(1)), cordoned("b")}, intolerant.reporting("would lose 2 shards")},
 		"another node disrupted": {given{sharded("a b c", parity(1)), disrupted("b")}, intolerant.reporting("would lose 2 shards")},
 		"enough parity":          {given{sharded("a b c", parity(2)), disrupted("b")}, allowed()},
@@ -230,11 +230,11 @@ func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		"the only replica moves":  {given{volumeOn("a"), evict}, blocked(storage.ReasonReplicaOnNode).evictable()},
 		"no spare node":           {given{volumeOn("a b c"), evict}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("spec.reboot.strategy: WaitHealthy")},
 		"losses are not accepted": {given{volumeOn("a"), strictLocal, acceptLoss("data"), evict}, blocked(storage.ReasonStrictLocal).notEvictable()},
-		"empty replicas stay":     {given{volumeOn("a"), emptyOn("a"), evict}, allowed()},
+		"empty replicas stay":     {given{volumeOn("a"), replicaEmptyOn("a"), evict}, allowed()},
 		"evacuated":               {given{volumeOn("b c"), attachedTo("a"), evict}, allowed()},
-		"evacuated but degraded":  {given{volumeOn("b c"), attachedTo("a"), failedOn("b"), failedOn("c"), evict}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
-		"down, enough elsewhere":  {given{volumeOn("a b c"), down("a"), evict}, allowed()},
-		"down, too few elsewhere": {given{volumeOn("a b c"), down("a"), failedOn("c"), evict}, blocked(storage.ReasonVolumeDegraded)},
+		"evacuated but degraded":  {given{volumeOn("b c"), attachedTo("a"), replicaFailedOn("b"), replicaFailedOn("c"), evict}, blocked(storage.ReasonNoHealthyReplicaElsewhere)},
+		"down, enough elsewhere":  {given{volumeOn("a b c"), nodeDown("a"), evict}, allowed()},
+		"down, too few elsewhere": {given{volumeOn("a b c"), nodeDown("a"), replicaFailedOn("c"), evict}, blocked(storage.ReasonVolumeDegraded)},
 	})
 }
 
@@ -249,11 +249,11 @@ func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testi
 		"by policy":                           {given: given{volumeOn("a b c"), skip}, skips: true},
 		"last replica with consent":           {given: given{volumeOn("a"), allowStopped}, skips: true},
 		"last replica without consent":        {given: given{volumeOn("a")}, skips: false},
-		"replica on a deleted Node":           {given: given{volumeOn("a b c"), deleted("c")}, skips: true},
-		"the same with an empty replica here": {given: given{volumeOn("a b c"), emptyOn("a"), deleted("c")}, skips: true},
-		"the same with only the engine here":  {given: given{volumeOn("b c"), attachedTo("a"), deleted("c")}, skips: false},
-		"failed replica on a deleted Node":    {given: given{volumeOn("a b c"), failedOn("c"), deleted("c")}, skips: false},
-		"empty replica on a deleted Node":     {given: given{volumeOn("a b c"), emptyOn("c"), deleted("c")}, skips: false},
+		"replica on a deleted Node":           {given: given{volumeOn("a b c"), nodeDeleted("c")}, skips: true},
+		"the same with an empty replica here": {given: given{volumeOn("a b c"), replicaEmptyOn("a"), nodeDeleted("c")}, skips: true},
+		"the same with only the engine here":  {given: given{volumeOn("b c"), attachedTo("a"), nodeDeleted("c")}, skips: false},
+		"failed replica on a deleted Node":    {given: given{volumeOn("a b c"), replicaFailedOn("c"), nodeDeleted("c")}, skips: false},
+		"empty replica on a deleted Node":     {given: given{volumeOn("a b c"), replicaEmptyOn("c"), nodeDeleted("c")}, skips: false},
 	} {
 		c := test.given.build()
 		check.EqualIn(t, name, test.skips, c.state().SkipsInstanceManagers(c.request))

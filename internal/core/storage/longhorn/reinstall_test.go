@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func wiped(on string) change { return diskConditions(on, notReady("DiskFilesystemChanged")) }
+func diskWiped(on string) change { return diskConditions(on, notReady("DiskFilesystemChanged")) }
 
 // newDisk makes Longhorn accept another file system in place of the node's disk.
 func newDisk(on string) change {
@@ -23,13 +23,13 @@ func reinstalled(on string) change {
 }
 
 func offlineRebuilding(value string) change {
-	return edit(func(v *longhorn.Volume) { v.Spec.OfflineRebuilding = value })
+	return editVolume(func(v *longhorn.Volume) { v.Spec.OfflineRebuilding = value })
 }
 
-// recovery names the objects that a longhorn.Recovery changes.
+// recovery names the objects that a longhorn.Recovery changes. A disk is NODE/NAME.
 type recovery struct {
 	StartsRebuildOf, EndsRebuildOf, DeletesReplica, ForgetsDisk, ClearsPreviousDisksOf string
-	Pending                                                                            bool
+	Pending                                                                            bool // until all of that has taken effect
 }
 
 func plannedRecovery(g given) recovery {
@@ -60,45 +60,47 @@ func plannedRecovery(g given) recovery {
 }
 
 func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t *testing.T) {
+	const replicaOnA = "replica-0"
+
 	threeReplicas := all(volumeOn("a b c"), offlineRebuilding("ignored"))
-	reinstalledEmpty := all(reinstalled("a"), wiped("a"))
-	rebuildStartedByIchor := edit(func(v *longhorn.Volume) { v.Annotations.Rebuild = "true" })
+	reinstalledEmpty := all(reinstalled("a"), diskWiped("a"))
+	rebuildStartedByIchor := editVolume(func(v *longhorn.Volume) { v.Annotations.Rebuild = "true" })
 	unidentified := diskStatus("a", func(d *longhorn.DiskStatus) { *d = longhorn.DiskStatus{} })
 
 	for name, test := range map[string]struct {
 		given given
 		want  recovery
 	}{
-		"empty disk":          {given{threeReplicas, reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
-		"attached":            {given{threeReplicas, attachedTo("b"), failedOn("a"), reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
-		"never attached":      {given{volumeOn("a b"), emptyOn("a"), emptyOn("b"), reinstalledEmpty}, recovery{DeletesReplica: "replica-0", ForgetsDisk: "a/disk", Pending: true}},
-		"added again by hand": {given{threeReplicas, reinstalled("a"), newDisk("a")}, recovery{DeletesReplica: "replica-0", Pending: true}},
+		"empty disk":          {given{threeReplicas, reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
+		"attached":            {given{threeReplicas, attachedTo("b"), replicaFailedOn("a"), reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
+		"never attached":      {given{volumeOn("a b"), replicaEmptyOn("a"), replicaEmptyOn("b"), reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
+		"added again by hand": {given{threeReplicas, reinstalled("a"), newDisk("a")}, recovery{DeletesReplica: replicaOnA, Pending: true}},
 		"records are removed": {given{volumeOn("b c"), reinstalled("a"), newDisk("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 		"a replica is missing": {
 			given{volumeOn("b c"), wantsReplicas(3), offlineRebuilding("ignored"), reinstalled("a"), newDisk("a")}, recovery{StartsRebuildOf: "data", ClearsPreviousDisksOf: "a", Pending: true},
 		},
 		"disk kept its data":   {given{threeReplicas, reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
-		"but missed writes":    {given{threeReplicas, failedOn("a"), reinstalled("a")}, recovery{StartsRebuildOf: "data", ClearsPreviousDisksOf: "a", Pending: true}},
+		"but missed writes":    {given{threeReplicas, replicaFailedOn("a"), reinstalled("a")}, recovery{StartsRebuildOf: "data", ClearsPreviousDisksOf: "a", Pending: true}},
 		"disk is not readable": {given{volumeOn("a b"), reinstalled("a"), diskConditions("a", notReady("NoDiskInfo"))}, recovery{Pending: true}},
 		"disk is unidentified": {given{volumeOn("a b"), reinstalled("a"), unidentified}, recovery{Pending: true}},
 
-		"not reinstalled":       {given{threeReplicas, wiped("a")}, recovery{}},
-		"another disk was":      {given{volumeOn("a b"), wiped("a"), node("a", func(n *longhorn.Node) { n.Annotations.PreviousDisks = "other" })}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
-		"the Node is gone":      {given{threeReplicas, reinstalledEmpty, deleted("a")}, recovery{}},
-		"the node is not ready": {given{threeReplicas, reinstalledEmpty, down("a")}, recovery{Pending: true}},
+		"not reinstalled":       {given{threeReplicas, diskWiped("a")}, recovery{}},
+		"another disk was":      {given{volumeOn("a b"), diskWiped("a"), node("a", func(n *longhorn.Node) { n.Annotations.PreviousDisks = "other" })}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"the Node is gone":      {given{threeReplicas, reinstalledEmpty, nodeDeleted("a")}, recovery{}},
+		"the node is not ready": {given{threeReplicas, reinstalledEmpty, nodeDown("a")}, recovery{Pending: true}},
 		"its manager is new":    {given{threeReplicas, reinstalledEmpty, managerReadyFor("a", time.Second)}, recovery{Pending: true}},
 
 		"only replica":          {given{volumeOn("a"), reinstalledEmpty}, recovery{Pending: true}},
-		"only replica, failed":  {given{volumeOn("a"), failedOn("a"), reinstalledEmpty}, recovery{Pending: true}},
-		"only replica, empty":   {given{volumeOn("a"), emptyOn("a"), reinstalledEmpty}, recovery{Pending: true}},
+		"only replica, failed":  {given{volumeOn("a"), replicaFailedOn("a"), reinstalledEmpty}, recovery{Pending: true}},
+		"only replica, empty":   {given{volumeOn("a"), replicaEmptyOn("a"), reinstalledEmpty}, recovery{Pending: true}},
 		"only replica, later":   {given{volumeOn("a"), reinstalled("a"), newDisk("a")}, recovery{Pending: true}},
-		"the other has failed":  {given{volumeOn("a b"), failedOn("b"), reinstalledEmpty}, recovery{Pending: true}},
-		"the other is wiped":    {given{volumeOn("a b"), wiped("b"), reinstalledEmpty}, recovery{Pending: true}},
-		"the other is down":     {given{volumeOn("a b"), down("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the other has failed":  {given{volumeOn("a b"), replicaFailedOn("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the other is wiped":    {given{volumeOn("a b"), diskWiped("b"), reinstalledEmpty}, recovery{Pending: true}},
+		"the other is down":     {given{volumeOn("a b"), nodeDown("b"), reinstalledEmpty}, recovery{Pending: true}},
 		"the status is too old": {given{volumeOn("a b"), attachedTo("c"), managerDown("c"), reinstalledEmpty}, recovery{Pending: true}},
 
-		"volume opts out": {given{threeReplicas, offlineRebuilding("disabled"), failedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
-		"setting is on":   {given{threeReplicas, setting("offline-replica-rebuilding", "true"), failedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"volume opts out": {given{threeReplicas, offlineRebuilding("disabled"), replicaFailedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"setting is on":   {given{threeReplicas, setting("offline-replica-rebuilding", "true"), replicaFailedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 		"rebuilding":      {given{volumeOn("b c"), wantsReplicas(3), rebuildStartedByIchor}, recovery{Pending: true}},
 		"too few nodes":   {given{threeReplicas, wantsReplicas(20), rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
 		"rebuilt":         {given{threeReplicas, rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
@@ -115,14 +117,14 @@ func TestLostDiskBlocksWithItsRemedy(t *testing.T) {
 	)
 
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"wiped":            {given{volumeOn("a b"), wiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
-		"wiped, failed":    {given{volumeOn("a b"), attachedTo("a"), failedOn("b"), wiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
+		"wiped":            {given{volumeOn("a b"), diskWiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
+		"wiped, failed":    {given{volumeOn("a b"), attachedTo("a"), replicaFailedOn("b"), diskWiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
 		"added again":      {given{volumeOn("a b"), newDisk("b")}, changed.reporting(deleteReplicas + "\n")},
-		"Ichor recovers":   {given{volumeOn("a b"), wiped("b"), reinstalled("b")}, changed.reporting("wait for Ichor to remove")},
-		"a last replica":   {given{volumeOn("a b"), volume("only", "b"), wiped("b")}, changed.reporting("last replica on it: only\n")},
-		"other is deleted": {given{volumeOn("b c"), volume("own", "a b"), wiped("b"), deleted("c")}, changed.reporting("last replica on it: data\n")},
+		"Ichor recovers":   {given{volumeOn("a b"), diskWiped("b"), reinstalled("b")}, changed.reporting("wait for Ichor to remove")},
+		"a last replica":   {given{volumeOn("a b"), volume("only", "b"), diskWiped("b")}, changed.reporting("last replica on it: only\n")},
+		"other is deleted": {given{volumeOn("b c"), volume("own", "a b"), diskWiped("b"), nodeDeleted("c")}, changed.reporting("last replica on it: data\n")},
 		"on the own node":  {given{volumeOn("a"), newDisk("a")}, changed.reporting("last replica on it: data\n")},
-		"not needed":       {given{volumeOn("a b"), wiped("a")}, allowed()},
+		"not needed":       {given{volumeOn("a b"), diskWiped("a")}, allowed()},
 	})
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"Longhorn evicts nothing from it": {given{volumeOn("a b"), newDisk("a")}, changed.notEvictable().reporting("longhorndiskuuid=a/disk")},

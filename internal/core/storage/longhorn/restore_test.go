@@ -16,19 +16,19 @@ import (
 func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot, current given
-		lost              string
+		lost              string // the volume, or empty if none is lost
 	}{
 		"only on the control plane":     {snapshot: given{volumeOn("a b")}, lost: "data"},
 		"one replica on a worker":       {snapshot: given{volumeOn("a b c")}},
-		"only a failed one on a worker": {snapshot: given{volumeOn("a b c"), failedOn("c")}, lost: "data"},
-		"never written":                 {snapshot: given{volumeOn("a"), emptyOn("a")}},
+		"only a failed one on a worker": {snapshot: given{volumeOn("a b c"), replicaFailedOn("c")}, lost: "data"},
+		"never written":                 {snapshot: given{volumeOn("a"), replicaEmptyOn("a")}},
 		"more shards than parity":       {snapshot: given{sharded("a b c", parity(1))}, lost: "data"},
 		"as many shards as parity":      {snapshot: given{sharded("a b c", parity(2))}},
 		"unchanged":                     {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c")}},
 		"moved to a worker since":       {snapshot: given{volumeOn("a b")}, current: given{volumeOn("c")}, lost: "data"},
 		"moved between workers since":   {snapshot: given{volumeOn("c")}, current: given{addNodes("d"), volumeOn("d")}, lost: "data"},
-		"the worker is down":            {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), down("c")}, lost: "data"},
-		"being rebuilt":                 {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), emptyOn("c")}, lost: "data"},
+		"the worker is down":            {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), nodeDown("c")}, lost: "data"},
+		"being rebuilt":                 {snapshot: given{volumeOn("a c")}, current: given{volumeOn("a c"), replicaEmptyOn("c")}, lost: "data"},
 		"shard moved since":             {snapshot: given{sharded("a b c", parity(2))}, current: given{addNodes("d"), sharded("a b d", parity(2))}, lost: "data"},
 		"deleted since":                 {snapshot: given{volumeOn("a b")}, current: given{}},
 		"created since":                 {snapshot: given{}, current: given{volumeOn("c")}, lost: "data"},

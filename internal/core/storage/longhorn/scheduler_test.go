@@ -15,9 +15,9 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	twoReplicas := volumeOn("a b")
 	shareNodes, separateDisks := setting("replica-soft-anti-affinity", "true"), setting("replica-disk-soft-anti-affinity", "false")
 	nodeAffinity := func(value string) change {
-		return edit(func(v *longhorn.Volume) { v.Spec.ReplicaSoftAntiAffinity = value })
+		return editVolume(func(v *longhorn.Volume) { v.Spec.ReplicaSoftAntiAffinity = value })
 	}
-	v2 := all(edit(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" }),
+	v2 := all(editVolume(func(v *longhorn.Volume) { v.Spec.DataEngine = "v2" }),
 		manager("b", func(m *longhorn.InstanceManager) { m.Spec.DataEngine = "v2" }),
 		manager("c", func(m *longhorn.InstanceManager) { m.Spec.DataEngine = "v2" }))
 	blockDisk := diskSpec("c", func(d *longhorn.DiskSpec) { d.Type = "block" })
@@ -25,7 +25,7 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"all nodes have a replica": {given{volumeOn("a b c")}, noNodeLeft.reporting("add a storage node, lower its numberOfReplicas, or set")},
 		"no other node":            {given{onlyNodes("a"), volumeOn("a")}, noNodeLeft.reporting("add a storage node\n")},
-		"down":                     {given{twoReplicas, down("c")}, noNodeLeft},
+		"down":                     {given{twoReplicas, nodeDown("c")}, noNodeLeft},
 		"cordoned":                 {given{twoReplicas, cordoned("c")}, noNodeLeft},
 		"disrupted":                {given{twoReplicas, disrupted("c")}, noNodeLeft},
 		"scheduling disabled":      {given{twoReplicas, schedulingDisabled("c")}, noNodeLeft},
@@ -40,9 +40,9 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 		"V2 volume, block disk":         {given{twoReplicas, v2, blockDisk}, waitsForEviction},
 		"V2 volume, V1 rebuilds off":    {given{twoReplicas, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v1":"0"}`)}, waitsForEviction},
 		"V2 volume, V2 rebuilds off":    {given{twoReplicas, v2, blockDisk, setting("concurrent-replica-rebuild-per-node-limit", `{"v2":"0"}`)}, blocked(storage.ReasonRebuildLimitZero).notEvictable()},
-		"a failed replica needs a disk": {given{addNodes("d"), volumeOn("a b c"), failedOn("b"), diskDisabled("b")}, noNodeLeft},
+		"a failed replica needs a disk": {given{addNodes("d"), volumeOn("a b c"), replicaFailedOn("b"), diskDisabled("b")}, noNodeLeft},
 		"an evicted replica needs one":  {given{addNodes("d"), volumeOn("a b c"), evicting("b")}, noNodeLeft},
-		"a lost replica needs one":      {given{addNodes("d"), volumeOn("a b c"), down("b")}, noNodeLeft},
+		"a lost replica needs one":      {given{addNodes("d"), volumeOn("a b c"), nodeDown("b")}, noNodeLeft},
 
 		"replicas may share a node":     {given{volumeOn("a b c"), shareNodes}, waitsForEviction},
 		"the volume allows it":          {given{volumeOn("a b c"), nodeAffinity("enabled")}, waitsForEviction},
@@ -61,12 +61,12 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	)
 
 	twoReplicas := all(volumeOn("a b"), inZone("b", "east", "one"), inZone("c", "east", "two"))
-	wantsNode := edit(func(v *longhorn.Volume) { v.Spec.NodeSelector = []string{"fast"} })
-	wantsDisk := edit(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd", "nvme"} })
+	wantsNode := editVolume(func(v *longhorn.Volume) { v.Spec.NodeSelector = []string{"fast"} })
+	wantsDisk := editVolume(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd", "nvme"} })
 	taggedNode := node("c", func(n *longhorn.Node) { n.Spec.Tags = []string{"fast"} })
 	taggedDisk := func(tags ...string) change { return diskSpec("c", func(d *longhorn.DiskSpec) { d.Tags = tags }) }
-	requires := func(region, zone string) change {
-		return edit(func(v *longhorn.Volume) {
+	requiresRegionAndZone := func(region, zone string) change {
+		return editVolume(func(v *longhorn.Volume) {
 			v.Spec.TopologyRequirement = []longhorn.TopologyTerm{{Region: region, Zone: zone}}
 		})
 	}
@@ -81,42 +81,41 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 		"tagged nodes are reserved": {given{twoReplicas, taggedNode, reserveTagged}, tags},
 		"untagged nodes are not":    {given{twoReplicas, reserveTagged}, waitsForEviction},
 
-		"required zone":      {given{twoReplicas, requires("", "two")}, waitsForEviction},
-		"required region":    {given{twoReplicas, requires("east", "")}, waitsForEviction},
-		"wrong zone":         {given{twoReplicas, requires("east", "one")}, topology},
-		"wrong region":       {given{twoReplicas, requires("west", "two")}, topology},
+		"required zone":      {given{twoReplicas, requiresRegionAndZone("", "two")}, waitsForEviction},
+		"required region":    {given{twoReplicas, requiresRegionAndZone("east", "")}, waitsForEviction},
+		"wrong zone":         {given{twoReplicas, requiresRegionAndZone("east", "one")}, topology},
+		"wrong region":       {given{twoReplicas, requiresRegionAndZone("west", "two")}, topology},
 		"an unused zone":     {given{twoReplicas, separateZones}, waitsForEviction},
 		"all zones are used": {given{twoReplicas, separateZones, inZone("c", "east", "one")}, blocked(storage.ReasonZoneAntiAffinity).notEvictable()},
 	})
 }
 
-// A replica can be evicted only if another node has room for it. In every case the volume's size is 10 GiB, of which 1 GiB is used, and by
-// default 25 GiB of each disk must stay free.
+// Each disk has 100 GiB, of which 25 must stay free. Each volume has 10 GiB, of which 1 is used, and one of two data shards takes 5.
 func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	noSpace := blocked(storage.ReasonNoSpace).notEvictable()
 
 	twoReplicas := volumeOn("a b")
-	reserved := func(on string, size int64) change {
+	reservedGiB := func(on string, size int64) change {
 		return diskSpec(on, func(d *longhorn.DiskSpec) { d.StorageReserved = size * gib })
 	}
-	available := func(size int64) change {
+	availableGiBOnC := func(size int64) change {
 		return diskStatus("c", func(d *longhorn.DiskStatus) { d.StorageAvailable = size * gib })
 	}
-	needsSSD := edit(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd"} })
+	needsSSD := editVolume(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd"} })
 
 	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
-		"fits exactly":         {given{twoReplicas, reserved("c", 90)}, waitsForEviction},
-		"too much reserved":    {given{twoReplicas, reserved("c", 91)}, noSpace.reporting("add capacity")},
-		"over-provisioning":    {given{twoReplicas, reserved("c", 95), setting("storage-over-provisioning-percentage", "200")}, waitsForEviction},
-		"enough stays free":    {given{twoReplicas, available(27)}, waitsForEviction},
-		"too little stays":     {given{twoReplicas, available(26)}, noSpace},
+		"fits exactly":         {given{twoReplicas, reservedGiB("c", 90)}, waitsForEviction},
+		"too much reserved":    {given{twoReplicas, reservedGiB("c", 91)}, noSpace.reporting("add capacity")},
+		"over-provisioning":    {given{twoReplicas, reservedGiB("c", 95), setting("storage-over-provisioning-percentage", "200")}, waitsForEviction},
+		"enough stays free":    {given{twoReplicas, availableGiBOnC(27)}, waitsForEviction},
+		"too little stays":     {given{twoReplicas, availableGiBOnC(26)}, noSpace},
 		"disk under pressure":  {given{twoReplicas, diskConditions("c", unschedulable())}, noSpace},
-		"scheduled space adds": {given{twoReplicas, volume("second", "a b"), reserved("c", 85)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
-		"used space adds":      {given{twoReplicas, volume("second", "a b"), available(27)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
-		"a shard is smaller":   {given{addNodes("d"), sharded("a b c", parity(1)), reserved("d", 95)}, waitsForEviction},
+		"scheduled space adds": {given{twoReplicas, volume("second", "a b"), reservedGiB("c", 85)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
+		"used space adds":      {given{twoReplicas, volume("second", "a b"), availableGiBOnC(27)}, blocked(storage.ReasonNoSpace, storage.ReasonReplicaOnNode).notEvictable().reporting("second: does not fit")},
+		"a shard is smaller":   {given{addNodes("d"), sharded("a b c", parity(1)), reservedGiB("d", 95)}, waitsForEviction},
 
 		"the emptiest disk is used first": {
-			given{addNodes("d"), reserved("c", 85), diskSpec("c", func(d *longhorn.DiskSpec) { d.Tags = []string{"ssd"} }), twoReplicas, volume("second", "a b"), needsSSD},
+			given{addNodes("d"), reservedGiB("c", 85), diskSpec("c", func(d *longhorn.DiskSpec) { d.Tags = []string{"ssd"} }), twoReplicas, volume("second", "a b"), needsSSD},
 			waitsForEviction,
 		},
 	})

@@ -14,8 +14,8 @@ import (
 
 var incomplete = unknown(storage.ReasonDataIncomplete)
 
-func cached(c *cluster)     { c.Cached = true }
-func dump(c *cluster)       { c.Dump = true }
+func fromCache(c *cluster)  { c.Cached = true }
+func fromDump(c *cluster)   { c.Dump = true }
 func noVolumes(c *cluster)  { c.Volumes = nil }
 func noReplicas(c *cluster) { c.Replicas = nil }
 func noEngines(c *cluster)  { c.Engines = nil }
@@ -66,53 +66,53 @@ func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 }
 
 func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
-	inState := func(state string) change { return edit(func(v *longhorn.Volume) { v.Status.State = state }) }
+	inState := func(state string) change { return editVolume(func(v *longhorn.Volume) { v.Status.State = state }) }
 	scheduled := func(name string) change {
 		return diskStatus("c", func(d *longhorn.DiskStatus) { d.ScheduledReplica = map[string]int64{name: gib} })
 	}
 
 	// Check a reboot of node a. It holds no replica, so the check can fail only because objects are missing from the dump.
 	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
-		"complete":               {given{dump, volumeOn("b c"), scheduled("replica-1")}, allowed()},
-		"complete with shards":   {given{dump, sharded("b c", parity(1)), scheduled("shard-c")}, allowed()},
-		"no Kubernetes Nodes":    {given{dump, func(c *cluster) { c.KubernetesNodes = nil }}, incomplete.reporting("the Kubernetes Nodes")},
-		"no Longhorn nodes":      {given{dump, func(c *cluster) { c.Nodes = nil }}, incomplete.reporting("lacks nodes.longhorn.io")},
-		"no instance managers":   {given{dump, func(c *cluster) { c.InstanceManagers = nil }}, incomplete.reporting("instancemanagers.longhorn.io")},
-		"one Kubernetes Node":    {given{dump, withoutKubeNode("c")}, incomplete.reporting("Kubernetes Node c")},
-		"a deleted Node":         {given{dump, deleted("c")}, allowed()},
-		"one Longhorn node":      {given{dump, volumeOn("c"), withoutLonghornNode("c")}, incomplete.reporting("Longhorn node c")},
-		"a Node without storage": {given{dump, unregistered("d", "")}, allowed()},
+		"complete":               {given{fromDump, volumeOn("b c"), scheduled("replica-1")}, allowed()},
+		"complete with shards":   {given{fromDump, sharded("b c", parity(1)), scheduled("shard-c")}, allowed()},
+		"no Kubernetes Nodes":    {given{fromDump, func(c *cluster) { c.KubernetesNodes = nil }}, incomplete.reporting("the Kubernetes Nodes")},
+		"no Longhorn nodes":      {given{fromDump, func(c *cluster) { c.Nodes = nil }}, incomplete.reporting("lacks nodes.longhorn.io")},
+		"no instance managers":   {given{fromDump, func(c *cluster) { c.InstanceManagers = nil }}, incomplete.reporting("instancemanagers.longhorn.io")},
+		"one Kubernetes Node":    {given{fromDump, withoutKubeNode("c")}, incomplete.reporting("Kubernetes Node c")},
+		"a deleted Node":         {given{fromDump, nodeDeleted("c")}, allowed()},
+		"one Longhorn node":      {given{fromDump, volumeOn("c"), withoutLonghornNode("c")}, incomplete.reporting("Longhorn node c")},
+		"a Node without storage": {given{fromDump, unregistered("d", "")}, allowed()},
 
-		"no volume status":      {given{dump, volumeOn("c"), inState("")}, incomplete.reporting("status of volume data")},
-		"a new volume":          {given{dump, volumeOn("c"), emptyOn("c"), inState("")}, allowed()},
-		"no replicas":           {given{dump, volumeOn("c"), noReplicas}, incomplete.reporting("replicas.longhorn.io of volume data")},
-		"none yet":              {given{dump, volumeOn("c"), noReplicas, inState("creating")}, allowed()},
-		"none any more":         {given{dump, volumeOn("c"), noReplicas, edit(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, allowed()},
-		"no shards":             {given{dump, sharded("b c", parity(1)), func(c *cluster) { c.Shards = nil }}, incomplete.reporting("shards.longhorn.io of volume data")},
-		"a scheduled replica":   {given{dump, volumeOn("b"), scheduled("other")}, incomplete.reporting("scheduled on node c")},
-		"stale on a down node":  {given{dump, volumeOn("b"), scheduled("other"), down("c")}, allowed()},
-		"no replica at all":     {given{dump, scheduled("other"), down("c")}, incomplete.reporting("scheduled on node c")},
+		"no volume status":      {given{fromDump, volumeOn("c"), inState("")}, incomplete.reporting("status of volume data")},
+		"a new volume":          {given{fromDump, volumeOn("c"), replicaEmptyOn("c"), inState("")}, allowed()},
+		"no replicas":           {given{fromDump, volumeOn("c"), noReplicas}, incomplete.reporting("replicas.longhorn.io of volume data")},
+		"none yet":              {given{fromDump, volumeOn("c"), noReplicas, inState("creating")}, allowed()},
+		"none any more":         {given{fromDump, volumeOn("c"), noReplicas, editVolume(func(v *longhorn.Volume) { v.DeletionTimestamp = later })}, allowed()},
+		"no shards":             {given{fromDump, sharded("b c", parity(1)), func(c *cluster) { c.Shards = nil }}, incomplete.reporting("shards.longhorn.io of volume data")},
+		"a scheduled replica":   {given{fromDump, volumeOn("b"), scheduled("other")}, incomplete.reporting("scheduled on node c")},
+		"stale on a down node":  {given{fromDump, volumeOn("b"), scheduled("other"), nodeDown("c")}, allowed()},
+		"no replica at all":     {given{fromDump, scheduled("other"), nodeDown("c")}, incomplete.reporting("scheduled on node c")},
 		"live lists may dangle": {given{volumeOn("b"), scheduled("other")}, allowed()},
 	})
 }
 
 func TestNodeWithAReplicaHoldsDataEvenAfterItsDeletion(t *testing.T) {
-	state := given{volumeOn("b"), attachedTo("a"), volume("next", "c"), volume("last", "b"), attachedTo("c"), deleted("b")}.build().state()
+	state := given{volumeOn("b"), attachedTo("a"), volume("next", "c"), volume("last", "b"), attachedTo("c"), nodeDeleted("b")}.build().state()
 
-	check.Equal(t, "b", state.Nodes()[1].Name)
-
-	for node, want := range map[string]bool{"a": false, "b": true, "c": true, "z": false} {
-		check.Equal(t, want, state.HoldsData(node))
-	}
+	check.EqualIn(t, "the deleted Node stays listed", "b", state.Nodes()[1].Name)
+	check.EqualIn(t, "only an attachment", false, state.HoldsData("a"))
+	check.EqualIn(t, "replicas on a deleted Node", true, state.HoldsData("b"))
+	check.EqualIn(t, "a replica", true, state.HoldsData("c"))
+	check.EqualIn(t, "an unknown node", false, state.HoldsData("z"))
 }
 
 func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
-	claimed := edit(func(v *longhorn.Volume) {
+	claimed := editVolume(func(v *longhorn.Volume) {
 		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
 	})
 	c := given{
-		volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuilding("c"), claimed,
-		volume("other", "b c"), attachedTo("a"), rebuilding("c"), volume("another", "b c"), attachedTo("a"), rebuilding("c"),
+		volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuildingOn("c"), claimed,
+		volume("other", "b c"), attachedTo("a"), rebuildingOn("c"), volume("another", "b c"), attachedTo("a"), rebuildingOn("c"),
 	}.build()
 	verdict := c.state().Delete(c.request)
 

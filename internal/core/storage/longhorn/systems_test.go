@@ -25,11 +25,11 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	}{
 		"Longhorn agrees":               {given: given{volumeOn("b c")}, action: storage.StepWait, message: local},
 		"an eviction would not help":    {given: given{volumeOn("a b")}, action: storage.StepWait, message: "1 volume blocks node a: " + local},
-		"both block":                    {given: given{volumeOn("a"), down("a")}, action: storage.StepWait, message: "2 volumes block"},
+		"both block":                    {given: given{volumeOn("a"), nodeDown("a")}, action: storage.StepWait, message: "2 volumes block"},
 		"strategy None is for Longhorn": {given: given{volumeOn("a"), strategy(bootstrapv1.StorageStrategyNone)}, action: storage.StepWait, message: local},
 		"only Longhorn's data is left":  {given: given{volumeOn("a b"), acceptLoss("pv-db")}, action: storage.StepEvict, message: "must move"},
 		"both agree":                    {given: given{volumeOn("b c"), acceptLoss("pv-db")}, action: storage.StepAllowDrain, message: "was accepted"},
-		"the machine is gone":           {given: given{volumeOn("a"), down("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.StepAllowDrain, message: "no longer exist"},
+		"the machine is gone":           {given: given{volumeOn("a"), nodeDown("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.StepAllowDrain, message: "no longer exist"},
 		"one is unknown":                {given: given{volumeOn("a b")}, localVolumesErr: errors.New("forbidden"), action: storage.StepWait, message: "forbidden"},
 	} {
 		c := test.given.build()
@@ -44,7 +44,7 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 }
 
 func TestDeletionDuringARebuildWaitsAsUnsafeAndNotAsBlocked(t *testing.T) {
-	c := given{volumeOn("a b c"), attachedTo("b"), rebuilding("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
+	c := given{volumeOn("a b c"), attachedTo("b"), rebuildingOn("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
 
 	step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
 	check.Equal(t, storage.StepWait, step.Action)
