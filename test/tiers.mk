@@ -48,15 +48,17 @@ test-unit test-smoke: export ICHOR_TEST_OLD_VALIDATORS ?= false
 test: ## Run the unit tier and three integration suites
 	$(MAKE) -j1 test-unit test-smoke
 
-ONE = $(call folders,'^func $(firstword $(subst /, ,$(NAME)))\b' -- '*_test.go')
+NAMED = $(call folders,'^func $(firstword $(subst /, ,$(NAME)))\b' -- '*_test.go')
+# A story may have a scenario of the same name, which runs only if CLOCK asks for it.
+ONE = $(or $(if $(CLOCK),$(filter $(SCENARIO_PACKAGES),$(NAMED)),$(filter-out $(SCENARIO_PACKAGES),$(NAMED))),$(NAMED))
 ONE_VIRTUAL = $(if $(filter real,$(CLOCK)),,$(filter $(VIRTUAL_PACKAGES),$(ONE)))
 ONE_REAL = $(filter-out $(ONE_VIRTUAL),$(ONE))
 BOTH_TAGS = integration,e2e
 
 test-one: ## Run one test of any tier: NAME=TestName or NAME=TestName/case
 	$(if $(and $(NAME),$(ONE)),,$(error no test is named "$(NAME)"; set NAME to the whole name of a test function))
-	$(if $(ONE_REAL),@$(call go-test,$(BOTH_TAGS)) -timeout 90m -v $(ONE_REAL) -run "^$$NAME$$" $(FLAGS))
-	$(if $(ONE_VIRTUAL),@$(GO_TEST_VIRTUAL) -timeout 90m -v $(ONE_VIRTUAL) -run "^$$NAME$$" $(FLAGS))
+	$(if $(ONE_REAL),@$(call go-test,$(BOTH_TAGS)) -timeout 90m -v $(ONE_REAL) -run "^$${NAME//\//\$$/^}$$" $(FLAGS))
+	$(if $(ONE_VIRTUAL),@$(GO_TEST_VIRTUAL) -timeout 90m -v $(ONE_VIRTUAL) -run "^$${NAME//\//\$$/^}$$" $(FLAGS))
 
 test-unit: ## Tier 1: one package without servers; beside the product's code
 	@$(call go-test) $(call packages,$(UNIT)) $(FLAGS)
@@ -78,7 +80,7 @@ test-smoke:
 	$(call suites,$(call packages,$(SMOKE)))
 
 test-suites: test-tools
-	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) ./test/realtalos) $(call folders,'^//go:build integration'))
+	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) ./test/realtalos) $(call packages,$(call folders,'^//go:build integration')))
 	$(if $(ICHOR_OLDEST_KUBERNETES),$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(FLAGS),@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES")
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
