@@ -26,8 +26,8 @@ func (r *run) checkAge(ctx context.Context) (doubtful []string, err error) {
 
 	verdict := history.Judge(folder, checkout.Directory(r.Folder.Path).RelationTo(ctx, history.Origin))
 	if len(verdict.Undone) > 0 {
-		return nil, refusef("nothing was applied: %s is older than the folder that was applied last, and would undo edits of %s: "+
-			"update it, for example with git pull once those edits are pushed. To undo them on purpose, add --revert", r.Folder.Path, prose.Names(verdict.Undone))
+		return nil, refusef("nothing was applied: %s is older than the folder that was applied last, and would revert edits of %s: "+
+			"update it, for example with git pull once those edits are pushed. To revert them on purpose, add --revert", r.Folder.Path, prose.Names(verdict.Undone))
 	}
 
 	return verdict.Doubtful, nil

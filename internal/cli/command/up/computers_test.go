@@ -51,7 +51,7 @@ func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *tes
 	if t.Log(seen); *editSeed == 0 {
 		NewWithT(t).Expect(slices.Collect(maps.Keys(seen))).To(ContainElements(
 			"changed a node", "changed a node alone", "killed", "restored", "is in use by", "was killed or cut off", "Continuing from the state",
-			"is older", "May undo an edit", "cannot confirm"))
+			"is older", "May revert an edit", "cannot confirm"))
 	}
 }
 
@@ -136,7 +136,7 @@ func TestOlderCheckoutDeletesAColleaguesHostOnlyWithRevert(t *testing.T) {
 		b.checkout.hosts = append(b.checkout.hosts, hostFile{"new", "worker", "192.0.2.99", "/dev/sda"})
 		b.edit()
 		s.convergesFrom(b)
-		b.Expect(b.output.String()).NotTo(ContainSubstring("May undo"), "a current checkout gets no warning")
+		b.Expect(b.output.String()).NotTo(ContainSubstring("May revert"), "a current checkout gets no warning")
 
 		a.Expect(a.up(time.Hour, false)).To(MatchError(MatchRegexp(`lab is older than .*TalosHost ns/new.*add --revert`)))
 		a.Expect(a.snapshot().host("new").DeletionTimestamp).To(BeNil())

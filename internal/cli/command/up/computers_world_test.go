@@ -151,7 +151,7 @@ func (c *computer) pull(other *computer) {
 	maps.Copy(c.known, other.known)
 }
 
-var outcome = regexp.MustCompile(`is in use by|was killed or cut off|Continuing from the state|is older|May undo an edit|May overwrite|cannot confirm|has taken|has stopped`)
+var outcome = regexp.MustCompile(`is in use by|was killed or cut off|Continuing from the state|is older|May revert an edit|May overwrite|cannot confirm|has taken|has stopped`)
 
 // up runs the command with --yes, and kills it after its lifetime.
 func (c *computer) up(lifetime time.Duration, watch bool) (err error) {
@@ -318,7 +318,7 @@ func (c *computer) change(host, config string) {
 	s.seen[map[bool]string{false: "changed a node", true: "changed a node alone"}[s.down.Load()]]++
 }
 
-var warning = regexp.MustCompile(`(?m)^.*(May undo an edit|changed from elsewhere).*$`)
+var warning = regexp.MustCompile(`(?m)^.*(May revert an edit|changed from elsewhere).*$`)
 
 // acceptWarnings lets the user replace the current config of each host that this run has warned about, and any with --revert.
 func (c *computer) acceptWarnings() {

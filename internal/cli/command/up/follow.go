@@ -110,7 +110,7 @@ func (f *follower) askForPending(ctx context.Context) error {
 	}
 
 	if err := f.ask(ctx, "\nTo continue, this run also:", wanted); err != nil {
-		return fmt.Errorf("stopped before that, and the next run asks again unless you undo its cause: %w", err)
+		return fmt.Errorf("stopped before that, and the next run asks again unless you remove its cause: %w", err)
 	}
 
 	f.changed = time.Now()

@@ -32,7 +32,7 @@ const (
 		"give up their address or role meanwhile, and invalidates all kubeconfigs of Cluster"
 	Shrinks Kind = "Asks again with the names of the Machines that it deletes from"
 	Unclear Kind = "Has an effect that cannot be predicted on"
-	Undoes  Kind = "May undo an edit from another computer, unless the folder includes it, of"
+	Undoes  Kind = "May revert an edit from another computer, unless the folder includes it, of"
 	Drifted Kind = "May overwrite a config that was changed from elsewhere, on"
 )
 
