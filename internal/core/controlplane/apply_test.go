@@ -36,9 +36,9 @@ func (w *world) apply(action controlplane.Action, interrupted bool) {
 		n := w.node(a.Machine)
 		n.RecordedMembers = append(n.RecordedMembers, a.Member)
 	case controlplane.RecordBootstrap:
-		w.bundle = controlplane.BootstrapMark{Set: true, Record: a.Record}
+		w.secretRecord = controlplane.BootstrapMark{Set: true, Record: a.Record}
 		if !interrupted {
-			w.own = w.bundle
+			w.controlPlaneRecord = w.secretRecord
 		}
 	case controlplane.RecordAdoption:
 		w.violation("a control plane that is not being adopted is recorded as adopted")
@@ -106,7 +106,7 @@ func (w *world) checkControlPlaneDeletion() {
 // bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. interrupted kills the controller
 // before the call.
 func (w *world) bootstrap(machine string, interrupted bool) {
-	if w.own.Record.Machine != machine || w.bundle.Record.Machine != machine {
+	if w.controlPlaneRecord.Record.Machine != machine || w.secretRecord.Record.Machine != machine {
 		w.violation("etcd is bootstrapped on %s without a record in both places", machine)
 	}
 
@@ -177,7 +177,7 @@ func (w *world) create(a controlplane.CreateMachine) {
 		w.violation("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
 	}
 
-	if live+deleting == 0 && w.hasForeignNodes() && !w.initialized && !w.own.Record.Done && !w.bundle.Record.Done {
+	if live+deleting == 0 && w.hasForeignNodes() && !w.initialized && !w.controlPlaneRecord.Record.Done && !w.secretRecord.Record.Done {
 		w.violation("a first machine is created while another control plane of this cluster is running")
 	}
 

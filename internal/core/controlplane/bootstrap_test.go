@@ -16,24 +16,26 @@ import (
 func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T) {
 	t.Parallel()
 
-	called := bootstrapCalled(time.Minute)
+	const noMachine = ""
+
+	called := bootstrapCalledOnCP01(time.Minute)
 
 	cases := map[string]struct {
-		change   edit
-		released string
+		change         edit
+		releasesHookOf string
 	}{
-		"nothing is recorded yet":                {change: unchanged},
-		"Bootstrap is about to be called":        {change: bootstrapRecorded},
-		"called":                                 {change: with(bootstrapRecorded, called)},
-		"called, and unreachable since":          {change: with(bootstrapRecorded, called, unreachable(cp02))},
-		"the call waits for the deleted machine": {change: with(bootstrapRecorded, unreachable(cp02)), released: "cp02"},
-		"both are unreachable and being deleted": {change: with(unreachable(cp01), unreachable(cp02), atItsHook(cp01)), released: "cp01"},
+		"nothing is recorded yet":         {change: unchanged, releasesHookOf: noMachine},
+		"Bootstrap is about to be called": {change: bootstrapPendingOnCP01, releasesHookOf: noMachine},
+		"Bootstrap was called":            {change: with(bootstrapPendingOnCP01, called), releasesHookOf: noMachine},
+		"Bootstrap was called, so it no longer waits for an unreachable cp02": {change: with(bootstrapPendingOnCP01, called, unreachable(cp02)), releasesHookOf: noMachine},
+		"the call waits for the deleted machine":                              {change: with(bootstrapPendingOnCP01, unreachable(cp02)), releasesHookOf: "cp02"},
+		"both are unreachable and deleted, so one is released":                {change: with(unreachable(cp01), unreachable(cp02), deletingAtEtcdHook(cp01)), releasesHookOf: "cp01"},
 	}
 
 	for name, tc := range cases {
-		d := controlplane.Plan(edited(settled(2), unbootstrapped, atItsHook(cp02), tc.change))
+		d := controlplane.Plan(edited(healthyReplicas(2), withoutEtcdDataOrRecord, deletingAtEtcdHook(cp02), tc.change))
 		hook, _ := d.Action.(controlplane.ReleaseHook)
-		check.EqualIn(t, name+": "+d.Message, tc.released, hook.Machine)
+		check.EqualIn(t, name+": "+d.Message, tc.releasesHookOf, hook.Machine)
 	}
 }
 
@@ -43,15 +45,15 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	t.Parallel()
 
 	hasNode := func(s *controlplane.Snapshot) { s.Machines[cp01].NodeName = "cp01" }
-	released := with(uninitialized, bootstrapRecorded, hasNode, atItsHook(cp01), withoutHook(cp01))
+	hookRemoved := with(uninitializedWithoutRecord, bootstrapPendingOnCP01, hasNode, deletingAtEtcdHook(cp01), withoutEtcdHook(cp01))
 	restoresHook := decision{controlplane.AddHook{Machine: "cp01"}, controlplanev1.PlanProtectingReason}
-	secondMember := func(s *controlplane.Snapshot) { s.Machines = append(s.Machines, settled(2).Machines[cp02]) }
+	secondMember := func(s *controlplane.Snapshot) { s.Machines = append(s.Machines, healthyReplicas(2).Machines[cp02]) }
 
 	checkDecisions(t, map[string]planCase{
-		"hook removed": {settled(1), released, wait(controlplanev1.PlanMachineDeletingReason)},
-		"hook removed, and its etcd has another member": {settled(1), with(released, secondMember), restoresHook},
-		"kept": {settled(1), with(released, func(s *controlplane.Snapshot) { s.Machines[cp01].Hook = true }), recordsBootstrapDone("cp01")},
-		"initialized earlier, and its hook was removed": {settled(1), with(released, func(s *controlplane.Snapshot) {
+		"hook removed": {healthyReplicas(1), hookRemoved, wait(controlplanev1.PlanMachineDeletingReason)},
+		"hook removed, and its etcd has another member": {healthyReplicas(1), with(hookRemoved, secondMember), restoresHook},
+		"hook kept, so its etcd will last":              {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) { s.Machines[cp01].Hook = true }), recordsBootstrapDone("cp01")},
+		"initialized earlier, and its hook was removed": {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) {
 			s.ControlPlane.Bootstrap.Record.Done, s.ControlPlane.BundleBootstrap.Record.Done = true, true
 		}), restoresHook},
 	})
@@ -64,28 +66,27 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 	t.Parallel()
 
-	recorded := with(unbootstrapped, bootstrapRecorded)
-	onlyOnControlPlane := with(unbootstrapped, func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = markFor("cp01") })
-	onlyOnSecret := with(unbootstrapped, func(s *controlplane.Snapshot) { s.ControlPlane.BundleBootstrap = markFor("cp01") })
-	bootstraps := decision{controlplane.Bootstrap{Machine: "cp01"}, controlplanev1.PlanBootstrappingReason}
-
-	vanished := func(s *controlplane.Snapshot) { s.Machines = s.Machines[1:] }
+	recorded := with(withoutEtcdDataOrRecord, bootstrapPendingOnCP01)
+	onlyOnControlPlane := with(withoutEtcdDataOrRecord, func(s *controlplane.Snapshot) { s.ControlPlane.Bootstrap = bootstrapPendingOn("cp01") })
+	onlyOnSecret := with(withoutEtcdDataOrRecord, func(s *controlplane.Snapshot) { s.ControlPlane.BundleBootstrap = bootstrapPendingOn("cp01") })
+	callsBootstrapOnCP01 := decision{controlplane.Bootstrap{Machine: "cp01"}, controlplanev1.PlanBootstrappingReason}
+	cp01Gone := func(s *controlplane.Snapshot) { s.Machines = s.Machines[1:] }
 
 	checkDecisions(t, map[string]planCase{
-		"never called":                                         {settled(2), recorded, bootstraps},
-		"called a moment ago":                                  {settled(2), with(recorded, bootstrapCalled(time.Second)), wait(controlplanev1.PlanBootstrappingReason)},
-		"called nearly 5 min. ago":                             {settled(2), with(recorded, bootstrapCalled(controlplane.BootstrapWait-1)), wait(controlplanev1.PlanBootstrappingReason)},
-		"called 5 minutes ago":                                 {settled(2), with(recorded, bootstrapCalled(controlplane.BootstrapWait)), bootstraps},
-		"called, and now unreachable":                          {settled(2), with(recorded, bootstrapCalled(time.Minute), unreachable(cp01)), wait(controlplanev1.PlanBootstrappingReason)},
-		"called long ago, and now unreachable":                 {settled(2), with(recorded, bootstrapCalled(time.Hour), unreachable(cp01)), wait(controlplanev1.PlanBootstrapUnprovenReason)},
-		"only on the control plane":                            {settled(2), onlyOnControlPlane, recordsBootstrapOn("cp01")},
-		"only on the Secret":                                   {settled(2), onlyOnSecret, recordsBootstrapOn("cp01")},
-		"the machine is gone":                                  {settled(2), with(recorded, vanished), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"the machine is gone, removed from the Secret":         {settled(2), with(onlyOnControlPlane, vanished), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"the machine is gone, removed from the controlplane":   {settled(2), with(onlyOnSecret, vanished), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"the machine is gone, removed from both":               {settled(2), with(unbootstrapped, vanished), recordsBootstrapOn("cp02")},
-		"another is deleted, and leaves etcd if it has joined": {settled(2), with(recorded, atItsHook(cp02)), bootstraps},
-		"another is deleted without the hook":                  {settled(2), with(recorded, deletedUpTo(cp02, deletionStarted), withoutHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
-		"no record, and another is deleted without the hook":   {settled(2), with(unbootstrapped, deletedUpTo(cp02, deletionStarted), withoutHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
+		"never called":                                         {healthyReplicas(2), recorded, callsBootstrapOnCP01},
+		"called a moment ago":                                  {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Second)), wait(controlplanev1.PlanBootstrappingReason)},
+		"called just within BootstrapWait":                     {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(controlplane.BootstrapWait-time.Nanosecond)), wait(controlplanev1.PlanBootstrappingReason)},
+		"called BootstrapWait ago: it is retried":              {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(controlplane.BootstrapWait)), callsBootstrapOnCP01},
+		"called, and now unreachable":                          {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Minute), unreachable(cp01)), wait(controlplanev1.PlanBootstrappingReason)},
+		"called long ago, and now unreachable":                 {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Hour), unreachable(cp01)), wait(controlplanev1.PlanBootstrapUnprovenReason)},
+		"only on the control plane: it is copied first":        {healthyReplicas(2), onlyOnControlPlane, recordsBootstrapOn("cp01")},
+		"only on the Secret: it is copied first":               {healthyReplicas(2), onlyOnSecret, recordsBootstrapOn("cp01")},
+		"cp01 is gone":                                         {healthyReplicas(2), with(recorded, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
+		"cp01 is gone, and the control plane has the record":   {healthyReplicas(2), with(onlyOnControlPlane, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
+		"cp01 is gone, and the Secret has the record":          {healthyReplicas(2), with(onlyOnSecret, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
+		"cp01 is gone, and the user removed both records":      {healthyReplicas(2), with(withoutEtcdDataOrRecord, cp01Gone), recordsBootstrapOn("cp02")},
+		"another is deleted, and leaves etcd if it has joined": {healthyReplicas(2), with(recorded, deletingAtEtcdHook(cp02)), callsBootstrapOnCP01},
+		"another is deleted without the hook":                  {healthyReplicas(2), with(recorded, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
+		"no record, and another is deleted without the hook":   {healthyReplicas(2), with(withoutEtcdDataOrRecord, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
 	})
 }

@@ -39,7 +39,7 @@ func (s *storedObjects) differences() []controlplane.Difference {
 	return controlplane.Differences(&s.Spec, stored, now)
 }
 
-func load(t *testing.T, name string) *storedObjects {
+func loadStoredMachine(t *testing.T, name string) *storedObjects {
 	t.Helper()
 
 	data, err := os.ReadFile(filepath.Join("testdata", "stored", name))
@@ -58,17 +58,13 @@ func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 
 	files, err := os.ReadDir(filepath.Join("testdata", "stored"))
 	if err != nil || len(files) < 4 {
-		t.Fatalf("%d files, %v", len(files), err)
+		t.Fatalf("found %d of the 4 or more fixtures: %v", len(files), err)
 	}
 
 	for _, file := range files {
-		t.Run(file.Name(), func(t *testing.T) {
-			t.Parallel()
-
-			if differences := load(t, file.Name()).differences(); len(differences) > 0 {
-				t.Errorf("a machine would be replaced by an upgrade: %+v", differences)
-			}
-		})
+		if differences := loadStoredMachine(t, file.Name()).differences(); len(differences) > 0 {
+			t.Errorf("%s: a machine would be replaced by an upgrade: %+v", file.Name(), differences)
+		}
 	}
 }
 
@@ -76,6 +72,8 @@ func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) {
 	t.Parallel()
 
+	// Each case starts from a Machine that matches its spec: Kubernetes v1.36.1, template cp-1, config contract v1.14, disk /dev/sda, a
+	// hostname source and two patchRefs. It was created nine months ago. A case without want expects no difference.
 	rolloutAfter := func(at time.Time) func(*storedObjects) {
 		return func(s *storedObjects) { s.Spec.Rollout.After = metav1.NewTime(at) }
 	}
@@ -93,13 +91,13 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 			change: func(s *storedObjects) { s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2" },
 			want:   []controlplane.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Created from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
 		},
-		"machine that records no template": {
+		"another template, but the machine records none": {
 			change: func(s *storedObjects) {
 				s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2"
 				delete(s.Annotations, clusterv1.TemplateClonedFromNameAnnotation)
 			},
 		},
-		"no TalosConfig": {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = "Container"; s.Config = nil }},
+		"another platform, but no TalosConfig to compare": {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = "Container"; s.Config = nil }},
 		"disk": {
 			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Disk = "/dev/sdb" },
 			want:   []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "TalosConfig differs in install.disk"}},
@@ -128,7 +126,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.13" },
 			want:   []controlplane.Difference{{Field: "talosConfigSpec.configContract", Message: "TalosConfig differs in configContract"}},
 		},
-		"explicit contract removed": {change: func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }},
+		"the spec no longer pins the machine's contract": {change: func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }},
 		"a contract, and the machine's is unknown": {
 			change: func(s *storedObjects) {
 				s.Spec.TalosConfigSpec.ConfigContract = "v1.13"
@@ -152,7 +150,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 	}
 
 	for name, tc := range cases {
-		s := load(t, "0001-full.yaml")
+		s := loadStoredMachine(t, "0001-full.yaml")
 		tc.change(s)
 		check.EqualIn(t, name, tc.want, s.differences())
 	}
@@ -162,7 +160,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 	t.Parallel()
 
-	var leaves []string
+	var jsonPaths []string
 
 	var walk func(reflect.Type, string)
 
@@ -173,82 +171,98 @@ func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 			if field.Type.Kind() == reflect.Struct {
 				walk(field.Type, path+name+".")
 			} else {
-				leaves = append(leaves, path+name)
+				jsonPaths = append(jsonPaths, path+name)
 			}
 		}
 	}
 
 	walk(reflect.TypeFor[bootstrapv1.TalosConfigSpec](), "")
 
-	check.Equal(t, leaves, controlplane.ConfigFields())
+	check.Equal(t, jsonPaths, controlplane.ConfigFields())
 }
 
 func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 	t.Parallel()
 
-	s := load(t, "0001-full.yaml")
-	stored := controlplane.Stored{Machine: &s.Machine, Config: s.Config}
+	const ourUID, backupHook = "our-control-plane", clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/backup"
 
-	got, err := controlplane.MachineOf(&s.Spec, "2b7c0ad4-7f0e-4a55-9c0f-0d8b5c1f3a11", stored, now)
-	check.NoError(t, err)
-
-	want := controlplane.Machine{
-		Name: "demo-cp-x7k2p", Created: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC), Ours: true, Hook: true,
-		OtherHooks:    []string{"pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"},
-		FailureDomain: "a", Version: "v1.36.1", Addresses: []string{"10.0.0.11", "fd00::11"}, HadAddress: true, AddressRecorded: true, NodeName: "demo-cp-x7k2p",
-		DeleteRequested: true,
-		Deletion:        &controlplane.Deletion{Since: time.Date(2026, 11, 30, 7, 59, 0, 0, time.UTC), Stage: "WaitingForPreTerminateHook", AtHook: true},
-		RemediationFor:  &controlplane.RemediationRecord{Machine: "demo-cp-8hqzv", Timestamp: time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC), RetryCount: 1},
-		RecordedMembers: []etcd.MemberID{0xabc, 0x8e9e05c52164694d}, Conditions: s.Machine.Status.Conditions,
+	created, deleted, remediated := now.Add(-time.Hour), now.Add(-time.Minute), time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC)
+	machine := &clusterv1.Machine{
+		ObjectMeta: metav1.ObjectMeta{
+			Name: "cp01", CreationTimestamp: metav1.NewTime(created), DeletionTimestamp: new(metav1.NewTime(deleted)),
+			OwnerReferences: []metav1.OwnerReference{{UID: ourUID, Controller: new(true)}},
+			Annotations: map[string]string{
+				clusterv1.DeleteMachineAnnotation: "", controlplanev1.PreTerminateHookAnnotation: "", backupHook: "",
+				controlplanev1.EtcdMembersAnnotation:    "abc,8e9e05c52164694d",
+				controlplanev1.RemediationForAnnotation: `{"machine":"cp00","timestamp":"2026-03-01T09:00:00Z","retryCount":1}`,
+			},
+		},
+		Spec: clusterv1.MachineSpec{Version: "v1.36.1", FailureDomain: "a"},
+		Status: clusterv1.MachineStatus{
+			NodeRef:    clusterv1.MachineNodeReference{Name: "node-1"},
+			Conditions: []metav1.Condition{{Type: "Deleting", Status: "True", Reason: "WaitingForPreTerminateHook"}},
+			Addresses: []clusterv1.MachineAddress{
+				{Type: "InternalIP", Address: "fd00::11"}, {Type: "InternalIP", Address: "10.0.0.11"},
+				{Type: "ExternalIP", Address: "::ffff:10.0.0.11"}, {Type: "Hostname", Address: "node-1"}, // a duplicate, and no IP address
+			},
+		},
 	}
+	spec, stored := &controlplanev1.TalosControlPlaneSpec{Version: "v1.36.1"}, controlplane.Stored{Machine: machine}
 
-	check.Equal(t, want, got)
+	got, err := controlplane.MachineOf(spec, ourUID, stored, now)
+	check.NoError(t, err)
+	check.Equal(t, controlplane.Machine{
+		Name: "cp01", Created: created, Ours: true, Hook: true, OtherHooks: []string{backupHook}, DeleteRequested: true,
+		FailureDomain: "a", Version: "v1.36.1", NodeName: "node-1", Conditions: machine.Status.Conditions,
+		Addresses: []string{"10.0.0.11", "fd00::11"}, HadAddress: true, AddressRecorded: true, // a recorded member implies an address
+		Deletion:        &controlplane.Deletion{Since: deleted, Stage: "WaitingForPreTerminateHook", AtHook: true},
+		RemediationFor:  &controlplane.RemediationRecord{Machine: "cp00", Timestamp: remediated, RetryCount: 1},
+		RecordedMembers: []etcd.MemberID{0xabc, 0x8e9e05c52164694d},
+	}, got)
 
-	if got, err = controlplane.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || got.Orphan {
+	if got, err = controlplane.MachineOf(spec, "another-control-plane", stored, now); err != nil || got.Ours || got.Orphan {
 		t.Errorf("the Machine of another control plane: %+v, %v", got, err)
 	}
 
-	s.Machine.OwnerReferences = nil
+	machine.OwnerReferences = nil
 
-	if got, err = controlplane.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || !got.Orphan {
+	if got, err = controlplane.MachineOf(spec, ourUID, stored, now); err != nil || got.Ours || !got.Orphan {
 		t.Errorf("a Machine without an owner: %+v, %v", got, err)
 	}
 }
 
+func readMachine(m *clusterv1.Machine) (controlplane.Machine, error) {
+	return controlplane.MachineOf(&controlplanev1.TalosControlPlaneSpec{}, "any-control-plane", controlplane.Stored{Machine: m}, now)
+}
+
+func annotatedMachine(key, value string) *clusterv1.Machine {
+	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{key: value}}}
+}
+
 func TestAnyTraceOfProvisioningShowsThatAMachineHadAnAddress(t *testing.T) {
-	s := load(t, "0001-full.yaml")
-	lost := s.Machine.DeepCopy()
-	lost.Status, lost.Annotations = clusterv1.MachineStatus{}, map[string]string{}
-
-	for name, change := range map[string]func(*clusterv1.Machine){
-		"nothing": func(*clusterv1.Machine) {},
-		"an annotation, and no status after a move": func(m *clusterv1.Machine) { m.Annotations[controlplanev1.HadAddressAnnotation] = "" },
-		"a member":      func(m *clusterv1.Machine) { m.Annotations[controlplanev1.EtcdMembersAnnotation] = "a" },
-		"a provider ID": func(m *clusterv1.Machine) { m.Spec.ProviderID = "sim://a" },
-		"a Node":        func(m *clusterv1.Machine) { m.Status.NodeRef.Name = "a" },
-		"an address": func(m *clusterv1.Machine) {
-			m.Status.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: "10.0.0.1"}}
-		},
+	for name, tc := range map[string]struct {
+		machine    *clusterv1.Machine
+		hadAddress bool
+	}{
+		"no trace":            {machine: &clusterv1.Machine{Spec: clusterv1.MachineSpec{Bootstrap: clusterv1.Bootstrap{DataSecretName: new("rendered")}}}, hadAddress: false},
+		"only the annotation": {machine: annotatedMachine(controlplanev1.HadAddressAnnotation, ""), hadAddress: true},
+		"a recorded member":   {machine: annotatedMachine(controlplanev1.EtcdMembersAnnotation, "8e9e"), hadAddress: true},
+		"a provider ID":       {machine: &clusterv1.Machine{Spec: clusterv1.MachineSpec{ProviderID: "sim://a"}}, hadAddress: true},
+		"a Node":              {machine: &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "a"}}}, hadAddress: true},
+		"an address":          {machine: &clusterv1.Machine{Status: clusterv1.MachineStatus{Addresses: []clusterv1.MachineAddress{{Type: "InternalIP", Address: "10.0.0.1"}}}}, hadAddress: true},
 	} {
-		machine := lost.DeepCopy()
-		change(machine)
-
-		got, err := controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: machine}, now)
+		got, err := readMachine(tc.machine)
 		check.NoError(t, err, name)
-		check.EqualIn(t, name, name != "nothing", got.HadAddress)
+		check.EqualIn(t, name, tc.hadAddress, got.HadAddress)
 	}
 }
 
 func TestInvalidMachineAnnotationIsNamedInTheError(t *testing.T) {
-	s := load(t, "0001-full.yaml")
-
-	for annotation, value := range map[string]string{
-		controlplanev1.EtcdMembersAnnotation: "8e9e,x", controlplanev1.RemediationForAnnotation: "{}",
+	for annotation, invalid := range map[string]string{
+		controlplanev1.EtcdMembersAnnotation:    "8e9e,not-hexadecimal",
+		controlplanev1.RemediationForAnnotation: "{}", // names no Machine
 	} {
-		invalid := s.Machine.DeepCopy()
-		invalid.Annotations[annotation] = value
-
-		_, err := controlplane.MachineOf(&s.Spec, "another", controlplane.Stored{Machine: invalid}, now)
+		_, err := readMachine(annotatedMachine(annotation, invalid))
 		check.ErrorContains(t, err, annotation)
 	}
 }
@@ -256,18 +270,9 @@ func TestInvalidMachineAnnotationIsNamedInTheError(t *testing.T) {
 func TestOnlyTheLatestEightEtcdMemberIDsAreRecorded(t *testing.T) {
 	t.Parallel()
 
-	var all []etcd.MemberID
-
-	for id := range etcd.MemberID(20) {
-		value := controlplane.FormatMembers(all, id+1)
-
-		parsed, err := controlplane.ParseMembers(value)
-		if err != nil || parsed[len(parsed)-1] != id+1 || len(parsed) > 8 {
-			t.Fatalf("%q is read as %v, %v", value, parsed, err)
-		}
-
-		all = parsed
-	}
-
-	check.Equal(t, "2,3,1", controlplane.FormatMembers([]etcd.MemberID{1, 2, 3}, 1))
+	parsed, err := controlplane.ParseMembers(controlplane.FormatMembers([]etcd.MemberID{11, 12, 13, 14, 15, 16, 17, 18}, 19))
+	check.NoError(t, err)
+	check.EqualIn(t, "a ninth ID drops the oldest", []etcd.MemberID{12, 13, 14, 15, 16, 17, 18, 19}, parsed)
+	check.EqualIn(t, "the first ID", "1", controlplane.FormatMembers(nil, 1))
+	check.EqualIn(t, "a known ID becomes the latest", "2,3,1", controlplane.FormatMembers([]etcd.MemberID{1, 2, 3}, 1))
 }

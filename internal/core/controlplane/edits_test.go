@@ -14,7 +14,16 @@ import (
 )
 
 // The indexes of the Machines in a snapshot.
-const cp01, cp02, cp03, cp04, cp05 = 0, 1, 2, 3, 4
+const cp01, cp02, cp03, cp04, cp05, cp06, cp07 = 0, 1, 2, 3, 4, 5, 6
+
+// The IDs of their etcd members.
+const cp01Member, cp02Member, cp03Member, cp04Member = 1, 2, 3, 4
+
+// farAheadIndex is an applied Raft index. Members that stay at the default lag too far behind it to be healthy.
+const farAheadIndex = 250_000
+
+// alreadyDeleted names a Machine that is in no snapshot.
+const alreadyDeleted = "gone"
 
 // edit changes a snapshot.
 type edit = func(*controlplane.Snapshot)
@@ -46,37 +55,38 @@ func onMachines(change func(*controlplane.Machine)) func(machines ...int) edit {
 }
 
 var (
-	unchanged       = with()
-	machineDeleting = deletedUpTo(cp01, deletionStarted)
+	unchanged = with()
 
-	clusterDeleting      = func(s *controlplane.Snapshot) { s.Cluster.Deleting = true }
-	controlPlaneDeleting = func(s *controlplane.Snapshot) { s.ControlPlane.Deleting = true }
-	topologyAhead        = func(s *controlplane.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
+	servedElsewhere           = func(s *controlplane.Snapshot) { s.ControlPlane.ServedElsewhere = true }
+	clusterDeleting           = func(s *controlplane.Snapshot) { s.Cluster.Deleting = true }
+	controlPlaneDeleting      = func(s *controlplane.Snapshot) { s.ControlPlane.Deleting = true }
+	topologyWantsNewerVersion = func(s *controlplane.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
+	topologyStepIsSpecVersion = func(s *controlplane.Snapshot) { s.Cluster.UpgradeStep = s.ControlPlane.Spec.Version }
 
 	noInfrastructure = func(s *controlplane.Snapshot) { s.Cluster.InfrastructureProvisioned = false }
 	noMachines       = func(s *controlplane.Snapshot) { s.Machines = nil }
 	noSecrets        = func(s *controlplane.Snapshot) { s.ControlPlane.SecretsProblem = "no bundle" }
-	noSurge          = func(s *controlplane.Snapshot) {
+	maxSurgeZero     = func(s *controlplane.Snapshot) {
 		s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
 	}
 	noTemplate = func(s *controlplane.Snapshot) {
 		s.ControlPlane.TemplateProblem = "SimMachineTemplate t2 does not exist"
 	}
 
-	deleteRequested     = onMachines(func(m *controlplane.Machine) { m.DeleteRequested = true })
-	rebooting           = onMachines(func(m *controlplane.Machine) { m.Operation = "reboot" })
-	talosUnhealthy      = onMachines(func(m *controlplane.Machine) { m.Conditions = onlyTalosUnhealthy })
-	toRemediate         = onMachines(markForRemediation)
-	unreachable         = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Problem: "no answer"} })
-	forwardFailed       = onMachines(func(m *controlplane.Machine) { m.ForwardFailed = true })
-	leaveFailed         = onMachines(func(m *controlplane.Machine) { m.LeaveFailed = true })
-	healthUnknown       = onMachines(func(m *controlplane.Machine) { m.Conditions = allUnknown })
-	withoutNode         = onMachines(func(m *controlplane.Machine) { m.NodeName = "" })
-	nothingRecorded     = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, false })
-	onlyAddressRecorded = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, true })
-	reportsNoEtcdData   = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent} })
-	withoutHook         = onMachines(func(m *controlplane.Machine) { m.Hook = false })
-	withoutOwner        = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
+	deleteMachineAnnotated      = onMachines(func(m *controlplane.Machine) { m.DeleteRequested = true })
+	rebooting                   = onMachines(func(m *controlplane.Machine) { m.Operation = "reboot" })
+	talosUnhealthy              = onMachines(func(m *controlplane.Machine) { m.Conditions = onlyTalosUnhealthy })
+	deadAndMarkedForRemediation = onMachines(killAndMarkForRemediation)
+	unreachable                 = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Problem: "no answer"} })
+	leadershipTransferFailed    = onMachines(func(m *controlplane.Machine) { m.ForwardFailed = true })
+	etcdLeaveFailed             = onMachines(func(m *controlplane.Machine) { m.LeaveFailed = true })
+	healthUnknown               = onMachines(func(m *controlplane.Machine) { m.Conditions = allUnknown })
+	withoutNode                 = onMachines(func(m *controlplane.Machine) { m.NodeName = "" })
+	noMemberOrAddressRecorded   = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, false })
+	onlyAddressRecorded         = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, true })
+	reportsNoEtcdData           = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent} })
+	withoutEtcdHook             = onMachines(func(m *controlplane.Machine) { m.Hook = false })
+	withoutOwner                = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
 
 	outdated = onMachines(func(m *controlplane.Machine) {
 		m.Differences = []controlplane.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}}
@@ -86,10 +96,9 @@ var (
 		m.Conditions[2].Status = metav1.ConditionFalse
 	})
 
-	// dead Machines are unreachable, but not marked for remediation.
 	dead = onMachines(func(m *controlplane.Machine) {
-		markForRemediation(m)
-		m.Conditions = m.Conditions[:5]
+		killAndMarkForRemediation(m)
+		m.Conditions = m.Conditions[:5] // without the mark
 	})
 )
 
@@ -97,8 +106,8 @@ func wantReplicas(n int32) edit {
 	return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Replicas = &n }
 }
 
-// remediating records that a Machine's remediation has started.
-func remediating(machine string) edit {
+// remediationStartedFor records that a Machine's remediation has started.
+func remediationStartedFor(machine string) edit {
 	return func(s *controlplane.Snapshot) {
 		s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: machine}
 	}
@@ -112,26 +121,32 @@ func deletedUpTo(i int, stage int) edit {
 	return func(s *controlplane.Snapshot) { markDeleting(s, i, stage) }
 }
 
-// atItsHook deletes a Machine up to its pre-terminate hook.
-func atItsHook(i int) edit { return deletedUpTo(i, atHook) }
+func deletingAtEtcdHook(i int) edit { return deletedUpTo(i, atHook) }
 
-func withoutEtcdState(i int) edit {
+// etcdMemberHealthy restores what an earlier edit made a Machine's node report about etcd.
+func etcdMemberHealthy(i int) edit {
+	return func(s *controlplane.Snapshot) {
+		s.Machines[i].Etcd = healthyReplicas(int32(len(s.Machines))).Machines[i].Etcd
+	}
+}
+
+func noEtcdDataOrRecordedMember(i int) edit {
 	return func(s *controlplane.Snapshot) { clearEtcdState(s, i) }
 }
 
-func uninitialized(s *controlplane.Snapshot) {
+func uninitializedWithoutRecord(s *controlplane.Snapshot) {
 	s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = false, controlplane.BootstrapMark{}, controlplane.BootstrapMark{}
 	for i := range s.Machines {
 		s.Machines[i].NodeName = ""
 	}
 }
 
-// bootstrapRecorded records in both places that etcd is to be bootstrapped on cp01.
-func bootstrapRecorded(s *controlplane.Snapshot) {
-	s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = markFor("cp01"), markFor("cp01")
+// bootstrapPendingOnCP01 records in both places that etcd is to be bootstrapped on cp01.
+func bootstrapPendingOnCP01(s *controlplane.Snapshot) {
+	s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = bootstrapPendingOn("cp01"), bootstrapPendingOn("cp01")
 }
 
-func bootstrapCalled(ago time.Duration) edit {
+func bootstrapCalledOnCP01(ago time.Duration) edit {
 	return func(s *controlplane.Snapshot) { s.Machines[cp01].BootstrapCalled = s.Now.Add(-ago) }
 }
 
@@ -152,8 +167,8 @@ func asLearner(m *etcd.Member) { m.Learner = true }
 
 func named(name string) func(*etcd.Member) { return func(m *etcd.Member) { m.Name = name } }
 
-// listingMembers removes all other etcd members from the member list of every node.
-func listingMembers(ids ...etcd.MemberID) edit {
+// etcdListsOnly removes all other etcd members from the member list of every node.
+func etcdListsOnly(ids ...etcd.MemberID) edit {
 	return func(s *controlplane.Snapshot) {
 		for i := range s.Machines {
 			view := &s.Machines[i].Etcd
@@ -162,17 +177,17 @@ func listingMembers(ids ...etcd.MemberID) edit {
 	}
 }
 
-// outdatedByRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
+// cp02PredatesRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
 // spec.rollout.after.
-func outdatedByRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit {
+func cp02PredatesRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit {
 	return func(s *controlplane.Snapshot) {
 		s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
 		s.Machines[cp02].Differences = []controlplane.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 	}
 }
 
-// failing sets a Machine's age, and each of its health conditions to unhealthy with the given reason.
-func failing(i int, age time.Duration, reason string) edit {
+// unhealthyAtAge sets a Machine's age, and each of its health conditions to unhealthy with the given reason.
+func unhealthyAtAge(i int, age time.Duration, reason string) edit {
 	return func(s *controlplane.Snapshot) {
 		m := &s.Machines[i]
 		m.Created, m.Conditions = s.Now.Add(-age), conditionsOf(metav1.ConditionFalse, "It is not")

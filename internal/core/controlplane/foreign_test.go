@@ -89,7 +89,7 @@ func (w *world) restoreForeignMachines(partial bool) {
 // loseForeignControlPlane destroys the foreign control plane, unless a local machine has joined its etcd. That etcd then belongs to this
 // control plane, and only a backup could recover it.
 func (w *world) loseForeignControlPlane() bool {
-	if w.initialized || w.own.Record.Done || w.bundle.Record.Done || slices.ContainsFunc(w.localNodes(), func(n *node) bool { return n.data }) {
+	if w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done || slices.ContainsFunc(w.localNodes(), func(n *node) bool { return n.data }) {
 		return false
 	}
 

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -25,132 +23,23 @@ type gateCase struct {
 	blocksWith string // empty if the gate passes
 }
 
-const (
-	deferred           = controlplanev1.MachineRemediationDeferredReason
-	cannotBeRemediated = controlplanev1.MachineCannotBeRemediatedReason
-)
-
-var preconditionCases = map[string][]gateCase{
-	"A cluster that is being deleted gets no new machine.":     {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
-	"A machine needs the cluster's network and load balancer.": {{change: noInfrastructure, blocksWith: controlplanev1.PlanWaitingForInfrastructureReason}},
-	"The machine config contains the endpoint.":                {{change: func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, blocksWith: controlplanev1.PlanWaitingForEndpointReason}},
-	"The machine config contains the cluster's secrets.":       {{change: noSecrets, blocksWith: controlplanev1.PlanWaitingForSecretsReason}},
-	"The infrastructure machine is cloned from the template.":  {{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason}},
-}
-
-// gateCases holds the cases of each safety gate, keyed by the gate's list in controlplane.Gates and then by its description.
-var gateCases = map[string]map[string][]gateCase{
-	"first machine": preconditionCases,
-	"creation": mergeCases(preconditionCases, map[string][]gateCase{
-		"A pending topology version change would make the new Machine outdated immediately.": {
-			{change: topologyAhead, blocksWith: controlplanev1.PlanWaitingForTopologyReason},
-			{when: "it is at the step of this version", change: func(s *controlplane.Snapshot) { topologyAhead(s); s.Cluster.UpgradeStep = "v1.36.1" }},
-		},
-		"No Machine is created during a deletion, except to replace the last one.": {
-			{change: machineDeleting, blocksWith: controlplanev1.PlanMachineDeletingReason},
-			{when: "the only Machine is deleted", change: func(s *controlplane.Snapshot) {
-				*s = settled(1)
-				markDeleting(s, cp01, deletionStarted)
-			}},
-		},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {
-			{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
-			{when: "replacing a remediated Machine", change: with(healthUnknown(cp02), remediating("gone"))},
-			{when: "Talos is unhealthy on all", change: with(talosUnhealthy(cp01, cp02, cp03, cp04, cp05), remediating("gone"))},
-			{when: "no complete control plane", change: with(healthUnknown(cp01, cp02, cp03, cp04, cp05), remediating("gone")), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
-		},
-		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {{change: noMachines, blocksWith: controlplanev1.PlanControlPlaneLostReason}},
-		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {{change: unreachable(cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason}},
-	}),
-	"removal": {
-		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {{change: func(s *controlplane.Snapshot) {
-			s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
-		}, blocksWith: controlplanev1.StorageUnsafeReason}},
-		"Cluster deletion takes precedence.":                                    {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
-		"A pending topology version change would cause a needless replacement.": {{change: topologyAhead, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},
-		"One machine at a time.":                                                {{change: machineDeleting, blocksWith: controlplanev1.PlanMachineDeletingReason}},
-		"An in-place operation already disrupts one node.":                      {{change: rebooting(cp02), blocksWith: controlplanev1.PlanOperationRunningReason}},
-		"A Machine is deleted only if its replacement can be created.": {
-			{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason},
-			{when: "scaling down", change: with(noTemplate, wantReplicas(3))},
-		},
-		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason}},
-		"The remaining members must form a quorum.": {
-			{change: unreachable(cp01, cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason},
-			{when: "the deleted one is unreachable", change: unreachable(cp05)},
-		},
-	},
-	"remediation": {
-		"Cluster deletion takes precedence.":                                                 {{change: clusterDeleting, blocksWith: deferred}},
-		"A pending topology version change would make the replacement outdated immediately.": {{change: topologyAhead, blocksWith: deferred}},
-		"A node that Ichor is rebooting is not unhealthy.":                                   {{change: rebooting(cp05), blocksWith: deferred}},
-		"A Machine is remediated only if its replacement can be created.":                    {{change: noSecrets, blocksWith: deferred}},
-		"Another replacement will not fix a failure that recurs on each one.": {{change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
-			s.Machines[cp05].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
-		}, blocksWith: cannotBeRemediated}},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {
-			{change: machineDeleting, blocksWith: deferred},
-			{when: "an unhealthy member blocks the deletion", change: with(unreachable(cp04), atItsHook(cp01))},
-		},
-		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {
-			{change: func(s *controlplane.Snapshot) {
-				s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: "gone"}
-				s.Machines[cp05].Etcd = settled(5).Machines[cp05].Etcd
-			}, blocksWith: deferred},
-			{when: "its member is dead", change: remediating("gone")},
-		},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {
-			{change: func(s *controlplane.Snapshot) {
-				uninitialized(s)
-				s.Machines[cp05].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
-			}, blocksWith: cannotBeRemediated},
-			{when: "the record names it", change: func(s *controlplane.Snapshot) {
-				uninitialized(s)
-				s.ControlPlane.Bootstrap = controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: "cp05"}}
-			}, blocksWith: cannotBeRemediated},
-			{when: "it is another Machine", change: uninitialized},
-		},
-		"The only machine has all the data.": {{change: func(s *controlplane.Snapshot) { s.Machines = s.Machines[4:] }, blocksWith: cannotBeRemediated}},
-		"A starting Machine may restore health, unless this one prevents it from joining etcd.": {
-			{change: withoutNode(cp01), blocksWith: deferred},
-			{when: "it waits for etcd", change: func(s *controlplane.Snapshot) {
-				s.Machines = append(s.Machines, controlplane.Machine{Name: "cp06", Ours: true, Hook: true, Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}})
-			}},
-		},
-		"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {{change: healthUnknown(cp01, cp02, cp03, cp04), blocksWith: cannotBeRemediated}},
-		"The remaining members must form a quorum.": {
-			{change: unreachable(cp01, cp02), blocksWith: deferred},
-			{when: "the deleted one is healthy", change: func(s *controlplane.Snapshot) {
-				unreachable(cp01, cp02)(s)
-				s.Machines[cp05].Etcd = settled(5).Machines[cp05].Etcd
-			}, blocksWith: cannotBeRemediated},
-		},
-	},
-}
-
-func mergeCases(some, more map[string][]gateCase) map[string][]gateCase {
-	out := maps.Clone(some)
-	maps.Copy(out, more)
-
-	return out
-}
+const deferred, cannotBeRemediated = controlplanev1.MachineRemediationDeferredReason, controlplanev1.MachineCannotBeRemediatedReason
 
 // passingSnapshot returns a snapshot that passes every safety gate in the named list of controlplane.Gates, and the Machine to evaluate the
 // gates for, if any.
 func passingSnapshot(list string) (controlplane.Snapshot, string) {
-	s := settled(5)
+	s := healthyReplicas(5)
 
 	switch list {
 	case "first machine":
-		uninitialized(&s)
+		uninitializedWithoutRecord(&s)
 		s.Machines = nil
 
 		return s, ""
 	case "creation":
 		return s, ""
 	case "remediation":
-		markForRemediation(&s.Machines[cp05])
+		killAndMarkForRemediation(&s.Machines[cp05])
 	}
 
 	return s, "cp05"
@@ -162,13 +51,106 @@ func passingSnapshot(list string) (controlplane.Snapshot, string) {
 func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 	t.Parallel()
 
+	preconditionCases := map[string][]gateCase{
+		"A cluster that is being deleted gets no new machine.":     {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
+		"A machine needs the cluster's network and load balancer.": {{change: noInfrastructure, blocksWith: controlplanev1.PlanWaitingForInfrastructureReason}},
+		"The machine config contains the endpoint.":                {{change: func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, blocksWith: controlplanev1.PlanWaitingForEndpointReason}},
+		"The machine config contains the cluster's secrets.":       {{change: noSecrets, blocksWith: controlplanev1.PlanWaitingForSecretsReason}},
+		"The infrastructure machine is cloned from the template.":  {{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason}},
+	}
+
+	// gateCases holds the cases of each safety gate, keyed by the gate's list in controlplane.Gates and then by its description.
+	// Cases start from five healthy Machines, or none for "first machine". The removal and remediation gates evaluate cp05, which for
+	// remediation is unreachable and marked. A case without blocksWith passes the gate.
+	gateCases := map[string]map[string][]gateCase{
+		"first machine": preconditionCases,
+		"creation": {
+			"A pending topology version change would make the new Machine outdated immediately.": {
+				{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason},
+				{when: "it is at the step of this version", change: with(topologyWantsNewerVersion, topologyStepIsSpecVersion)},
+			},
+			"No Machine is created during a deletion, except to replace the last one.": {
+				{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason},
+				{when: "the only Machine is deleted", change: func(s *controlplane.Snapshot) {
+					*s = healthyReplicas(1)
+					markDeleting(s, cp01, deletionStarted)
+				}},
+			},
+			"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {
+				{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
+				{when: "replacing a remediated Machine", change: with(healthUnknown(cp02), remediationStartedFor(alreadyDeleted))},
+				{when: "Talos is unhealthy on all", change: with(talosUnhealthy(cp01, cp02, cp03, cp04, cp05), remediationStartedFor(alreadyDeleted))},
+				{when: "no complete control plane", change: with(healthUnknown(cp01, cp02, cp03, cp04, cp05), remediationStartedFor(alreadyDeleted)), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
+			},
+			"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {{change: noMachines, blocksWith: controlplanev1.PlanControlPlaneLostReason}},
+			"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {{change: unreachable(cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason}},
+		},
+		"removal": {
+			"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {{change: func(s *controlplane.Snapshot) {
+				s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
+			}, blocksWith: controlplanev1.StorageUnsafeReason}},
+			"Cluster deletion takes precedence.":                                    {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
+			"A pending topology version change would cause a needless replacement.": {{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},
+			"One machine at a time.":                                                {{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason}},
+			"An in-place operation already disrupts one node.":                      {{change: rebooting(cp02), blocksWith: controlplanev1.PlanOperationRunningReason}},
+			"A Machine is deleted only if its replacement can be created.": {
+				{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason},
+				{when: "scaling down", change: with(noTemplate, wantReplicas(3))},
+			},
+			"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason}},
+			"The remaining members must form a quorum.": {
+				{change: unreachable(cp01, cp02), blocksWith: controlplanev1.PlanEtcdQuorumAtRiskReason},
+				{when: "the deleted one is unreachable", change: unreachable(cp05)},
+			},
+		},
+		"remediation": {
+			"Cluster deletion takes precedence.":                                                 {{change: clusterDeleting, blocksWith: deferred}},
+			"A pending topology version change would make the replacement outdated immediately.": {{change: topologyWantsNewerVersion, blocksWith: deferred}},
+			"A node that Ichor is rebooting is not unhealthy.":                                   {{change: rebooting(cp05), blocksWith: deferred}},
+			"A Machine is remediated only if its replacement can be created.":                    {{change: noSecrets, blocksWith: deferred}},
+			"Another replacement will not fix a failure that recurs on each one.":                {{change: with(maxRetry(1), createdByRemediation(cp05, firstRetry, time.Minute)), blocksWith: cannotBeRemediated}},
+			"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {
+				{change: deletedUpTo(cp01, deletionStarted), blocksWith: deferred},
+				{when: "an unhealthy member blocks the deletion", change: with(unreachable(cp04), deletingAtEtcdHook(cp01))},
+			},
+			"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {
+				{change: with(remediationStartedFor(alreadyDeleted), etcdMemberHealthy(cp05)), blocksWith: deferred},
+				{when: "its member is dead", change: remediationStartedFor(alreadyDeleted)},
+			},
+			"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {
+				{change: func(s *controlplane.Snapshot) {
+					uninitializedWithoutRecord(s)
+					s.Machines[cp05].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
+				}, blocksWith: cannotBeRemediated},
+				{when: "the record names it", change: func(s *controlplane.Snapshot) {
+					uninitializedWithoutRecord(s)
+					s.ControlPlane.Bootstrap = bootstrapPendingOn("cp05")
+				}, blocksWith: cannotBeRemediated},
+				{when: "it is another Machine", change: uninitializedWithoutRecord},
+			},
+			"The only machine has all the data.": {{change: func(s *controlplane.Snapshot) { s.Machines = s.Machines[cp05:] }, blocksWith: cannotBeRemediated}},
+			"A starting Machine may restore health, unless this one prevents it from joining etcd.": {
+				{change: withoutNode(cp01), blocksWith: deferred},
+				{when: "it waits for etcd", change: func(s *controlplane.Snapshot) {
+					s.Machines = append(s.Machines, controlplane.Machine{Name: "cp06", Ours: true, Hook: true, Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}})
+				}},
+			},
+			"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {{change: healthUnknown(cp01, cp02, cp03, cp04), blocksWith: cannotBeRemediated}},
+			"The remaining members must form a quorum.": {
+				{change: unreachable(cp01, cp02), blocksWith: deferred},
+				{when: "the deleted one is healthy", change: with(unreachable(cp01, cp02), etcdMemberHealthy(cp05)), blocksWith: cannotBeRemediated},
+			},
+		},
+	}
+	maps.Copy(gateCases["creation"], preconditionCases)
+
 	gates := controlplane.Gates()
-	delete(gates, "steps")
+	delete(gates, "steps") // the order of the planner's steps, which are no gates
 
-	for list, reasons := range gates {
-		check.EqualIn(t, list+": gates with cases", slices.Sorted(slices.Values(reasons)), slices.Sorted(maps.Keys(gateCases[list])))
+	for list, descriptions := range gates {
+		check.EqualIn(t, list+": gates with cases", slices.Sorted(slices.Values(descriptions)), slices.Sorted(maps.Keys(gateCases[list])))
 
-		for i, why := range reasons {
+		for i, why := range descriptions {
 			t.Run(fmt.Sprintf("%s/%d", list, i+1), func(t *testing.T) {
 				t.Parallel()
 
@@ -194,9 +176,11 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 func TestPlanMessageNamesOnlyOneOfSeveralUnhealthyMachines(t *testing.T) {
 	t.Parallel()
 
-	s := edited(settled(5), wantReplicas(7), withoutNode(cp01), healthUnknown(cp02, cp03))
+	const machineMention = "Machine cp" // as in "Machine cp01"
 
-	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanMachineUnhealthyReason || strings.Count(d.Message, "Machine cp") != 1 {
+	s := edited(healthyReplicas(5), wantReplicas(7), withoutNode(cp01), healthUnknown(cp02, cp03))
+
+	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanMachineUnhealthyReason || strings.Count(d.Message, machineMention) != 1 {
 		t.Errorf("got %s: %s", d.Reason, d.Message)
 	}
 }

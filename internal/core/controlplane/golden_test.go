@@ -45,7 +45,7 @@ func (s *transcript) wantsVersion(version string) {
 func (s *transcript) step() controlplane.Decision {
 	d := s.decide()
 
-	if text := line(d); text != s.last {
+	if text := describe(d); text != s.last {
 		fmt.Fprintf(&s.text, "%s  %s\n", s.now.Format(time.TimeOnly), text)
 		s.last = text
 	}
@@ -96,6 +96,9 @@ const (
 	upToDate = controlplanev1.PlanUpToDateReason
 )
 
+// Each scenario runs the planner against a model that starts without Machines, at Kubernetes v1.35.4 and template t1. A step is one decision
+// and 30 seconds. It fails if the action breaks quorum or bootstraps etcd twice. The decisions must match testdata/<scenario>.golden.
+//
 // contract: a member leaves at the hook, and machines are deleted one at a time; a deleted control plane waits for its workers, then
 // deletes all machines at once; nothing is done while paused.
 func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.T) {
@@ -122,7 +125,7 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 			s.until(upToDate)
 		}},
 		"a new template, one machine fewer at a time": {replicas: 3, strategy: rolling, play: func(s *transcript) {
-			s.spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
+			s.spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(0))
 			s.until(upToDate)
 			s.note("a user wants template t2")
 			s.template = "t2"
@@ -169,16 +172,15 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 		"a machine that comes up is deleted": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.untilAction("RecordAddress")
 			s.until(controlplanev1.PlanScalingUpReason)
-			s.node("cp02").pullTicks = 20
+			s.node("cp02").pullTicks = 20 // steps until it has the etcd image and can join
 			s.untilAction("RecordAddress")
 			s.deletes("cp02", ", whose node has not joined etcd yet")
 			s.until(upToDate)
 		}},
 		"a member that does not leave": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
-			s.note("a user deletes Machine cp02, whose member cannot leave")
 			s.node("cp02").leaveFails = true
-			s.userDeletes(s.node("cp02"))
+			s.deletes("cp02", ", whose member cannot leave")
 			s.until(upToDate)
 		}},
 		"a machine dies": {replicas: 3, strategy: rolling, play: func(s *transcript) {
@@ -197,13 +199,13 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 		"a Machine is torn out and its member stays": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("Machine cp03 is torn out with its infrastructure")
-			s.destroy(s.node("cp03"))
+			s.deleteInfrastructureAndMachine(s.node("cp03"))
 			s.until(upToDate)
 		}},
 		"status is lost and no node responds": {replicas: 3, strategy: rolling, play: func(s *transcript) {
 			s.until(upToDate)
 			s.note("a move loses status, and all nodes become unreachable")
-			s.move(func() int { return 3 })
+			s.loseStatusFor(func() int { return 3 }) // for three steps
 
 			for _, n := range s.nodes {
 				n.reachable = false
@@ -211,7 +213,7 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 
 			s.steps(2)
 			s.note("the records are lost too")
-			s.own, s.bundle = controlplane.BootstrapMark{}, controlplane.BootstrapMark{}
+			s.controlPlaneRecord, s.secretRecord = noRecord, noRecord
 			s.steps(3)
 			s.note("one node responds: it has data")
 			s.node("cp02").reachable = true
@@ -220,7 +222,7 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 		"killed between the record and the call": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.untilAction("RecordBootstrap")
 			s.note("the controller is killed before the call, and the record on the control plane is lost")
-			s.own = controlplane.BootstrapMark{}
+			s.controlPlaneRecord = noRecord
 			s.until(upToDate)
 		}},
 		"the machine of the record is gone": {replicas: 1, strategy: rolling, play: func(s *transcript) {
@@ -228,10 +230,10 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 			s.deletes("cp01", " before etcd is bootstrapped on it")
 			s.until(controlplanev1.PlanBootstrapMachineGoneReason)
 			s.note("the user removes the record from the control plane")
-			s.own = controlplane.BootstrapMark{}
+			s.controlPlaneRecord = noRecord
 			s.steps(3)
 			s.note("and then the one from the Secret")
-			s.bundle = controlplane.BootstrapMark{}
+			s.secretRecord = noRecord
 			s.until(upToDate)
 		}},
 		"everything is lost": {replicas: 3, strategy: rolling, play: func(s *transcript) {
@@ -243,7 +245,7 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 			}
 
 			for _, n := range slices.Clone(s.nodes) {
-				s.destroy(n)
+				s.deleteInfrastructureAndMachine(n)
 			}
 
 			s.until(controlplanev1.PlanControlPlaneLostReason)
@@ -254,7 +256,7 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 			s.declareEtcdLost("cp01")
 			s.until(upToDate)
 			s.note("status is lost")
-			s.move(func() int { return 0 })
+			s.loseStatusFor(func() int { return 0 }) // restored at once
 			s.until(upToDate)
 		}},
 		"etcd does not start after it was bootstrapped": {replicas: 1, strategy: rolling, play: func(s *transcript) {

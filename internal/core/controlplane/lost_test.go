@@ -18,34 +18,30 @@ import (
 func TestUserCanDeclareEtcdLost(t *testing.T) {
 	t.Parallel()
 
-	doneOn := func(machine string) controlplane.BootstrapMark {
-		return controlplane.BootstrapMark{Set: true, Record: controlplane.BootstrapRecord{Machine: machine, Done: true}}
-	}
+	const controlPlaneName = "demo"
 
 	cases := map[string]struct {
-		own, bundle          controlplane.BootstrapMark
-		machines             int32
-		declaredLost, action string
+		onControlPlane, onSecret controlplane.BootstrapMark
+		machines                 int32  // healthy Machines that remain
+		declaredLost, action     string // the value of the etcd-lost annotation, and the expected action
 	}{
-		"no annotation":                           {own: doneOn("cp01"), bundle: doneOn("cp01"), action: "Wait"},
-		"annotation names the recorded machine":   {own: doneOn("cp01"), bundle: doneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
-		"another machine":                         {own: doneOn("cp01"), bundle: doneOn("cp01"), declaredLost: "cp02", action: "Wait"},
-		"recreated control plane":                 {bundle: doneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
-		"without a record, the control plane":     {declaredLost: "demo", action: "CreateMachine"},
-		"without a record, a machine":             {declaredLost: "cp01", action: "Wait"},
-		"the next record is only on the Secret":   {own: doneOn("cp01"), bundle: markFor("cp02"), declaredLost: "cp01", action: "CreateMachine"},
-		"the next machine exists and is lost too": {own: doneOn("cp02"), bundle: doneOn("cp02"), declaredLost: "cp01", action: "Wait"},
-		"unreadable record":                       {own: controlplane.BootstrapMark{Set: true, Problem: "no JSON"}, bundle: doneOn("cp01"), declaredLost: "cp01", action: "Wait"},
-		"the machine exists and is healthy":       {own: doneOn("cp01"), bundle: doneOn("cp01"), machines: 1, declaredLost: "cp01", action: "None"},
-		"other machines exist and are healthy":    {own: doneOn("cp00"), bundle: doneOn("cp00"), machines: 3, declaredLost: "cp00", action: "RecordBootstrap"},
+		"no annotation":                                               {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), action: "Wait"},
+		"annotation names the recorded machine":                       {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
+		"annotation names another machine":                            {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp02", action: "Wait"},
+		"a recreated control plane has the record only on the Secret": {onControlPlane: noRecord, onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
+		"no record: annotation names the control plane":               {declaredLost: controlPlaneName, action: "CreateMachine"},
+		"no record: annotation names a machine":                       {declaredLost: "cp01", action: "Wait"},
+		"the next record is only on the Secret":                       {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapPendingOn("cp02"), declaredLost: "cp01", action: "CreateMachine"},
+		"an old annotation does not cover the next bootstrap":         {onControlPlane: bootstrapDoneOn("cp02"), onSecret: bootstrapDoneOn("cp02"), declaredLost: "cp01", action: "Wait"},
+		"unreadable record":                                           {onControlPlane: controlplane.BootstrapMark{Set: true, Problem: "no JSON"}, onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "Wait"},
+		"the named machine exists, so the annotation is ignored":      {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), machines: 1, declaredLost: "cp01", action: "None"},
+		"other machines run etcd, so it is recorded again":            {onControlPlane: bootstrapDoneOn("cp00"), onSecret: bootstrapDoneOn("cp00"), machines: 3, declaredLost: "cp00", action: "RecordBootstrap"},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := settled(tc.machines)
-			s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = true, tc.own, tc.bundle
+			s := healthyReplicas(tc.machines)
+			s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = true, tc.onControlPlane, tc.onSecret
 
 			if tc.machines == 0 {
 				s.ControlPlane.Spec.Replicas = new(int32(1))
@@ -59,7 +55,7 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 			}
 
 			// The annotation that the message suggests must unblock the plan.
-			if _, suggested, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane demo to "); ok {
+			if _, suggested, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane "+controlPlaneName+" to "); ok {
 				s.LoseEtcd(strings.Split(suggested, ":")[0])
 
 				if d := controlplane.Plan(s); controlplane.Name(d.Action) != "CreateMachine" {
@@ -70,18 +66,19 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 	}
 }
 
+// The API server is overdue when its Machine is 15 minutes old. Only then does the message give the advice and the condition's cause.
 func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T) {
 	t.Parallel()
 
-	const advice = "delete Machine cp01"
+	const advice, cause = "delete Machine cp01", "kube-apiserver exited"
 
 	for age, overdue := range map[time.Duration]bool{5 * time.Minute: false, 20 * time.Minute: true} {
-		s := edited(settled(1), uninitialized, bootstrapRecorded)
+		s := edited(healthyReplicas(1), uninitializedWithoutRecord, bootstrapPendingOnCP01)
 		s.Machines[cp01].Created = s.Now.Add(-age)
-		s.Machines[cp01].Conditions = conditionsOf("False", "kube-apiserver ends with 1")
+		s.Machines[cp01].Conditions = conditionsOf("False", cause)
 
 		d := controlplane.Plan(s)
-		if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != overdue || strings.Contains(d.Message, "ends with 1") != overdue {
+		if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != overdue || strings.Contains(d.Message, cause) != overdue {
 			t.Errorf("after %s: %s: %s", age, d.Reason, d.Message)
 		}
 	}
@@ -95,10 +92,10 @@ func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"nothing is declared": {settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{})), decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason}},
-		"InPlace":             {settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{Type: inPlace})), wait(controlplanev1.PlanInPlaceReason)},
-		"only an InPlace setting": {
-			settled(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}})), wait(controlplanev1.PlanInPlaceReason),
+		"no strategy": {healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{})), decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason}},
+		"InPlace":     {healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{Type: inPlace})), wait(controlplanev1.PlanInPlaceReason)},
+		"an inPlace setting implies the type": {
+			healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}})), wait(controlplanev1.PlanInPlaceReason),
 		},
 	})
 }

@@ -38,17 +38,17 @@ type world struct {
 	deleting, gone bool // of the control plane
 	workers        []string
 
-	initialized         bool // status
-	own, bundle         controlplane.BootstrapMark
-	remediation         *controlplane.RemediationRecord
-	nodes               []*node   // by name
-	members             []*member // by ID
-	list                []etcd.Member
-	leader              etcd.MemberID
-	lastID              etcd.MemberID
-	created, bootstraps int
-	orphans             map[etcd.MemberID]time.Time
-	freed               []string // addresses
+	initialized                      bool // status
+	controlPlaneRecord, secretRecord controlplane.BootstrapMark
+	remediation                      *controlplane.RemediationRecord
+	nodes                            []*node   // by name
+	members                          []*member // by ID
+	list                             []etcd.Member
+	leader                           etcd.MemberID
+	lastID                           etcd.MemberID
+	created, bootstraps              int
+	orphans                          map[etcd.MemberID]time.Time
+	freed                            []string // addresses
 
 	// hostnames is true if node hostnames differ from Machine names. separatePeerNetwork is true if etcd members use peer addresses that
 	// the Machines do not list.
@@ -292,7 +292,7 @@ func (w *world) tickDeletion(n *node) bool {
 		n.stage++
 	case n.stage == atHook && (n.Hook || len(n.OtherHooks) > 0):
 	case n.deletionTicks == 0:
-		w.destroy(n)
+		w.deleteInfrastructureAndMachine(n)
 
 		return true
 	default:
@@ -369,9 +369,9 @@ func (w *world) drop(id etcd.MemberID) {
 	w.list = nil
 }
 
-// destroy deletes the infrastructure and then the Machine, as Cluster API does after the last hook.
-func (w *world) destroy(n *node) {
-	done, hadQuorum := w.initialized || w.own.Record.Done || w.bundle.Record.Done, w.quorum(0)
+// deleteInfrastructureAndMachine deletes the infrastructure and then the Machine, as Cluster API does after the last hook.
+func (w *world) deleteInfrastructureAndMachine(n *node) {
+	done, hadQuorum := w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done, w.quorum(0)
 
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })
 	if done && hadQuorum && !w.deleting && !w.quorum(0) {
@@ -388,8 +388,8 @@ func (w *world) kill(n *node) {
 	w.elect()
 }
 
-// move drops all status and the controller's in-memory state, like clusterctl move or a restore.
-func (w *world) move(ticks func() int) {
+// loseStatusFor drops all status and the controller's in-memory state, like clusterctl move or a restore.
+func (w *world) loseStatusFor(ticks func() int) {
 	w.initialized = false
 	clear(w.orphans)
 

@@ -20,7 +20,9 @@ import (
 func TestRequeueIsSoonestAfterAnActionAndLatestInSteadyState(t *testing.T) {
 	t.Parallel()
 
-	due := func(in time.Duration) edit {
+	const afterAction, whileWaiting, inSteadyState = 2 * time.Second, 20 * time.Second, 5 * time.Minute
+
+	rolloutDueIn := func(in time.Duration) edit {
 		return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Rollout.After = metav1.NewTime(s.Now.Add(in)) }
 	}
 
@@ -28,17 +30,17 @@ func TestRequeueIsSoonestAfterAnActionAndLatestInSteadyState(t *testing.T) {
 		change edit
 		want   time.Duration
 	}{
-		"steady state":                       {unchanged, 5 * time.Minute},
-		"steady, and a rollout is due soon":  {due(time.Minute), time.Minute},
-		"steady, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
-		"after an action":                    {atItsHook(cp02), 2 * time.Second},
-		"waiting":                            {deletedUpTo(cp02, deletionStarted), 20 * time.Second},
-		"paused":                             {func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
-		"no infrastructure yet":              {with(uninitialized, noMachines, noInfrastructure), 20 * time.Second},
+		"steady state":                         {unchanged, inSteadyState},
+		"steady, and a rollout is due soon":    {rolloutDueIn(time.Minute), time.Minute},
+		"steady, and a rollout is due later":   {rolloutDueIn(time.Hour), inSteadyState},
+		"after a member is told to leave etcd": {deletingAtEtcdHook(cp02), afterAction},
+		"waiting for a deletion":               {deletedUpTo(cp02, deletionStarted), whileWaiting},
+		"paused":                               {func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, whileWaiting},
+		"no infrastructure yet":                {with(uninitializedWithoutRecord, noMachines, noInfrastructure), whileWaiting},
 	}
 
 	for name, tc := range cases {
-		check.EqualIn(t, name, tc.want, controlplane.Plan(edited(settled(3), tc.change)).RetryAfter)
+		check.EqualIn(t, name, tc.want, controlplane.Plan(edited(healthyReplicas(3), tc.change)).RetryAfter)
 	}
 }
 
@@ -46,24 +48,26 @@ func TestRequeueIsSoonestAfterAnActionAndLatestInSteadyState(t *testing.T) {
 func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 	t.Parallel()
 
-	s := settled(7)
-	long := strings.Repeat("wörtlich ", 5_000)
+	const planMessageLimit, conditionMessageLimit, minimumIfQuoted = 8192, 32768, 1000
+
+	s := healthyReplicas(7)
+	long := strings.Repeat("wörtlich ", 5_000) // over both limits, with a multibyte character that a cut could split
 
 	for i := range s.Machines {
 		s.Machines[i].Conditions = conditionsOf(metav1.ConditionFalse, fmt.Sprint(i, long))
 		s.Machines[i].Differences = []controlplane.Difference{{Field: "version", Message: long, InPlace: true}}
 	}
 
-	s.Machines[6].Etcd = etcd.View{Problem: long}
+	s.Machines[cp07].Etcd = etcd.View{Problem: long}
 	s.ControlPlane.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
-	markForRemediation(&s.Machines[5])
+	killAndMarkForRemediation(&s.Machines[cp06])
 
 	d := controlplane.Plan(s)
-	if n := utf8.RuneCountInString(d.Message); n > 8192 || n < 1000 || !utf8.ValidString(d.Message) {
+	if n := utf8.RuneCountInString(d.Message); n > planMessageLimit || n < minimumIfQuoted || !utf8.ValidString(d.Message) {
 		t.Errorf("%d characters, valid: %t", n, utf8.ValidString(d.Message))
 	}
 
-	if d.Remediation == nil || len(d.Remediation.Message) > 32768 {
+	if d.Remediation == nil || len(d.Remediation.Message) > conditionMessageLimit {
 		t.Errorf("the remediation message is missing or too long: %+v", d.Remediation)
 	}
 }
@@ -74,13 +78,8 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 
 	const advice = "recreate the Cluster"
 
-	s := settled(3)
-	s.ControlPlane.Deleting = true
-
-	for i := range s.Machines {
-		markDeleting(&s, i, deletionStarted)
-		s.Machines[i].Hook = false
-	}
+	s := edited(healthyReplicas(3), controlPlaneDeleting, withoutEtcdHook(cp01, cp02, cp03),
+		deletedUpTo(cp01, deletionStarted), deletedUpTo(cp02, deletionStarted), deletedUpTo(cp03, deletionStarted))
 
 	if d := controlplane.Plan(s); d.Reason != controlplanev1.PlanMachineDeletingReason || strings.Contains(d.Message, advice) {
 		t.Errorf("with a Cluster: %s: %s", d.Reason, d.Message)
@@ -92,7 +91,5 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 		t.Errorf("without a Cluster: %s: %s", d.Reason, d.Message)
 	}
 
-	s.Machines = nil
-
-	plansAction(t, s, controlplane.ReleaseControlPlane{})
+	plansAction(t, edited(s, noMachines), controlplane.ReleaseControlPlane{})
 }

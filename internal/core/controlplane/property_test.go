@@ -6,12 +6,13 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"maps"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,9 +25,6 @@ var (
 	seeds   = flag.Uint64("seeds", tier.Pick[uint64](1000, 10_000), "number of random event sequences to run")
 	oneSeed = flag.Uint64("seed", 0, "run only the sequence with this seed, and print its events")
 )
-
-// maxWaitingForUser is how many of 1,000 random runs may end waiting for a decision that only a user can make.
-const maxWaitingForUser = 2
 
 // history records a model's events for the failure message. Repeats are recorded once. A nil history records nothing.
 type history []historyEntry
@@ -60,22 +58,24 @@ func (h *history) String() string {
 		if each.event != "" {
 			fmt.Fprintf(&b, "          %s\n", each.event)
 		} else {
-			fmt.Fprintf(&b, "%s  %s\n", each.at.Format(time.TimeOnly), line(each.decision))
+			fmt.Fprintf(&b, "%s  %s\n", each.at.Format(time.TimeOnly), describe(each.decision))
 		}
 	}
 
 	return b.String()
 }
 
-// line formats a decision for a transcript.
-func line(d controlplane.Decision) string {
+// describe formats a decision for a transcript.
+func describe(d controlplane.Decision) string {
 	return fmt.Sprintf("%-18s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)
 }
 
 // Random event sequences include: users scaling, editing and deleting; dead and unreachable nodes; in-place operations; reused addresses;
-// controllers killed between two writes; lost status; and nodes that outlive their Machine's hook. In every sequence quorum is kept, one
-// machine is deleted at a time, a released machine is never held again, and etcd is bootstrapped once. All end up to date, except a counted
-// few that wait for the user, to which the same invariants apply.
+// controllers killed between two writes; lost status; and nodes that outlive their Machine's hook. The model reports a violation if:
+//   - an action breaks quorum, or etcd is bootstrapped twice;
+//   - a Machine is deleted during another deletion or an in-place operation;
+//   - a hook is removed from a voting member's Machine, or is restored right after its removal;
+//   - after all faults end, the plan neither reaches spec.replicas healthy, up-to-date members nor waits for a user's decision.
 //
 // contract: etcd is bootstrapped once and keeps its quorum, whatever is killed or lost.
 func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
@@ -84,7 +84,7 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 	if *oneSeed != 0 {
 		var h history
 
-		ending, violation := interleave(*oneSeed, &h)
+		ending, violation := runRandomSequence(*oneSeed, &h)
 		t.Logf("%s\n%s", &h, ending)
 
 		if violation != "" {
@@ -94,25 +94,25 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 		return
 	}
 
+	const maxWaitingForUserPer1000 = 2
+
 	var (
 		shards  = uint64(runtime.GOMAXPROCS(0))
-		endings = make([]map[string]uint64, shards)
+		waiting atomic.Uint64
 		group   sync.WaitGroup
 	)
 
 	for shard := range shards {
-		endings[shard] = map[string]uint64{}
-
 		group.Go(func() {
 			for seed := shard + 1; seed <= *seeds && !t.Failed(); seed += shards {
-				ending, violation := interleave(seed, nil)
-				endings[shard][ending]++
-
-				if violation != "" {
+				if ending, violation := runRandomSequence(seed, nil); violation != "" {
 					var h history // replay with recording
 
-					interleave(seed, &h)
+					runRandomSequence(seed, &h)
 					t.Errorf("-seed %d: %s\n%s", seed, violation, &h)
+				} else if ending != upToDate {
+					waiting.Add(1)
+					t.Logf("-seed %d waits for the user: %s", seed, ending)
 				}
 			}
 		})
@@ -120,24 +120,13 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 
 	group.Wait()
 
-	all := map[string]uint64{}
-	for _, some := range endings {
-		for ending, n := range some {
-			all[ending] += n
-		}
-	}
-
-	for _, ending := range slices.Sorted(maps.Keys(all)) {
-		t.Logf("%6d %s", all[ending], ending)
-	}
-
-	if waiting := *seeds - all[upToDate]; !t.Failed() && waiting*1000 > *seeds*maxWaitingForUser+999 {
-		t.Errorf("%d of %d interleavings end waiting for the user, want at most %d of 1000", waiting, *seeds, maxWaitingForUser)
+	if allowed := uint64(math.Ceil(float64(*seeds*maxWaitingForUserPer1000) / 1000)); waiting.Load() > allowed {
+		t.Errorf("%d of %d sequences end waiting for the user, want at most %d", waiting.Load(), *seeds, allowed)
 	}
 }
 
-// interleave runs one random event sequence. It returns the last decision's reason and any violation.
-func interleave(seed uint64, h *history) (ending, violation string) {
+// runRandomSequence runs one random event sequence. It returns the last decision's reason and any violation.
+func runRandomSequence(seed uint64, h *history) (ending, violation string) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	w := newWorld([]int32{1, 3, 3, 3, 5, 5}[rng.IntN(6)], controlplanev1.RollingUpdateRollout)
 	w.rng, w.strict, w.hostnames = rng, rng.IntN(2) == 0, seed%2 == 1
@@ -191,20 +180,20 @@ func interleave(seed uint64, h *history) (ending, violation string) {
 		case d.Reason == controlplanev1.PlanBootstrapMachineGoneReason && w.noEtcdDataLeft():
 			if seed%3 == 0 {
 				h.add("a user follows the message's advice")
-				w.declareEtcdLost(cmp.Or(w.own.Record.Machine, w.bundle.Record.Machine))
+				w.declareEtcdLost(cmp.Or(w.controlPlaneRecord.Record.Machine, w.secretRecord.Record.Machine))
 
 				break
 			}
 
 			h.add("a user removes a record, and then the other")
 
-			if w.own.Set && (seed%2 == 0 || !w.bundle.Set) {
-				w.own = controlplane.BootstrapMark{}
+			if w.controlPlaneRecord.Set && (seed%2 == 0 || !w.secretRecord.Set) {
+				w.controlPlaneRecord = controlplane.BootstrapMark{}
 			} else {
-				w.bundle = controlplane.BootstrapMark{}
+				w.secretRecord = controlplane.BootstrapMark{}
 			}
 
-			if !w.own.Set && !w.bundle.Set { // deleting the only machine while its etcd starts begins a new bootstrap
+			if !w.controlPlaneRecord.Set && !w.secretRecord.Set { // deleting the only machine while its etcd starts begins a new bootstrap
 				w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
 			}
 		case !needsUser(d):
@@ -286,7 +275,7 @@ func (w *world) event(h *history) {
 		h.add("a user wants template %s", w.template)
 	case 8:
 		h.add("status is lost")
-		w.move(func() int { return rng.IntN(5) })
+		w.loseStatusFor(func() int { return rng.IntN(5) })
 	case 9:
 		n.leaveFails = !n.leaveFails
 		h.add("%s cannot leave etcd: %t", n.Name, n.leaveFails)
@@ -305,7 +294,7 @@ func (w *world) event(h *history) {
 	case 14:
 		if n.stage > 0 && w.canLose(n) && w.initialized {
 			h.add("Machine %s is force-deleted", n.Name)
-			w.destroy(n)
+			w.deleteInfrastructureAndMachine(n)
 		}
 	case 15:
 		if !n.up && !n.dead && n.bootTicks > 0 {

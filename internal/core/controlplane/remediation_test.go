@@ -14,6 +14,21 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+const firstRetry, secondRetry = 1, 2
+
+// createdByRemediation makes a Machine the replacement from a remediation some time ago.
+func createdByRemediation(i, retryCount int, ago time.Duration) edit {
+	return func(s *controlplane.Snapshot) {
+		s.Machines[i].RemediationFor = &controlplane.RemediationRecord{Machine: alreadyDeleted, Timestamp: s.Now.Add(-ago), RetryCount: retryCount}
+	}
+}
+
+func maxRetry(n int32) edit {
+	return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Remediation.MaxRetry = &n }
+}
+
+// cp01 is unreachable and marked for remediation. Unless the case has heldAs, the plan records the remediation and then deletes cp01.
+//
 // contract: remediation is forecast, limited, and deferred while it is unsafe.
 func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 	t.Parallel()
@@ -22,73 +37,54 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 		replicas   int32
 		change     edit
 		heldAs     string // the reason in the Machine's condition; empty if remediation starts
-		retryCount int
+		retryCount int    // in the new record
 	}{
-		"one of three":      {replicas: 3, change: unchanged},
-		"the only one":      {replicas: 1, change: unchanged, heldAs: cannotBeRemediated},
-		"a second of three": {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{} }, heldAs: deferred},
-		"one of two":        {replicas: 2, change: unchanged, heldAs: deferred},
+		"one of three":                                        {replicas: 3, change: unchanged},
+		"the only Machine has all the data":                   {replicas: 1, change: unchanged, heldAs: cannotBeRemediated},
+		"cp02 does not respond either, so etcd has no quorum": {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{} }, heldAs: deferred},
+		"one of two, so etcd has no quorum":                   {replicas: 2, change: unchanged, heldAs: deferred},
 		"the others would not form a quorum": {replicas: 5, change: func(s *controlplane.Snapshot) {
-			s.Machines[cp04].Etcd.Applied, s.Machines[cp05].Etcd.Applied = 250_000, 250_000 // the second and the third are far behind
+			s.Machines[cp04].Etcd.Applied, s.Machines[cp05].Etcd.Applied = farAheadIndex, farAheadIndex // cp02 and cp03 lag
 		}, heldAs: cannotBeRemediated},
-		"no other machine serves":  {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Conditions, s.Machines[cp03].Conditions = nil, nil }, heldAs: cannotBeRemediated},
-		"another is being deleted": {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Deletion = &controlplane.Deletion{Since: s.Now} }, heldAs: deferred},
-		"another is starting":      {replicas: 3, change: withoutNode(cp02), heldAs: deferred},
-		"during a node operation":  {replicas: 3, change: rebooting(cp01), heldAs: deferred},
-		"first replacement is not created, and its member is healthy": {replicas: 5, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: "gone"}, ptr.To[int32](7)
-			s.Machines[cp01].Etcd = settled(5).Machines[cp01].Etcd
-		}, heldAs: deferred},
-		"first replacement is not created, and its member blocks it": {replicas: 5, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: "gone", RetryCount: 3}, ptr.To[int32](7)
-		}, retryCount: 3},
-		"first replacement waits for the only member, which waits for a new one": {replicas: 2, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: "gone"}, ptr.To[int32](3)
-			s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded, s.Machines[cp01].NodeName = nil, true, ""
-			s.Machines[cp02].Etcd.Members = s.Machines[cp02].Etcd.Members[1:]
-			markDeleting(s, cp02, atHook)
-		}},
-		"first replacement is not created, and the blocking member may be its own": {replicas: 3, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: "gone", RetryCount: 3}, ptr.To[int32](4)
+		"no other machine has a healthy API server":                   {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Conditions, s.Machines[cp03].Conditions = nil, nil }, heldAs: cannotBeRemediated},
+		"another is being deleted":                                    {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Deletion = &controlplane.Deletion{Since: s.Now} }, heldAs: deferred},
+		"another is starting":                                         {replicas: 3, change: withoutNode(cp02), heldAs: deferred},
+		"during a node operation":                                     {replicas: 3, change: rebooting(cp01), heldAs: deferred},
+		"an earlier replacement is due, and cp01's member is healthy": {replicas: 5, change: with(remediationStartedFor(alreadyDeleted), wantReplicas(7), etcdMemberHealthy(cp01)), heldAs: deferred},
+		"cp01's dead member blocks an earlier replacement, whose count is kept": {replicas: 5, change: func(s *controlplane.Snapshot) {
+			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}, ptr.To[int32](7)
+		}, retryCount: secondRetry},
+		"cp01 never joined, and the only member is deleted and needs a successor": {replicas: 2, change: with(
+			remediationStartedFor(alreadyDeleted), wantReplicas(3), onlyAddressRecorded(cp01), withoutNode(cp01), etcdListsOnly(cp02Member), deletingAtEtcdHook(cp02),
+		)},
+		"a learner that may be cp01's blocks an earlier replacement": {replicas: 3, change: func(s *controlplane.Snapshot) {
+			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}, ptr.To[int32](4)
 			s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded, s.Machines[cp01].NodeName = nil, true, ""
 
-			for i := 1; i < 3; i++ {
+			for _, i := range []int{cp02, cp03} {
 				s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members)
-				s.Machines[i].Etcd.Members[0] = etcd.Member{ID: 1, PeerURLs: []string{"https://172.16.0.1:2380"}, Learner: true}
+				s.Machines[i].Etcd.Members[cp01] = etcd.Member{ID: cp01Member, PeerURLs: []string{"https://172.16.0.1:2380"}, Learner: true}
 			}
-		}, retryCount: 3},
-		"a repeated remediation": {replicas: 3, change: func(s *controlplane.Snapshot) {
-			s.Machines[cp01].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
-		}, retryCount: 2},
-		"repeated after a healthy day": {replicas: 3, change: func(s *controlplane.Snapshot) {
-			s.Machines[cp01].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-24 * time.Hour), RetryCount: 1}
-		}},
-		"repeated within the retry period": {replicas: 3, change: func(s *controlplane.Snapshot) {
+		}, retryCount: secondRetry},
+		"a replacement fails soon, so the count grows":                   {replicas: 3, change: createdByRemediation(cp01, firstRetry, time.Minute), retryCount: secondRetry},
+		"a replacement fails after a healthy day, so the count restarts": {replicas: 3, change: createdByRemediation(cp01, firstRetry, 24*time.Hour), retryCount: 0},
+		"a replacement fails within the retry period": {replicas: 3, change: with(createdByRemediation(cp01, firstRetry, time.Minute), func(s *controlplane.Snapshot) {
 			s.ControlPlane.Spec.Remediation.RetryPeriodSeconds = ptr.To[int32](600)
-			s.Machines[cp01].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
-		}, heldAs: deferred},
-		"repeated beyond maxRetry": {replicas: 3, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](2)
-			s.Machines[cp01].RemediationFor = &controlplane.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 2}
-		}, heldAs: cannotBeRemediated},
-		"before anything is bootstrapped": {replicas: 1, change: func(s *controlplane.Snapshot) {
-			uninitialized(s)
+		}), heldAs: deferred},
+		"a replacement fails after maxRetry": {replicas: 3, change: with(maxRetry(2), createdByRemediation(cp01, secondRetry, time.Minute)), heldAs: cannotBeRemediated},
+		"the only Machine never had an address, so it has no data": {replicas: 1, change: func(s *controlplane.Snapshot) {
+			uninitializedWithoutRecord(s)
 			s.Machines[cp01].NodeName, s.Machines[cp01].RecordedMembers, s.Machines[cp01].Addresses, s.Machines[cp01].HadAddress = "", nil, nil, false
 		}},
-		"it may run the API server that responded": {replicas: 1, change: func(s *controlplane.Snapshot) {
-			uninitialized(s)
-			s.Machines[cp01].NodeName, s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded = "", nil, true
-			s.ControlPlane.ServedElsewhere = true
-		}, heldAs: cannotBeRemediated},
-		"bootstrapped and not initialized": {replicas: 1, change: with(uninitialized, bootstrapRecorded), heldAs: cannotBeRemediated},
+		"it may run the API server that responded":         {replicas: 1, change: with(uninitializedWithoutRecord, onlyAddressRecorded(cp01), servedElsewhere), heldAs: cannotBeRemediated},
+		"it is the bootstrap Machine, so it may have data": {replicas: 1, change: with(uninitializedWithoutRecord, bootstrapPendingOnCP01), heldAs: cannotBeRemediated},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := settled(tc.replicas)
-			markForRemediation(&s.Machines[cp01])
+			s := edited(healthyReplicas(tc.replicas), deadAndMarkedForRemediation(cp01))
 
 			// The first Machine is now unreachable, so make the responding nodes report the last member as the etcd leader.
 			for i := range s.Machines {
@@ -125,17 +121,14 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testing.T) {
 	t.Parallel()
 
-	s := edited(settled(5), remediating("gone"), wantReplicas(7), toRemediate(cp01, cp02))
-
-	s.Machines[cp01].RemediateRequested, s.Machines[cp01].Etcd = true, settled(5).Machines[cp01].Etcd
+	s := edited(healthyReplicas(5), remediationStartedFor(alreadyDeleted), wantReplicas(7), deadAndMarkedForRemediation(cp01, cp02), etcdMemberHealthy(cp01))
+	s.Machines[cp01].RemediateRequested = true
 
 	d := controlplane.Plan(s)
 	if record, ok := d.Action.(controlplane.RecordRemediation); !ok || record.Record.Machine != "cp02" {
-		t.Fatal(line(d))
+		t.Fatal(describe(d))
 	}
 
 	// Once a remediation is recorded for cp02, the plan continues by deleting cp02, even if it would otherwise pick another Machine first.
-	s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: "cp02"}
-
-	plansAction(t, s, controlplane.DeleteMachine{Machine: "cp02"})
+	plansAction(t, edited(s, remediationStartedFor("cp02")), controlplane.DeleteMachine{Machine: "cp02"})
 }

@@ -12,9 +12,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
+var needsAPIServerProbe = controlplane.Begins
+
 // If the cluster's API server responds, or once did, before this management cluster has started anything, no first machine is created and
-// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that controlplane.Begins therefore requests a probe
-// of the API server.
+// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that it therefore requests a probe of the API server.
 //
 // contract: etcd is never bootstrapped while another control plane of the cluster is running.
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
@@ -28,19 +29,19 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	}{
 		"no machine":              {machines: 0, change: unchanged, otherwise: "CreateMachine", annotation: controlplanev1.ServedElsewhereAnnotation},
 		"an empty machine":        {machines: 1, change: unchanged, otherwise: "RecordBootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call":   {machines: 1, change: bootstrapRecorded, otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"a call without effect":   {machines: 2, change: with(bootstrapRecorded, bootstrapCalled(time.Hour)), otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"deleted and unreachable": {machines: 1, change: with(unreachable(cp01), atItsHook(cp01)), otherwise: "ReleaseHook", annotation: controlplanev1.PreTerminateHookAnnotation},
+		"a record, and no call":   {machines: 1, change: bootstrapPendingOnCP01, otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"a call without effect":   {machines: 2, change: with(bootstrapPendingOnCP01, bootstrapCalledOnCP01(time.Hour)), otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
+		"deleted and unreachable": {machines: 1, change: with(unreachable(cp01), deletingAtEtcdHook(cp01)), otherwise: "ReleaseHook", annotation: controlplanev1.PreTerminateHookAnnotation},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			s := edited(settled(tc.machines), unbootstrapped, tc.change)
+			s := edited(healthyReplicas(tc.machines), withoutEtcdDataOrRecord, tc.change)
 
-			if d := controlplane.Plan(s); controlplane.Name(d.Action) != tc.otherwise || !controlplane.Begins(s) {
-				t.Fatalf("without a response: %s, want %s: %s; begins: %t", controlplane.Name(d.Action), tc.otherwise, d.Message, controlplane.Begins(s))
+			if d := controlplane.Plan(s); controlplane.Name(d.Action) != tc.otherwise || !needsAPIServerProbe(s) {
+				t.Fatalf("without a response: %s, want %s: %s; probe: %t", controlplane.Name(d.Action), tc.otherwise, d.Message, needsAPIServerProbe(s))
 			}
 
 			s.ControlPlane.Serving = true
@@ -56,49 +57,46 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 				t.Errorf("the API server responded only earlier: %s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)
 			}
 
-			if controlplane.Begins(s) {
+			if needsAPIServerProbe(s) {
 				t.Error("the API server is probed again although nothing depends on it")
 			}
 		})
 	}
 }
 
-// The bootstrap record says that the control plane runs from another management cluster. The plan still accepts Machines with etcd data as
+// An API server of the cluster responded that this management cluster did not start. The plan still accepts Machines with etcd data as
 // restored, and still deletes a Machine without etcd data. It keeps etcd members that match no Machine.
 func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 
-	servedElsewhere := func(s *controlplane.Snapshot) { s.ControlPlane.ServedElsewhere = true }
 	releasesHook := decision{controlplane.ReleaseHook{Machine: "cp01"}, controlplanev1.PlanReleasingReason}
 
 	checkDecisions(t, map[string]planCase{
-		"its Machines are restored": {settled(3), with(servedElsewhere, uninitialized), recordsBootstrapDone("cp01")},
-		"the empty one is deleted":  {settled(1), with(servedElsewhere, unbootstrapped, atItsHook(cp01)), releasesHook},
-		"one that never had an address is deleted": {edited(settled(1), servedElsewhere), func(s *controlplane.Snapshot) {
-			uninitialized(s)
+		"its Machines are restored": {healthyReplicas(3), with(servedElsewhere, uninitializedWithoutRecord), recordsBootstrapDone("cp01")},
+		"the empty one is deleted":  {healthyReplicas(1), with(servedElsewhere, withoutEtcdDataOrRecord, deletingAtEtcdHook(cp01)), releasesHook},
+		"one that never had an address is deleted": {edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord), func(s *controlplane.Snapshot) {
 			s.Machines[cp01] = controlplane.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
 			markDeleting(s, cp01, atHook)
 		}, releasesHook},
-		"the machine chosen for bootstrap is deleted and unreachable": {settled(1), with(servedElsewhere, unbootstrapped, unreachable(cp01), bootstrapRecorded, atItsHook(cp01)), releasesHook},
-		"the only restored machine has data, but its etcd is down": {edited(settled(1), servedElsewhere), func(s *controlplane.Snapshot) {
-			uninitialized(s)
-			s.Machines[cp01].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
-			s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded = nil, true
-			markDeleting(s, cp01, atHook)
-		}, recordsBootstrapDone("cp01")},
-		"the only restored machine is unreachable": {settled(1), with(servedElsewhere, uninitialized, unreachable(cp01)), recordsBootstrapDone("cp01")},
-		"the only restored machine is deleted":     {settled(1), with(servedElsewhere, uninitialized, atItsHook(cp01)), recordsBootstrapDone("cp01")},
-		"the whole control plane is deleted": {
-			settled(1), with(servedElsewhere, uninitialized, controlPlaneDeleting), decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
+		"the machine chosen for bootstrap is deleted and unreachable": {healthyReplicas(1), with(servedElsewhere, withoutEtcdDataOrRecord, unreachable(cp01), bootstrapPendingOnCP01, deletingAtEtcdHook(cp01)), releasesHook},
+		"the only restored machine has data, but its etcd is down": {
+			edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord, onlyAddressRecorded(cp01), deletingAtEtcdHook(cp01)),
+			func(s *controlplane.Snapshot) {
+				s.Machines[cp01].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
+			}, recordsBootstrapDone("cp01"),
 		},
-		"a member matches no Machine": {edited(settled(4), servedElsewhere), func(s *controlplane.Snapshot) {
-			s.ControlPlane.Spec.Replicas = new(int32(3))
-			s.Machines = s.Machines[:3]
-			s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}
+		"the only restored machine is unreachable": {healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, unreachable(cp01)), recordsBootstrapDone("cp01")},
+		"the only restored machine is deleted":     {healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, deletingAtEtcdHook(cp01)), recordsBootstrapDone("cp01")},
+		"the whole control plane is deleted": {
+			healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, controlPlaneDeleting), decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
+		},
+		"a member matches no Machine": {edited(healthyReplicas(4), servedElsewhere, wantReplicas(3)), func(s *controlplane.Snapshot) {
+			s.Machines = s.Machines[:cp04]
+			s.Orphans = map[etcd.MemberID]time.Time{cp04Member: s.Now.Add(-time.Hour)}
 		}, wait(controlplanev1.PlanServedElsewhereReason)},
 		"an unreachable machine is deleted, and a member may be its own": {
-			settled(3), with(servedElsewhere, situations["it is unreachable, and its member matches only by address"], atItsHook(cp03)), wait(controlplanev1.PlanServedElsewhereReason),
+			healthyReplicas(3), with(servedElsewhere, cp03UnreachableAndMatchedOnlyByAddress, deletingAtEtcdHook(cp03)), wait(controlplanev1.PlanServedElsewhereReason),
 		},
-		"all are healthy": {settled(3), servedElsewhere, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"all are healthy": {healthyReplicas(3), servedElsewhere, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
 	})
 }

@@ -28,7 +28,7 @@ func (w *world) snapshot() controlplane.Snapshot {
 		Now: w.now,
 		ControlPlane: controlplane.ControlPlane{
 			Name: "demo", Deleting: w.deleting, Paused: w.paused, Spec: w.spec, Initialized: w.initialized,
-			Bootstrap: w.own, BundleBootstrap: w.bundle, Remediation: w.remediation,
+			Bootstrap: w.controlPlaneRecord, BundleBootstrap: w.secretRecord, Remediation: w.remediation,
 		},
 		Workers: w.workers,
 		Orphans: w.orphans,

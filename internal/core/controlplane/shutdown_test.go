@@ -31,7 +31,7 @@ func (w *world) tickUp(n *node) {
 
 // shutDown stops a node within one tick, if it has no etcd data.
 func (w *world) shutDown(n *node) {
-	known := w.initialized || w.own.Record.Done || w.bundle.Record.Done // status may have been lost
+	known := w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done // status may have been lost
 
 	if n.stage != atHook || !known || n.shutdownTicks > 0 {
 		w.violation("%s is shut down at the wrong time", n.Name)
@@ -46,8 +46,8 @@ func (w *world) shutDown(n *node) {
 	}
 }
 
-// deletedWhileStarting returns a control plane whose last machine has not joined etcd and is being deleted.
-func deletedWhileStarting(change func(s *controlplane.Snapshot, last *controlplane.Machine)) edit {
+// lastMachineDeletedBeforeJoining returns a control plane whose last machine has not joined etcd and is being deleted.
+func lastMachineDeletedBeforeJoining(change func(s *controlplane.Snapshot, last *controlplane.Machine)) edit {
 	return func(s *controlplane.Snapshot) {
 		at := len(s.Machines) - 1
 		clearEtcdState(s, at)
@@ -64,7 +64,8 @@ func deletedWhileStarting(change func(s *controlplane.Snapshot, last *controlpla
 }
 
 // The node of a deleting Machine that has not joined etcd yet is shut down, so that it cannot join later. This delays removing the
-// Machine's pre-terminate hook by at most a minute.
+// Machine's pre-terminate hook by at most a minute (ShutdownWait). An unreachable node may still be starting until StartWait has passed.
+// Steady is false for a node that is shutting down or down.
 func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	t.Parallel()
 
@@ -80,61 +81,61 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"it is starting": {settled(2), deletedWhileStarting(func(*controlplane.Snapshot, *controlplane.Machine) {}), shutDown},
-		"shutdown was requested, and it keeps running": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is starting": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(*controlplane.Snapshot, *controlplane.Machine) {}), shutDown},
+		"shutdown was requested, and it keeps running": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait / 2)
 		}), shutDown},
-		"shutdown was requested, and it is shutting down": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested, and it is shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-time.Second), false
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"shutdown was requested a minute ago, and it keeps running": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested a minute ago, and it keeps running": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
 		}), releaseHook},
-		"shutdown was requested a minute ago, and it is still shutting down": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"shutdown was requested a minute ago, and it is still shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-controlplane.ShutdownWait), false
 		}), releaseHook},
-		"it is shutting down without a recorded request": {settled(2), deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
-		"it is down":                             {settled(2), deletedWhileStarting(unreachableAtAge(controlplane.StartWait)), releaseHook},
-		"it is unreachable, and may be starting": {settled(2), deletedWhileStarting(unreachableAtAge(controlplane.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, and was created when a clock was a year ahead": {settled(2), deletedWhileStarting(unreachableAtAge(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is shutting down without a recorded request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
+		"it is down":                             {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait)), releaseHook},
+		"it is unreachable, and may be starting": {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait - time.Nanosecond)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, and was created when a clock was a year ahead": {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(-365*24*time.Hour)(s, last)
 			last.Deletion.Since = s.Now.Add(-controlplane.StartWait)
 		}), releaseHook},
-		"it reports no data, and a member of another name has just been added": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
-			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
+		"it reports no data, and a member of another name has just been added": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: cp02Member, Name: "unknown-hostname", Learner: true})
 		}), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"it reports no data, and a member of another name was added long ago": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
-			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
-			s.Orphans = map[etcd.MemberID]time.Time{2: s.Now.Add(-controlplane.OrphanGrace)}
-		}), decision{controlplane.RemoveEtcdMember{Member: 2, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
-		"it responds, but cannot report yet whether it has data": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it reports no data, and a member of another name was added long ago": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: cp02Member, Name: "unknown-hostname", Learner: true})
+			s.Orphans = map[etcd.MemberID]time.Time{cp02Member: s.Now.Add(-controlplane.OrphanGrace)}
+		}), decision{controlplane.RemoveEtcdMember{Member: cp02Member, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
+		"it responds, but cannot report yet whether it has data": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Problem: "service etcd is Waiting"}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it responds, and runs a member that the other did not list yet": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: 2}, s.Now
+		"it responds, and runs a member that the other did not list yet": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: cp02Member}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable after a shutdown request": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			unreachableAtAge(0)(s, last)
+		"it is unreachable after a shutdown request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			unreachableAtAge(justNow)(s, last)
 			last.ShutdownCalled = s.Now.Add(-time.Second)
 		}), releaseHook},
-		"it is unreachable, and was never provisioned": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			unreachableAtAge(0)(s, last)
+		"it is unreachable, and was never provisioned": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			unreachableAtAge(justNow)(s, last)
 			last.Addresses, last.NodeName, last.HadAddress, last.AddressRecorded = nil, "", false, false
 		}), releaseHook},
-		"it is unreachable, and etcd has two other members": {settled(3), deletedWhileStarting(unreachableAtAge(0)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
-		"it was a member, and has left": {settled(2), deletedWhileStarting(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
-			last.RecordedMembers = []etcd.MemberID{2}
+		"it is unreachable, and two other members keep quorum even if it joins": {healthyReplicas(3), lastMachineDeletedBeforeJoining(unreachableAtAge(justNow)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
+		"it was a member, and has left": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
+			last.RecordedMembers = []etcd.MemberID{cp02Member}
 		}), releaseHook},
-		"it is starting during an operation on another": {settled(2), deletedWhileStarting(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+		"it is starting during an operation on another": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
 			s.Machines[cp01].Operation = "reboot"
 		}), wait(controlplanev1.PlanOperationRunningReason)},
-		"it is starting, and a member matches no Machine": {settled(4), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			s.Machines = append(s.Machines[:2], *last)
+		"it is starting, and a member matches no Machine": {healthyReplicas(4), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
 		}), decision{controlplane.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
-		"it is down, and a member matches no Machine": {settled(4), deletedWhileStarting(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is down, and a member matches no Machine": {healthyReplicas(4), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd, last.Steady = etcd.View{Problem: "no answer"}, false
-			s.Machines = append(s.Machines[:2], *last)
-		}), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},
+			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
+		}), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},
 	})
 }

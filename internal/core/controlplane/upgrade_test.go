@@ -108,10 +108,10 @@ func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 
 	files, err := filepath.Glob(filepath.Join("testdata", "upgrade", "*.yaml"))
 	if err != nil || len(files) < 4 {
-		t.Fatalf("%d files, %v", len(files), err)
+		t.Fatalf("found %d of the 4 or more fixtures: %v", len(files), err)
 	}
 
-	now := time.Date(2027, 3, 1, 8, 0, 0, 0, time.UTC)
+	now := time.Date(2027, 3, 1, 8, 0, 0, 0, time.UTC) // after the fixtures were stored
 
 	for _, file := range files {
 		for _, strategy := range []controlplanev1.RolloutStrategy{
@@ -125,13 +125,13 @@ func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 
 				s := stored.snapshot(t, now)
 				if len(s.Machines) != 3 {
-					t.Fatalf("%d machines", len(s.Machines))
+					t.Fatalf("read %d of the 3 Machines that every fixture has", len(s.Machines))
 				}
 
 				plansAction(t, s, controlplane.Rest{})
 
 				// The same machines are replaced or reported once the user changes the spec.
-				stored.controlPlane.Spec.TalosConfigSpec.Install.Disk = "/dev/nvme0n1"
+				stored.controlPlane.Spec.TalosConfigSpec.Install.Disk = "/dev/another-disk"
 
 				if d := controlplane.Plan(stored.snapshot(t, now)); d.Action == (controlplane.Rest{}) {
 					t.Error("changing the disk causes no rollout, so this test cannot detect one")

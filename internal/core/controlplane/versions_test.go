@@ -14,18 +14,18 @@ import (
 
 func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
-		oldest, newest, wanted string
-		neverServed, stepwise  bool
-		warning, err           string
+		oldest, newest, wanted      string // the range that the Machines run, and the new spec.version
+		noAPIServerYet, upgradePath bool
+		warning, err                string // both empty if the change is accepted silently
 	}{
-		"next minor":               {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.35.0"},
-		"skipped minor":            {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.36.0", err: "cannot skip a minor version: set a v1.35 version first"},
-		"two minors on a path":     {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.36.0", stepwise: true},
-		"downgrade on a path":      {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", stepwise: true, err: "not supported"},
-		"minor downgrade":          {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", err: "minor downgrades are not supported"},
-		"patch downgrade":          {oldest: "v1.35.2", newest: "v1.35.2", wanted: "v1.35.1", warning: "downgrade to v1.35.1"},
-		"rollback of an upgrade":   {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.34.2", warning: "downgrade to v1.34.2"},
-		"before the first request": {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", neverServed: true, warning: "downgrade to v1.34.2"},
+		"next minor":                        {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.35.0"},
+		"skipped minor":                     {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.36.0", err: "cannot skip a minor version: set a v1.35 version first"},
+		"two minors on a path":              {oldest: "v1.34.2", newest: "v1.34.2", wanted: "v1.36.0", upgradePath: true},
+		"downgrade on a path":               {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", upgradePath: true, err: "not supported"},
+		"minor downgrade":                   {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", err: "minor downgrades are not supported"},
+		"patch downgrade":                   {oldest: "v1.35.2", newest: "v1.35.2", wanted: "v1.35.1", warning: "downgrade to v1.35.1"},
+		"rollback of an unfinished upgrade": {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.34.2", warning: "downgrade to v1.34.2"},
+		"minor downgrade with no data yet":  {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", noAPIServerYet: true, warning: "downgrade to v1.34.2"},
 	} {
 		g := NewWithT(t)
 		parse := func(text string) version.Kubernetes {
@@ -35,7 +35,7 @@ func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.
 			return parsed
 		}
 
-		running := controlplane.RunningVersions{Oldest: parse(test.oldest), Newest: parse(test.newest), Served: !test.neverServed, Stepwise: test.stepwise}
+		running := controlplane.RunningVersions{Oldest: parse(test.oldest), Newest: parse(test.newest), Served: !test.noAPIServerYet, Stepwise: test.upgradePath}
 		warning, err := running.CheckChange(parse(test.wanted))
 		check.ErrorContains(t, err, test.err)
 		g.Expect(warning).To(HaveSuffix(test.warning), name)
