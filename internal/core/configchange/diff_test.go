@@ -32,7 +32,7 @@ func parse(text string) configchange.Config {
 
 var talos113, talos114 = must(version.ParseTalos("v1.13.9")), must(version.ParseTalos("v1.14.1"))
 
-// edit is a change to a machine config. The default node runs Talos 1.14.
+// edit is a change to a machine config. An omitted side is an empty config. The default node runs Talos 1.14.
 type edit struct {
 	from, to string
 	talos    version.Talos
@@ -54,44 +54,48 @@ func (e edit) diff(t *testing.T) configchange.Changes {
 	return configchange.Diff(running, desired, e.talos, e.node)
 }
 
-func (e edit) on113() edit {
+func (e edit) onTalos113() edit {
 	e.talos = talos113
 
 	return e
 }
 
-// vary returns the edit that replaces one value in a config with another.
-func vary(format, from, to string) edit {
+// changeValue returns the edit that replaces one value in a config with another.
+func changeValue(format, from, to string) edit {
 	return edit{from: fmt.Sprintf(format, from), to: fmt.Sprintf(format, to)}
 }
 
 func TestDiffListsEachChangeWithItsTypePathAndEffect(t *testing.T) {
+	type change struct{ Type, Path, Effect string }
+
 	for name, test := range map[string]struct {
 		edit
-		want string
+		want []change
 	}{
-		"formatting": {edit: edit{from: "machine: {network: {}, type: worker} # comment", to: "machine:\n  type: 'worker'"}, want: ""},
-		"field":      {edit: edit{to: "machine: {sysctls: {a/b: x}}"}, want: "Added Config:/machine/sysctls/a~1b Immediate"},
-		"list":       {edit: edit{from: "machine: {files: [{path: /var/x}]}"}, want: "Removed Config:/machine/files Reboot"},
-		"document":   {edit: edit{to: "---{kind: NetworkRuleConfig, name: x}"}, want: "Added NetworkRuleConfig/x Try"},
+		"formatting": {edit: edit{from: "machine: {network: {}, type: worker} # comment", to: "machine:\n  type: 'worker'"}, want: nil},
+		"a field, whose slash is escaped as in a JSON pointer": {edit: edit{to: "machine: {sysctls: {a/b: x}}"}, want: []change{{"Added", "Config:/machine/sysctls/a~1b", "Immediate"}}},
+		"list":     {edit: edit{from: "machine: {files: [{path: /var/x}]}"}, want: []change{{"Removed", "Config:/machine/files", "Reboot"}}},
+		"document": {edit: edit{to: "---{kind: NetworkRuleConfig, name: x}"}, want: []change{{"Added", "NetworkRuleConfig/x", "Try"}}},
 		"authorizer order": {edit: edit{
 			from: "---{kind: KubeAuthorizerConfig, name: a}---{kind: KubeAuthorizerConfig, name: b}",
 			to:   "---{kind: KubeAuthorizerConfig, name: b}---{kind: KubeAuthorizerConfig, name: a}",
-		}, want: "Reordered KubeAuthorizerConfig/a Restart"},
-		"default beside a change": {
-			edit: vary("---{kind: KubeSchedulerConfig, %s}", "image: a", "image: b, enabled: true"),
-			want: "Added KubeSchedulerConfig:/enabled None\nModified KubeSchedulerConfig:/image Restart",
+		}, want: []change{{"Reordered", "KubeAuthorizerConfig/a", "Restart"}}},
+		"an explicit default has no effect": {
+			edit: changeValue("---{kind: KubeSchedulerConfig, %s}", "image: a", "image: b, enabled: true"),
+			want: []change{{"Added", "KubeSchedulerConfig:/enabled", "None"}, {"Modified", "KubeSchedulerConfig:/image", "Restart"}},
 		},
 	} {
-		var got []string
-		for _, change := range test.diff(t) {
-			got = append(got, fmt.Sprintf("%s %s %s", change.Type, change, change.Effect))
+		var got []change
+		for _, c := range test.diff(t) {
+			got = append(got, change{Type: fmt.Sprint(c.Type), Path: c.String(), Effect: c.Effect.String()})
 		}
 
-		check.EqualIn(t, name, test.want, strings.Join(got, "\n"))
+		check.EqualIn(t, name, test.want, got)
 	}
 }
 
+// Each edit is listed under its expected effect. An omitted from or to is an empty config, and "moved" means between a legacy field and its
+// document. None means that only the spelling changes, and Try that the node may lose its network. Only Impossible has an obstacle.
 func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	const (
 		auth      = "---{kind: RegistryAuthConfig, name: r, password: %s}"
@@ -106,33 +110,33 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	)
 
 	movedEncryption := edit{from: legacyEncryption, to: fmt.Sprintf(ephemeral, "encryption: "+encryption)}
-	onUKI := func(e edit) edit { e.node.UKI = true; return e }
+	bootedFromUKI := func(e edit) edit { e.node.UKI = true; return e }
 
 	for want, edits := range map[configchange.Effect]map[string]edit{
 		configchange.None: {
-			"empty lists":             {from: "cluster: {extraManifests: [], inlineManifests: []}", to: "cluster: {}"},
-			"empty list of a link":    vary("---{kind: LinkConfig, name: eth0, mtu: 9000%s}", ", routes: []", ""),
-			"number without quotes":   vary("machine: {sysctls: {a: %s}}", "1", `"1"`),
-			"duration in short form":  vary("---{kind: WatchdogTimerConfig, device: /dev/watchdog0, timeout: %s}", "5m", "5m0s"),
-			"order of variables":      vary("---{kind: ExtensionServiceConfig, name: e, environment: [%s]}", "A=1, B=2", "B=2, A=1"),
-			"stray field of a pod":    vary("machine: {pods: [{kind: Pod, spec: {hostNetwork: true%s}}]}", ", stray: 1", ""),
-			"key on a worker":         vary("machine: {type: worker}\ncluster: {%s}", "secretboxEncryptionSecret: a", ""),
-			"size in another unit":    vary(volume, "maxSize: 1024GiB", "maxSize: 1TiB"),
-			"volume defaults":         vary(volume, "maxSize: 1GiB", "maxSize: 1GiB, minSize: 100MiB, grow: false"),
-			"volume type":             vary("---{kind: UserVolumeConfig, name: v, %s}", "", "volumeType: partition, filesystem: {type: xfs}"),
-			"EPHEMERAL defaults":      edit{to: fmt.Sprintf(ephemeral, "provisioning: {grow: true, minSize: 2GiB, diskSelector: {match: system_disk}}")}.on113(),
-			"cipher defaults":         vary(fmt.Sprintf(ephemeral, "encryption: {provider: luks2, %s}"), "", "cipher: aes-xts-plain64, keySize: 512"),
-			"key order":               vary(fmt.Sprintf(ephemeral, "encryption: {provider: luks2, keys: [%s]}"), "{slot: 0, tpm: {}}, {slot: 1, nodeID: {}}", "{slot: 1, nodeID: {}}, {slot: 0, tpm: {}}"),
-			"install defaults":        vary(install, "disk: /dev/sda", "disk: /dev/sda, wipe: false, grubUseUKICmdline: false"),
-			"DNS domain default":      vary("cluster: {network: {%s}}", "", "dnsDomain: cluster.local"),
-			"moved encryption":        movedEncryption.on113(),
-			"encryption moved back":   edit{from: movedEncryption.to, to: movedEncryption.from}.on113(),
-			"moved into its document": {from: legacyEncryption + fmt.Sprintf(ephemeral, ""), to: movedEncryption.to},
-			"moved hostname":          {from: "machine: {network: {hostname: a}, features: {stableHostname: true}}", to: "---{kind: HostnameConfig, hostname: a}"},
-			"moved environment":       {from: "machine: {env: {a: b}}", to: "---{kind: EnvironmentConfig, variables: {a: b}}"},
-			"moved password":          edit{from: "machine: {registries: {config: {r: {auth: {password: a}}}}}", to: fmt.Sprintf(auth, "a")}.on113(),
-			"moved resolvers":         {from: "machine: {network: {nameservers: [192.0.2.1]}}", to: "---{kind: ResolverConfig, nameservers: [{address: 192.0.2.1}]}"},
-			"moved subnets":           {from: "cluster: {network: {dnsDomain: a, podSubnets: [10.0.0.0/16], serviceSubnets: [10.1.0.0/16]}}", to: "---{kind: KubeNetworkConfig, dnsDomain: a, podSubnets: [10.0.0.0/16], serviceSubnets: [10.1.0.0/16]}---{kind: KubeFlannelCNIConfig, backendType: vxlan, backendPort: 4789}"},
+			"empty lists":                                  {from: "cluster: {extraManifests: [], inlineManifests: []}", to: "cluster: {}"},
+			"empty list of a link":                         changeValue("---{kind: LinkConfig, name: eth0, mtu: 9000%s}", ", routes: []", ""),
+			"number without quotes":                        changeValue("machine: {sysctls: {a: %s}}", "1", `"1"`),
+			"duration in short form":                       changeValue("---{kind: WatchdogTimerConfig, device: /dev/watchdog0, timeout: %s}", "5m", "5m0s"),
+			"order of variables":                           changeValue("---{kind: ExtensionServiceConfig, name: e, environment: [%s]}", "A=1, B=2", "B=2, A=1"),
+			"an unknown field of a pod":                    changeValue("machine: {pods: [{kind: Pod, spec: {hostNetwork: true%s}}]}", ", stray: 1", ""),
+			"a worker does not read the encryption secret": changeValue("machine: {type: worker}\ncluster: {%s}", "secretboxEncryptionSecret: a", ""),
+			"size in another unit":                         changeValue(volume, "maxSize: 1024GiB", "maxSize: 1TiB"),
+			"volume defaults":                              changeValue(volume, "maxSize: 1GiB", "maxSize: 1GiB, minSize: 100MiB, grow: false"),
+			"default volume type and file system":          changeValue("---{kind: UserVolumeConfig, name: v, %s}", "", "volumeType: partition, filesystem: {type: xfs}"),
+			"EPHEMERAL defaults":                           edit{to: fmt.Sprintf(ephemeral, "provisioning: {grow: true, minSize: 2GiB, diskSelector: {match: system_disk}}")}.onTalos113(),
+			"cipher defaults":                              changeValue(fmt.Sprintf(ephemeral, "encryption: {provider: luks2, %s}"), "", "cipher: aes-xts-plain64, keySize: 512"),
+			"key order":                                    changeValue(fmt.Sprintf(ephemeral, "encryption: {provider: luks2, keys: [%s]}"), "{slot: 0, tpm: {}}, {slot: 1, nodeID: {}}", "{slot: 1, nodeID: {}}, {slot: 0, tpm: {}}"),
+			"install defaults":                             changeValue(install, "disk: /dev/sda", "disk: /dev/sda, wipe: false, grubUseUKICmdline: false"),
+			"DNS domain default":                           changeValue("cluster: {network: {%s}}", "", "dnsDomain: cluster.local"),
+			"moved encryption":                             movedEncryption.onTalos113(),
+			"encryption moved back":                        edit{from: movedEncryption.to, to: movedEncryption.from}.onTalos113(),
+			"moved into its document":                      {from: legacyEncryption + fmt.Sprintf(ephemeral, ""), to: movedEncryption.to},
+			"moved hostname":                               {from: "machine: {network: {hostname: a}, features: {stableHostname: true}}", to: "---{kind: HostnameConfig, hostname: a}"},
+			"moved environment":                            {from: "machine: {env: {a: b}}", to: "---{kind: EnvironmentConfig, variables: {a: b}}"},
+			"moved password":                               edit{from: "machine: {registries: {config: {r: {auth: {password: a}}}}}", to: fmt.Sprintf(auth, "a")}.onTalos113(),
+			"moved resolvers":                              {from: "machine: {network: {nameservers: [192.0.2.1]}}", to: "---{kind: ResolverConfig, nameservers: [{address: 192.0.2.1}]}"},
+			"moved subnets":                                {from: "cluster: {network: {dnsDomain: a, podSubnets: [10.0.0.0/16], serviceSubnets: [10.1.0.0/16]}}", to: "---{kind: KubeNetworkConfig, dnsDomain: a, podSubnets: [10.0.0.0/16], serviceSubnets: [10.1.0.0/16]}---{kind: KubeFlannelCNIConfig, backendType: vxlan, backendPort: 4789}"},
 			"moved install disk": {
 				from: fmt.Sprintf(install, "disk: /dev/sda, grubUseUKICmdline: true"),
 				to:   `---{kind: UnattendedInstallConfig, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sda"'}, wipe: false}}`,
@@ -140,50 +144,50 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 		},
 		configchange.Immediate: {
 			"new module":              {to: "---{kind: KernelModuleConfig, name: x}"},
-			"new legacy module":       vary(modules, "{name: a}", "{name: a}, {name: b}").on113(),
+			"new legacy module":       changeValue(modules, "{name: a}", "{name: a}, {name: b}").onTalos113(),
 			"new volume":              {to: "---{kind: UserVolumeConfig, name: v, provisioning: {maxSize: 1GiB}, encryption: " + encryption + "}"},
-			"growth stopped":          vary(volume, "maxSize: 1GiB, grow: true", "maxSize: 1GiB"),
-			"larger logical volume":   vary(logical, "1GiB", "2GiB"),
+			"growth stopped":          changeValue(volume, "maxSize: 1GiB, grow: true", "maxSize: 1GiB"),
+			"larger logical volume":   changeValue(logical, "1GiB", "2GiB"),
 			"trim in a new document":  {to: "---{kind: VolumeConfig, name: STATE, trim: {enabled: false}}"},
 			"installer image":         {to: fmt.Sprintf(install, "image: x")},
-			"registry TLS":            edit{to: "machine: {registries: {config: {r: {tls: {insecureSkipVerify: true}}}}}"}.on113(),
+			"registry TLS":            edit{to: "machine: {registries: {config: {r: {tls: {insecureSkipVerify: true}}}}}"}.onTalos113(),
 			"udev rule on 1.14":       {to: "machine: {udev: {rules: [x]}}"},
-			"argument removed on UKI": onUKI(vary(install, "extraKernelArgs: [a, b]", "extraKernelArgs: [a]")),
+			"argument removed on UKI": bootedFromUKI(changeValue(install, "extraKernelArgs: [a, b]", "extraKernelArgs: [a]")),
 		},
 		configchange.Restart: {
 			"kubelet":              {from: "machine: {kubelet: {extraArgs: {v: '2'}}}"},
-			"password on 1.14":     vary(auth, "a", "b"),
-			"taint":                vary("---{kind: KubeNodeConfig, %s}", "", "taints: {a: NoSchedule}"),
+			"password on 1.14":     changeValue(auth, "a", "b"),
+			"taint":                changeValue("---{kind: KubeNodeConfig, %s}", "", "taints: {a: NoSchedule}"),
 			"time":                 {to: "machine: {time: {disabled: true}}"},
 			"API server SAN":       {to: "cluster: {apiServer: {certSANs: [a]}}"},
-			"admission order":      vary("cluster: {apiServer: {admissionControl: [%s]}}", "{name: a}, {name: b}", "{name: b}, {name: a}"),
+			"admission order":      changeValue("cluster: {apiServer: {admissionControl: [%s]}}", "{name: a}, {name: b}", "{name: b}, {name: a}"),
 			"move with a new flag": {from: "machine: {kubelet: {image: a, registerWithFQDN: true}}", to: "---{kind: KubeNodeConfig, registerWithFQDN: true}---{kind: KubeletConfig, image: a, extraArgs: {v: '2'}}"},
 		},
 		configchange.Try: {
 			"Talos API SAN":        {to: "machine: {certSANs: [a]}"},
-			"bond mode":            vary("---{kind: BondConfig, name: b, bondMode: %s}", "active-backup", "802.3ad"),
+			"bond mode":            changeValue("---{kind: BondConfig, name: b, bondMode: %s}", "active-backup", "802.3ad"),
 			"move with new server": {from: "machine: {network: {nameservers: [192.0.2.1]}}", to: "---{kind: ResolverConfig, nameservers: [{address: 192.0.2.2}]}"},
 		},
 		configchange.Reboot: {
 			"etcd":                  {to: "cluster: {etcd: {extraArgs: {a: b}}}"},
 			"trusted root":          {to: "---{kind: TrustedRootsConfig, name: x, certificates: pem}"},
-			"password on 1.13":      vary(auth, "a", "b").on113(),
-			"udev rule on 1.13":     edit{to: "machine: {udev: {rules: [x]}}"}.on113(),
+			"password on 1.13":      changeValue(auth, "a", "b").onTalos113(),
+			"udev rule on 1.13":     edit{to: "machine: {udev: {rules: [x]}}"}.onTalos113(),
 			"module removed":        {from: "---{kind: KernelModuleConfig, name: x}"},
-			"module parameter":      vary(modules, "{name: a}", "{name: a, parameters: [b]}"),
-			"larger growing volume": vary(volume, "minSize: 1GiB, maxSize: 1GiB, grow: true", "minSize: 2GiB, maxSize: 2GiB, grow: true"),
-			"growth enabled":        vary(volume, "maxSize: 1GiB", "maxSize: 1GiB, grow: true"),
-			"EPHEMERAL limit gone":  {from: fmt.Sprintf(ephemeral, "provisioning: {maxSize: 9GiB}")},
-			"both forms removed":    {from: "machine: {env: {a: b}}---{kind: EnvironmentConfig, variables: {a: b}}"},
+			"module parameter":      changeValue(modules, "{name: a}", "{name: a, parameters: [b]}"),
+			"larger growing volume": changeValue(volume, "minSize: 1GiB, maxSize: 1GiB, grow: true", "minSize: 2GiB, maxSize: 2GiB, grow: true"),
+			"growth enabled":        changeValue(volume, "maxSize: 1GiB", "maxSize: 1GiB, grow: true"),
+			"EPHEMERAL limit removed, so it grows at boot": {from: fmt.Sprintf(ephemeral, "provisioning: {maxSize: 9GiB}")},
+			"both forms removed":                           {from: "machine: {env: {a: b}}---{kind: EnvironmentConfig, variables: {a: b}}"},
 			// Moving the settings adds a VolumeConfig for EPHEMERAL. Talos 1.14 then mounts that volume with nosuid and nodev, which needs a reboot.
 			"moved encryption on 1.14": movedEncryption,
 		},
 		configchange.Reinstall: {"kernel argument": {to: fmt.Sprintf(install, "extraKernelArgs: [x]")}},
 		configchange.Impossible: {
 			"volume removed":           {from: fmt.Sprintf(volume, "maxSize: 1GiB")},
-			"larger fixed volume":      vary(volume, "maxSize: 1GiB", "maxSize: 2GiB"),
-			"smaller growing volume":   vary(volume, "maxSize: 2GiB, grow: true", "maxSize: 1GiB, grow: true"),
-			"smaller logical volume":   vary(logical, "2GiB", "1GiB"),
+			"larger fixed volume":      changeValue(volume, "maxSize: 1GiB", "maxSize: 2GiB"),
+			"smaller growing volume":   changeValue(volume, "maxSize: 2GiB, grow: true", "maxSize: 1GiB, grow: true"),
+			"smaller logical volume":   changeValue(logical, "2GiB", "1GiB"),
 			"new EPHEMERAL limit":      {to: fmt.Sprintf(ephemeral, "provisioning: {maxSize: 9GiB}")},
 			"encryption enabled":       {to: movedEncryption.to},
 			"encryption disabled":      {from: legacyEncryption},
@@ -192,7 +196,7 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 			"hostname":                 {to: "machine: {network: {hostname: x}}"},
 			"move with a new hostname": {from: "machine: {network: {hostname: a}}", to: "---{kind: HostnameConfig, hostname: b}"},
 			"FQDN in a new document":   {to: "---{kind: KubeNodeConfig, registerWithFQDN: true}"},
-			"argument added on UKI":    onUKI(vary(install, "extraKernelArgs: [a]", "extraKernelArgs: [a, b]")),
+			"argument added on UKI":    bootedFromUKI(changeValue(install, "extraKernelArgs: [a]", "extraKernelArgs: [a, b]")),
 		},
 	} {
 		for name, e := range edits {
@@ -210,29 +214,31 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 
 func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testing.T) {
 	const (
-		first, second, rotated = "{slot: 0, static: {passphrase: hunter1}}", "{slot: 1, tpm: {}}", "{slot: 0, static: {passphrase: hunter2}}"
-		both, lockedOut        = first + "," + second, "add the new key in another slot"
+		secret                              = "hunter" // in bothKeys passphrases, and never in a message
+		passphraseKey, rotatedPassphraseKey = "{slot: 0, static: {passphrase: hunter1}}", "{slot: 0, static: {passphrase: hunter2}}"
+		tpmKey                              = "{slot: 1, tpm: {}}"
+		bothKeys, lockedOut                 = passphraseKey + "," + tpmKey, "add the new key in another slot"
 	)
 
 	tests := map[string]struct {
-		from, to   string
-		failedSync bool
-		losesKey   bool
-		obstacle   string
+		from, to         string
+		enrollmentFailed bool // Talos opened the volume with slot 0, and failed to enroll the other key
+		losesKey         bool
+		obstacle         string // part of the reason why it is impossible; without one, a reboot applies it
 	}{
-		"add a key":               {from: first, to: both},
-		"remove the old key":      {from: both, to: second, losesKey: true},
-		"replace one of two":      {from: both, to: rotated + "," + second, losesKey: true},
-		"TPM options":             {from: second, to: "{slot: 1, tpm: {checkSecurebootStatusOnEnroll: true}}"},
-		"new passphrase":          {from: first, to: rotated, losesKey: true, obstacle: lockedOut},
-		"both steps at once":      {from: first, to: second, losesKey: true, obstacle: lockedOut},
-		"another slot":            {from: second, to: "{slot: 2, tpm: {}}", losesKey: true, obstacle: lockedOut},
-		"another KMS":             {from: "{slot: 0, kms: {endpoint: a}}", to: "{slot: 0, kms: {endpoint: b}}", losesKey: true, obstacle: lockedOut},
-		"new key is not enrolled": {from: both, to: second, failedSync: true, losesKey: true, obstacle: "Talos failed to enroll"},
-		"failed key is withdrawn": {from: both, to: first, failedSync: true, losesKey: true},
+		"add a key":                  {from: passphraseKey, to: bothKeys},
+		"remove the old key":         {from: bothKeys, to: tpmKey, losesKey: true},
+		"replace one of two":         {from: bothKeys, to: rotatedPassphraseKey + "," + tpmKey, losesKey: true},
+		"TPM options":                {from: tpmKey, to: "{slot: 1, tpm: {checkSecurebootStatusOnEnroll: true}}"},
+		"new passphrase":             {from: passphraseKey, to: rotatedPassphraseKey, losesKey: true, obstacle: lockedOut},
+		"add and remove in one step": {from: passphraseKey, to: tpmKey, losesKey: true, obstacle: lockedOut},
+		"another slot":               {from: tpmKey, to: "{slot: 2, tpm: {}}", losesKey: true, obstacle: lockedOut},
+		"another KMS":                {from: "{slot: 0, kms: {endpoint: a}}", to: "{slot: 0, kms: {endpoint: b}}", losesKey: true, obstacle: lockedOut},
+		"new key is not enrolled":    {from: bothKeys, to: tpmKey, enrollmentFailed: true, losesKey: true, obstacle: "Talos failed to enroll"},
+		"failed key is withdrawn":    {from: bothKeys, to: passphraseKey, enrollmentFailed: true, losesKey: true},
 	}
 
-	for _, form := range []struct{ id, format string }{
+	for _, form := range []struct{ volumeID, format string }{
 		{"STATE", "machine: {systemDiskEncryption: {state: {provider: luks2, keys: [%s]}}}"},
 		{"EPHEMERAL", "machine: {systemDiskEncryption: {ephemeral: {provider: luks2, keys: [%s]}}}"},
 		{"STATE", "---{kind: VolumeConfig, name: STATE, encryption: {provider: luks2, keys: [%s]}}"},
@@ -242,9 +248,9 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 		{"s-v", "---{kind: SwapVolumeConfig, name: v, encryption: {provider: luks2, keys: [%s]}}"},
 	} {
 		for name, test := range tests {
-			e, want := vary(form.format, test.from, test.to), configchange.Reboot
-			if test.failedSync {
-				e.node.FailedKeySyncs = map[string]int{form.id: 0}
+			e, want := changeValue(form.format, test.from, test.to), configchange.Reboot
+			if test.enrollmentFailed {
+				e.node.FailedKeySyncs = map[string]int{form.volumeID: 0}
 			}
 
 			if test.obstacle != "" {
@@ -252,21 +258,21 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 			}
 
 			changes := e.diff(t)
-			if got := changes.Obstacle(); changes.Effect() != want || !strings.Contains(got, test.obstacle) || strings.Contains(got, "hunter") {
-				t.Errorf("%s on %s: got %s %q, want %s %q", name, form.id, changes.Effect(), got, want, test.obstacle)
+			if got := changes.Obstacle(); changes.Effect() != want || !strings.Contains(got, test.obstacle) || strings.Contains(got, secret) {
+				t.Errorf("%s on %s: got %s %q, want %s %q", name, form.volumeID, changes.Effect(), got, want, test.obstacle)
 			}
 
-			if got := configchange.VolumesLosingKeys(parse(e.from), parse(e.to), talos114); (strings.Join(got, ",") == form.id) != test.losesKey {
-				t.Errorf("%s on %s: volumes that lose a key: %v", name, form.id, got)
+			if got := configchange.VolumesLosingKeys(parse(e.from), parse(e.to), talos114); (strings.Join(got, ",") == form.volumeID) != test.losesKey {
+				t.Errorf("%s on %s: volumes that lose a key: %v", name, form.volumeID, got)
 			}
 		}
 	}
 
 	for name, e := range map[string]edit{
-		"lock to STATE": vary("---{kind: VolumeConfig, name: EPHEMERAL, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}, %s}]}}", "", "lockToState: true"),
+		"lock to STATE": changeValue("---{kind: VolumeConfig, name: EPHEMERAL, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}, %s}]}}", "", "lockToState: true"),
 		"move with a new passphrase": {
-			from: "machine: {systemDiskEncryption: {state: {provider: luks2, keys: [" + first + "]}}}",
-			to:   "---{kind: VolumeConfig, name: STATE, encryption: {provider: luks2, keys: [" + rotated + "]}}",
+			from: "machine: {systemDiskEncryption: {state: {provider: luks2, keys: [" + passphraseKey + "]}}}",
+			to:   "---{kind: VolumeConfig, name: STATE, encryption: {provider: luks2, keys: [" + rotatedPassphraseKey + "]}}",
 		},
 	} {
 		if got := e.diff(t).Obstacle(); !strings.Contains(got, lockedOut) {
@@ -277,41 +283,51 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 
 // If Talos machinery cannot load a config, every change counts as significant and no disk encryption key counts as kept.
 func TestChangesToAnUnloadableConfigAreClassifiedAsRebootOrImpossible(t *testing.T) {
-	const format = "---{kind: UserVolumeConfig, name: v, future: true, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}}%s]}}---{kind: FutureConfig, a: %d}"
+	const (
+		volume    = "---{kind: UserVolumeConfig, name: v, unknownField: true, encryption: {provider: luks2, keys: [%s]}}"
+		key, more = "{slot: 0, nodeID: {}}", ", {slot: 1, tpm: {}}"
 
-	changes := configchange.Diff(parse(fmt.Sprintf(format, "", 1)), parse(fmt.Sprintf(format, ", {slot: 1, tpm: {}}", 2)), talos114, configchange.Node{})
-	if len(changes) != 2 || changes[0].Effect != configchange.Impossible || changes[1].Effect != configchange.Reboot {
+		addedKey, unknownKind = 0, 1 // indexes of the changes
+	)
+
+	running := parse(fmt.Sprintf(volume, key) + "---{kind: UnknownConfig, a: 1}")
+	desired := parse(fmt.Sprintf(volume, key+more) + "---{kind: UnknownConfig, a: 2}")
+
+	changes := configchange.Diff(running, desired, talos114, configchange.Node{})
+	if len(changes) != 2 || changes[addedKey].Effect != configchange.Impossible || changes[unknownKind].Effect != configchange.Reboot {
 		t.Errorf("got %+v", changes)
 	}
 }
 
 func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.T) {
-	const manifest = "---{kind: KubeInlineManifestConfig, name: m, manifest: %s}"
+	const noNote = "no note"
 
 	for name, test := range map[string]struct {
 		edit
-		want string
+		want string // part of the note
 	}{
-		"Flannel off":        {edit: edit{from: "---{kind: KubeFlannelCNIConfig}"}, want: "Flannel DaemonSet stays"},
-		"legacy Flannel off": {edit: vary("cluster: {network: {%s}}", "dnsDomain: a", "dnsDomain: a, cni: {name: none}"), want: "Flannel DaemonSet stays"},
-		"kube-proxy off":     {edit: vary("cluster: {proxy: {image: a, %s}}", "", "disabled: true"), want: "kube-proxy DaemonSet stays"},
-		"CoreDNS off":        {edit: vary("---{kind: KubeCoreDNSConfig, enabled: %s}", "true", "false"), want: "CoreDNS Deployment stays"},
-		"Talos API off":      {edit: edit{from: "---{kind: KubeTalosAPIAccessConfig}"}, want: "service accounts"},
-		"KubePrism port":     {edit: vary("---{kind: KubePrismConfig, port: %s}", "7445", "7446"), want: "keep their API server address"},
-		"node CIDR size":     {edit: vary("---{kind: KubeNetworkConfig, nodeCIDRMaskSizeIPv4: %s}", "24", "25"), want: "keep their pod CIDRs"},
-		"kubelet's labels":   {edit: edit{to: "machine: {kubelet: {extraArgs: {node-labels: a=b}}}"}, want: "registered with"},
-		"new manifest":       {edit: edit{to: fmt.Sprintf(manifest, "a")}, want: ""},
-		"kube-proxy mode":    {edit: vary("---{kind: KubeProxyConfig, mode: %s}", "ipvs", "nftables"), want: ""},
-		"worker":             {edit: vary("machine: {type: worker}\ncluster: {proxy: {disabled: %s}}", "false", "true"), want: ""},
+		"Flannel off":                         {edit: edit{from: "---{kind: KubeFlannelCNIConfig}"}, want: "Flannel DaemonSet stays"},
+		"legacy Flannel off":                  {edit: changeValue("cluster: {network: {%s}}", "dnsDomain: a", "dnsDomain: a, cni: {name: none}"), want: "Flannel DaemonSet stays"},
+		"kube-proxy off":                      {edit: changeValue("cluster: {proxy: {image: a, %s}}", "", "disabled: true"), want: "kube-proxy DaemonSet stays"},
+		"CoreDNS off":                         {edit: changeValue("---{kind: KubeCoreDNSConfig, enabled: %s}", "true", "false"), want: "CoreDNS Deployment stays"},
+		"Talos API off":                       {edit: edit{from: "---{kind: KubeTalosAPIAccessConfig}"}, want: "service accounts"},
+		"KubePrism port":                      {edit: changeValue("---{kind: KubePrismConfig, port: %s}", "7445", "7446"), want: "keep their API server address"},
+		"node CIDR size":                      {edit: changeValue("---{kind: KubeNetworkConfig, nodeCIDRMaskSizeIPv4: %s}", "24", "25"), want: "keep their pod CIDRs"},
+		"kubelet's labels":                    {edit: edit{to: "machine: {kubelet: {extraArgs: {node-labels: a=b}}}"}, want: "registered with"},
+		"new manifest":                        {edit: edit{to: "---{kind: KubeInlineManifestConfig, name: m, manifest: a}"}, want: noNote},
+		"kube-proxy mode":                     {edit: changeValue("---{kind: KubeProxyConfig, mode: %s}", "ipvs", "nftables"), want: noNote},
+		"a worker does not manage kube-proxy": {edit: changeValue("machine: {type: worker}\ncluster: {proxy: {disabled: %s}}", "false", "true"), want: noNote},
 	} {
-		if got := strings.Join(test.diff(t).Notes(), "\n"); !strings.Contains(cmp.Or(got, "no note"), cmp.Or(test.want, "no note")) {
+		if got := cmp.Or(strings.Join(test.diff(t).Notes(), "\n"), noNote); !strings.Contains(got, test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }
 
 func TestParseErrorsDoNotQuoteTheConfig(t *testing.T) {
-	if _, err := configchange.Parse([]byte("hunter2")); err == nil || strings.Contains(err.Error(), "hunter2") {
+	const secretThatIsNoConfig = "hunter2"
+
+	if _, err := configchange.Parse([]byte(secretThatIsNoConfig)); err == nil || strings.Contains(err.Error(), secretThatIsNoConfig) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -19,26 +19,24 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 		volume    = "---{kind: UserVolumeConfig, name: data, provisioning: {diskSelector: {match: 'true'}, minSize: 1GiB}}"
 	)
 
-	// In each case, edit is the config change to revert. reverted names the location that the revert restores, and staying the one that it
-	// cannot.
+	// edit is the config change to revert. reverted is the location that the revert restores, and staying the one that it cannot.
 	for name, test := range map[string]struct {
 		edit
 		reverted, staying string
 	}{
-		"a sysctl":                   {edit: edit{to: "machine: {sysctls: {a: b}}"}, reverted: "Config:/machine/sysctls/a"},
-		"a sysctl beside a volume":   {edit: edit{to: "machine: {sysctls: {a: b}}" + volume}, reverted: "Config:/machine/sysctls/a", staying: "UserVolumeConfig/data"},
-		"a Kubernetes patch version": {edit: vary(apiServer, "v1.35.3", "v1.35.4"), reverted: "Config:/cluster/apiServer/image"},
-		"a Kubernetes minor version": {edit: vary(apiServer, "v1.35.4", "v1.36.1"), staying: "Config:/cluster/apiServer/image"},
-		"an added disk key":          {edit: vary(keys, oldKey, oldKey+", "+newKey), reverted: "VolumeConfig/EPHEMERAL:/encryption/keys"},
-		"a removed disk key":         {edit: vary(keys, oldKey+", "+newKey, newKey), staying: "VolumeConfig/EPHEMERAL:/encryption/keys"},
-		"kernel arguments":           {edit: edit{to: "machine: {install: {extraKernelArgs: [x]}}"}, staying: "Config:/machine/install/extraKernelArgs"},
+		"a sysctl": {edit: edit{to: "machine: {sysctls: {a: b}}"}, reverted: "Config:/machine/sysctls/a"},
+		"a sysctl beside a new volume, which may hold data": {edit: edit{to: "machine: {sysctls: {a: b}}" + volume}, reverted: "Config:/machine/sysctls/a", staying: "UserVolumeConfig/data"},
+		"a Kubernetes patch version":                        {edit: changeValue(apiServer, "v1.35.3", "v1.35.4"), reverted: "Config:/cluster/apiServer/image"},
+		"a Kubernetes minor version":                        {edit: changeValue(apiServer, "v1.35.4", "v1.36.1"), staying: "Config:/cluster/apiServer/image"},
+		"an added disk key":                                 {edit: changeValue(keys, oldKey, oldKey+", "+newKey), reverted: "VolumeConfig/EPHEMERAL:/encryption/keys"},
+		"a removed disk key may be compromised":             {edit: changeValue(keys, oldKey+", "+newKey, newKey), staying: "VolumeConfig/EPHEMERAL:/encryption/keys"},
+		"kernel arguments need a reinstall":                 {edit: edit{to: "machine: {install: {extraKernelArgs: [x]}}"}, staying: "Config:/machine/install/extraKernelArgs"},
 	} {
 		running := parse(test.to)
 		target, staying := configchange.Revert(running, parse(test.from), talos114, test.node)
 		reverted := configchange.Diff(running, target, talos114, test.node)
 
 		check.EqualIn(t, name, test.reverted, strings.Join(reverted.Paths(), " "))
-
 		check.EqualIn(t, name, test.staying, strings.Join(staying.Paths(), " "))
 	}
 }
@@ -52,17 +50,17 @@ func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		edit
-		previous string
+		previous string // the config before edit.from; empty if omitted
 		restores bool
 	}{
-		"the last patch":            {edit: edit{from: rule}, restores: true},
-		"an earlier patch":          {edit: edit{from: "machine: {sysctls: {a: b}}" + rule, to: "machine: {sysctls: {a: b}}"}, restores: true},
-		"beside a new installer":    {edit: edit{from: "machine: {install: {image: a}}" + rule, to: "machine: {install: {image: b}}"}, restores: true},
-		"beside a new setting":      {edit: edit{from: rule, to: "machine: {sysctls: {a: b}}"}, restores: false},
-		"a value that is new":       {edit: vary("machine: {sysctls: {a: '%s'}}", "2", "3"), previous: "machine: {sysctls: {a: '1'}}", restores: false},
-		"a setting that was always": {edit: edit{from: rule}, previous: rule, restores: false},
-		"the previous order":        {edit: edit{from: second + first, to: first + second}, previous: first + second, restores: true},
-		"a new order":               {edit: edit{from: first + second, to: second + first}, previous: first + second, restores: false},
+		"an added rule is removed":                           {edit: edit{from: rule}, restores: true},
+		"an added rule is removed, and a later sysctl stays": {edit: edit{from: "machine: {sysctls: {a: b}}" + rule, to: "machine: {sysctls: {a: b}}"}, restores: true},
+		"a new installer image does not count":               {edit: edit{from: "machine: {install: {image: a}}" + rule, to: "machine: {install: {image: b}}"}, restores: true},
+		"an added rule is removed, but a sysctl is new":      {edit: edit{from: rule, to: "machine: {sysctls: {a: b}}"}, restores: false},
+		"a value that the previous config did not have":      {edit: changeValue("machine: {sysctls: {a: '%s'}}", "2", "3"), previous: "machine: {sysctls: {a: '1'}}", restores: false},
+		"a rule that the previous config had is removed":     {edit: edit{from: rule}, previous: rule, restores: false},
+		"the previous order":                                 {edit: edit{from: second + first, to: first + second}, previous: first + second, restores: true},
+		"a new order":                                        {edit: edit{from: first + second, to: second + first}, previous: first + second, restores: false},
 	} {
 		check.EqualIn(t, name, test.restores, test.diff(t).Restore(parse(test.to), parse(test.previous)))
 	}

@@ -19,8 +19,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 )
 
-// kinds returns machinery's type for each kind that a patch can hold or that Ichor renders.
-func kinds() map[string]reflect.Type {
+// legacyKind is the v1alpha1 document. Only its fields have rules.
+const legacyKind = "Config"
+
+// configTypesByKind returns machinery's type for each kind that a patch can hold or that Ichor renders.
+func configTypesByKind() map[string]reflect.Type {
 	names := machineconfigv1alpha1.DeniedKinds()
 
 	for field := range reflect.TypeFor[machineconfigv1alpha1.Document]().Fields() {
@@ -33,7 +36,7 @@ func kinds() map[string]reflect.Type {
 
 	for _, name := range names {
 		text := "{apiVersion: v1alpha1, kind: " + name + "}"
-		if name == "Config" {
+		if name == legacyKind {
 			text = "{version: v1alpha1, machine: {}}"
 		}
 
@@ -43,8 +46,8 @@ func kinds() map[string]reflect.Type {
 	return types
 }
 
-// leaves calls visit for each field of a type that has no fields of its own.
-func leaves(of reflect.Type, path []string, visit func([]string, reflect.Type)) {
+// forEachLeafField calls visit for each field of a type that has no fields of its own.
+func forEachLeafField(of reflect.Type, path []string, visit func([]string, reflect.Type)) {
 	if of.Kind() == reflect.Pointer {
 		of = of.Elem()
 	}
@@ -57,9 +60,9 @@ func leaves(of reflect.Type, path []string, visit func([]string, reflect.Type)) 
 			case name != "" && name != "-":
 				hasFields = true
 
-				leaves(field.Type, append(slices.Clip(path), name), visit)
+				forEachLeafField(field.Type, append(slices.Clip(path), name), visit)
 			case options == "inline" && field.Type.Kind() == reflect.Struct:
-				leaves(field.Type, path, visit)
+				forEachLeafField(field.Type, path, visit)
 			}
 		}
 	}
@@ -69,18 +72,19 @@ func leaves(of reflect.Type, path []string, visit func([]string, reflect.Type)) 
 	}
 }
 
+// Every kind and field of a Talos config has a rule for the effect of changing it, and every rule names one that exists.
 func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
-	all, known := kinds(), map[string]bool{}
+	all, known := configTypesByKind(), map[string]bool{}
 	if len(all) < 90 {
-		t.Fatalf("found only %d kinds", len(all))
+		t.Fatalf("found only %d of the 90 or more kinds: the search is broken", len(all))
 	}
 
 	for kind, of := range all {
-		if known[kind] = true; kind != "Config" && !configchange.HasRule(kind) {
+		if known[kind] = true; kind != legacyKind && !configchange.HasRule(kind) {
 			t.Errorf("kind %s has no rule", kind)
 		}
 
-		leaves(of, nil, func(path []string, _ reflect.Type) {
+		forEachLeafField(of, nil, func(path []string, _ reflect.Type) {
 			for i := range path {
 				known[kind+"/"+strings.Join(path[:i+1], "/")] = true
 			}
@@ -96,7 +100,7 @@ func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
 
 	for _, location := range configchange.RuleLocations() {
 		inMap := slices.ContainsFunc(unchecked, func(part string) bool { return strings.Contains(location, part) })
-		if !known[location] && !known["Config"+location] && !inMap {
+		if !known[location] && !known[legacyKind+location] && !inMap {
 			t.Errorf("a rule names %s, which does not exist", location)
 		}
 	}
@@ -104,6 +108,9 @@ func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
 
 // The config diff must detect a change to any field, because an undetected change would never be applied to a node.
 func TestChangeToAnyFieldIsDetected(t *testing.T) {
+	// Each field of each kind is changed alone, between two sample values of its type.
+	const before, after = 0, 1
+
 	samples := map[reflect.Kind][2]string{
 		reflect.Bool: {"true", "false"}, reflect.String: {"a", "b"}, reflect.Slice: {"[a]", "[b]"}, reflect.Map: {"{a: a}", "{a: b}"},
 		reflect.Int: {"1", "2"}, reflect.Uint: {"1", "2"}, reflect.Uint8: {"1", "2"}, reflect.Uint16: {"1", "2"}, reflect.Uint32: {"1", "2"},
@@ -133,8 +140,8 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 		"KubeServiceAccountConfig/accepted/publicKeys",
 	}
 
-	for kind, of := range kinds() {
-		leaves(of, nil, func(path []string, leaf reflect.Type) {
+	for kind, of := range configTypesByKind() {
+		forEachLeafField(of, nil, func(path []string, leaf reflect.Type) {
 			values, sampled := samples[leaf.Kind()]
 			if !sampled || slices.Contains([]string{"apiVersion", "kind", "name", "version"}, strings.Join(path, "/")) {
 				return
@@ -159,13 +166,13 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 			switch {
 			case kind == "VolumeConfig":
 				format = "---{kind: VolumeConfig, name: EPHEMERAL, " + format + "}"
-			case kind != "Config":
+			case kind != legacyKind:
 				format = "---{kind: " + kind + ", " + format + "}"
 			case path[0] == "cluster":
 				format += "\nmachine: {type: controlplane}"
 			}
 
-			e := vary(format, values[0], values[1])
+			e := changeValue(format, values[before], values[after])
 			changes := configchange.Diff(parse(e.from), parse(e.to), talos114, configchange.Node{})
 
 			if changes.Effect() == configchange.None && !slices.Contains(ignored, location) {
@@ -175,6 +182,7 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 	}
 }
 
+// Two generated configs differ only in their secrets bundle. Every difference must be rejected as a change of the cluster's identity.
 func TestSecretsAreClassifiedAsIdentityChanges(t *testing.T) {
 	for _, contract := range []*config.VersionContract{config.TalosVersion1_13, config.TalosVersion1_14} {
 		var inputs [2]*generate.Input
@@ -191,7 +199,7 @@ func TestSecretsAreClassifiedAsIdentityChanges(t *testing.T) {
 
 			changes := configchange.Diff(render(inputs[0]), render(inputs[1]), talos114, configchange.Node{})
 			if len(changes) < 6 {
-				t.Errorf("%s %s: only %v differ", contract, role, changes.Paths())
+				t.Errorf("%s %s: only %v differ, want the 6 or more secrets of any config", contract, role, changes.Paths())
 			}
 
 			for _, change := range changes {

@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The order is: changes that can cut off the network, other settings, the API server, the other Kubernetes components, and changes that need
+// a reinstall. A tag such as "old" or "new" counts as another minor version.
 func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
 	const (
 		encryption = "{provider: luks2, keys: [{slot: 0, nodeID: {}}]}"
@@ -17,13 +19,13 @@ func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
 		moved      = "---{kind: VolumeConfig, name: STATE, encryption: " + encryption + "}"
 	)
 
-	type stage struct{ Upgrades, Paths string }
+	type stage struct{ Upgrades, Paths string } // the first component whose image changes, if any, and the applied locations
 
 	for name, test := range map[string]struct {
 		edit
 		want []stage
 	}{
-		"everything": {edit: edit{
+		"one change for each stage": {edit: edit{
 			from: "machine: {kubelet: {image: old}}\ncluster: {apiServer: {image: old}, proxy: {image: old}}---{kind: KernelModuleConfig, name: x}",
 			to: `machine: {kubelet: {image: new, extraArgs: {a: b}}, sysctls: {a: "010"}, install: {extraKernelArgs: [x]}}
 cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, name: eth0}---{kind: EnvironmentConfig, variables: {a: b}}`,
@@ -40,8 +42,8 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			edit: edit{from: "cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}", to: "cluster: {apiServer: {image: new}, scheduler: {image: new}}"},
 			want: []stage{{Paths: "Config:/cluster/apiServer/extraArgs/removed"}, {Upgrades: "kube-scheduler", Paths: "Config:/cluster/scheduler/image"}},
 		},
-		"a patch release": {
-			edit: vary("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s}}", "'i:v1.35.1'", "'i:v1.35.2'"),
+		"a patch release needs only one stage": {
+			edit: changeValue("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s}}", "'i:v1.35.1'", "'i:v1.35.2'"),
 			want: []stage{{Upgrades: "kube-apiserver", Paths: "Config:/cluster/apiServer/image Config:/machine/kubelet/image"}},
 		},
 		"a new patch release in the middle of a minor upgrade": {
@@ -51,15 +53,15 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			},
 			want: []stage{{Upgrades: "kube-apiserver", Paths: "Config:/cluster/apiServer/image"}, {Upgrades: "kube-scheduler", Paths: "Config:/cluster/scheduler/image"}},
 		},
-		"a patch release with a setting of the API server": {
-			edit: vary("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s, extraArgs: {a: %[1]s}}}", "'i:v1.35.1'", "'i:v1.35.2'"),
+		"a setting of the API server splits a patch release": {
+			edit: changeValue("machine: {kubelet: {image: %[1]s}}\ncluster: {apiServer: {image: %[1]s, extraArgs: {a: %[1]s}}}", "'i:v1.35.1'", "'i:v1.35.2'"),
 			want: []stage{{Upgrades: "kube-apiserver", Paths: "Config:/cluster/apiServer/extraArgs/a Config:/cluster/apiServer/image"}, {Upgrades: "kubelet", Paths: "Config:/machine/kubelet/image"}},
 		},
-		"try and restart": {
+		"a network change precedes a restart": {
 			edit: edit{to: "machine: {certSANs: [a], kubelet: {extraArgs: {v: '2'}}}\ncluster: {apiServer: {certSANs: [a]}}"},
 			want: []stage{{Paths: "Config:/machine/certSANs"}, {Paths: "Config:/cluster/apiServer/certSANs Config:/machine/kubelet/extraArgs/v"}},
 		},
-		"try and immediate": {
+		"a network change shares a stage with a harmless one": {
 			edit: edit{to: "machine: {certSANs: [a], sysctls: {a: b}}"},
 			want: []stage{{Paths: "Config:/machine/certSANs Config:/machine/sysctls/a"}},
 		},
@@ -70,34 +72,34 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			},
 			want: []stage{{Paths: "Config:/machine/network/disableSearchDomain Config:/machine/network/nameservers ResolverConfig"}, {Paths: "Config:/machine/kubelet/extraArgs/v"}},
 		},
-		"disabled legacy components": {
-			edit: vary(`machine: {kubelet: {image: %[1]s}, controlPlane: {scheduler: {disabled: true}, controllerManager: {disabled: true}}}
+		"disabled legacy components join the first upgrade": {
+			edit: changeValue(`machine: {kubelet: {image: %[1]s}, controlPlane: {scheduler: {disabled: true}, controllerManager: {disabled: true}}}
 cluster: {apiServer: {image: %[1]s}, controllerManager: {image: %[1]s}, scheduler: {image: %[1]s}, proxy: {image: %[1]s, disabled: true}}`, "old", "new"),
 			want: []stage{
 				{Upgrades: "kube-apiserver", Paths: "Config:/cluster/apiServer/image Config:/cluster/controllerManager/image Config:/cluster/proxy/image Config:/cluster/scheduler/image"},
 				{Upgrades: "kubelet", Paths: "Config:/machine/kubelet/image"},
 			},
 		},
-		"disabled document": {
-			edit: vary("---{kind: KubeSchedulerConfig, image: %[1]s}---{kind: KubeProxyConfig, image: %[1]s, enabled: false}", "old", "new"),
+		"a disabled component joins the first upgrade": {
+			edit: changeValue("---{kind: KubeSchedulerConfig, image: %[1]s}---{kind: KubeProxyConfig, image: %[1]s, enabled: false}", "old", "new"),
 			want: []stage{{Upgrades: "kube-scheduler", Paths: "KubeSchedulerConfig:/image KubeProxyConfig:/image"}},
 		},
-		"only a disabled component": {
-			edit: vary("---{kind: KubeProxyConfig, image: %s, enabled: false}", "old", "new"), want: []stage{{Paths: "KubeProxyConfig:/image"}},
+		"a disabled component alone is no upgrade": {
+			edit: changeValue("---{kind: KubeProxyConfig, image: %s, enabled: false}", "old", "new"), want: []stage{{Paths: "KubeProxyConfig:/image"}},
 		},
-		"worker": {
-			edit: vary("machine: {type: worker, kubelet: {image: %[1]s}}\ncluster: {proxy: {image: %[1]s}}", "old", "new"),
+		"a worker upgrades only its kubelet": {
+			edit: changeValue("machine: {type: worker, kubelet: {image: %[1]s}}\ncluster: {proxy: {image: %[1]s}}", "old", "new"),
 			want: []stage{{Upgrades: "kubelet", Paths: "Config:/cluster/proxy/image Config:/machine/kubelet/image"}},
 		},
-		"spelling that Talos 1.13 rejects without a reboot": {
-			edit: edit{from: "machine: {" + legacy + "}", to: "machine: {sysctls: {a: b}}" + moved}.on113(),
+		"Talos 1.13 needs a reboot for moved encryption, so it is left out": {
+			edit: edit{from: "machine: {" + legacy + "}", to: "machine: {sysctls: {a: b}}" + moved}.onTalos113(),
 			want: []stage{{Paths: "Config:/machine/sysctls/a"}},
 		},
-		"spelling with a reboot": {
-			edit: edit{from: "machine: {" + legacy + "}", to: "machine: {env: {a: b}}" + moved}.on113(),
+		"moved encryption joins a stage that reboots anyway": {
+			edit: edit{from: "machine: {" + legacy + "}", to: "machine: {env: {a: b}}" + moved}.onTalos113(),
 			want: []stage{{Paths: "Config:/machine/env/a Config:/machine/systemDiskEncryption/state/keys Config:/machine/systemDiskEncryption/state/provider VolumeConfig/STATE"}},
 		},
-		"spelling on Talos 1.14": {
+		"Talos 1.14 accepts moved encryption without a reboot": {
 			edit: edit{from: "machine: {" + legacy + "}", to: "machine: {sysctls: {a: b}}" + moved},
 			want: []stage{{Paths: "Config:/machine/sysctls/a Config:/machine/systemDiskEncryption/state/keys Config:/machine/systemDiskEncryption/state/provider VolumeConfig/STATE"}},
 		},
