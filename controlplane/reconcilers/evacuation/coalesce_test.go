@@ -26,12 +26,12 @@ func TestNewMachinesShareALaterReconcileButADeletionGetsOneAtOnce(t *testing.T) 
 		defer clusters.ShutDown()
 
 		machineEvents.Create(t.Context(), event.CreateEvent{Object: added}, clusters)
-		g.Expect(clusters.Len()).To(BeZero())
+		g.Expect(clusters.Len()).To(BeZero(), "the new Machine's Cluster is not queued yet")
 
 		machineEvents.Update(t.Context(), event.UpdateEvent{ObjectOld: deleted, ObjectNew: deleted}, clusters)
-		g.Expect(clusters.Len()).To(Equal(1))
+		g.Expect(clusters.Len()).To(Equal(1), "the deleted Machine's Cluster is queued at once")
 
 		time.Sleep(2 * coalesce)
-		g.Expect(clusters.Len()).To(Equal(2))
+		g.Expect(clusters.Len()).To(Equal(2), "both are queued after the coalescing delay")
 	})
 }

@@ -31,14 +31,24 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-func watchedBy(filter string) metav1.ObjectMeta {
-	meta := metav1.ObjectMeta{Namespace: "team", Name: "c", Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}
-	if filter != "" {
+const (
+	// commonName is the name of the Cluster, its control plane and its Machine.
+	commonName = "c"
+
+	// Values of the watch filter label.
+	thisManager, otherManager, unlabeled = "mine", "theirs", ""
+)
+
+func metaWatchedBy(filter string) metav1.ObjectMeta {
+	meta := metav1.ObjectMeta{Namespace: "team", Name: commonName, Labels: map[string]string{clusterv1.ClusterNameLabel: commonName}}
+	if filter != unlabeled {
 		meta.Labels[clusterv1.WatchLabel] = filter
 	}
 
 	return meta
 }
+
+func newMachine() *clusterv1.Machine { return &clusterv1.Machine{ObjectMeta: metaWatchedBy(unlabeled)} }
 
 func newClient(objects ...client.Object) client.WithWatch {
 	scheme := management.NewScheme()
@@ -48,25 +58,25 @@ func newClient(objects ...client.Object) client.WithWatch {
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithStatusSubresource(&clusterv1.Machine{}).Build()
 }
 
-// newReconciler returns the manager "mine", for an initialized Cluster and other objects.
-func newReconciler(clusterFilter string, objects ...client.Object) *Reconciler {
-	cluster := &clusterv1.Cluster{ObjectMeta: watchedBy(clusterFilter)}
-	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: "c"}
+// reconcilerForClusterWatchedBy returns the reconciler of thisManager, for an initialized Cluster and other objects.
+func reconcilerForClusterWatchedBy(clusterFilter string, objects ...client.Object) *Reconciler {
+	cluster := &clusterv1.Cluster{ObjectMeta: metaWatchedBy(clusterFilter)}
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: commonName}
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
 
 	c := newClient(append(objects, cluster)...)
 
 	return &Reconciler{
 		Client: c, APIReader: c, ClusterCache: clustercache.NewFakeEmptyClusterCache(), Recorder: events.NewFakeRecorder(9), Clock: clock.RealClock{},
-		WatchFilter: "mine", HealthInterval: time.Hour, PollInterval: time.Minute,
+		WatchFilter: thisManager, HealthInterval: time.Hour, PollInterval: time.Minute,
 	}
 }
 
-// reconcileMachine reconciles the Cluster, and returns its Machine and the delay until the next reconcile.
-func reconcileMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, time.Duration) {
+// reconcileAndGetMachine reconciles the Cluster, and returns its Machine and the delay until the next reconcile.
+func reconcileAndGetMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, time.Duration) {
 	t.Helper()
 
-	g, machine := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}
+	g, machine := NewWithT(t), newMachine()
 
 	result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(machine)})
 	g.Expect(err).NotTo(HaveOccurred())
@@ -76,14 +86,14 @@ func reconcileMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, time.Dur
 }
 
 func storageFor(cluster, filter string) *bootstrapv1.TalosStorage {
-	object := &bootstrapv1.TalosStorage{ObjectMeta: watchedBy(filter)}
+	object := &bootstrapv1.TalosStorage{ObjectMeta: metaWatchedBy(filter)}
 	object.Name, object.Spec.ClusterName = cluster, cluster
 
 	return object
 }
 
-func enabledControlPlane(filter string) *controlplanev1.TalosControlPlane {
-	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: watchedBy(filter)}
+func controlPlaneWithNodeOperations(filter string) *controlplanev1.TalosControlPlane {
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(filter)}
 	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
 
 	return tcp
@@ -91,24 +101,24 @@ func enabledControlPlane(filter string) *controlplanev1.TalosControlPlane {
 
 func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 	for name, test := range map[string]struct {
-		cluster, controlPlane, storage string
-		protected                      bool
+		cluster, controlPlane, storage string // their watch filter labels; unlabeled if omitted
+		protected                      bool   // by thisManager, with hooks and a drain rule
 	}{
-		"the Cluster's label":                 {cluster: "mine", protected: true},
-		"the control plane's label":           {controlPlane: "mine", protected: true},
-		"the TalosStorage's label":            {storage: "mine", protected: true},
-		"another manager's Cluster":           {cluster: "theirs", controlPlane: "mine"},
-		"another manager's control plane":     {controlPlane: "theirs", storage: "mine"},
-		"no label, for an unfiltered manager": {},
+		"the Cluster's label":                 {cluster: thisManager, protected: true},
+		"the control plane's label":           {controlPlane: thisManager, protected: true},
+		"the TalosStorage's label":            {storage: thisManager, protected: true},
+		"another manager's Cluster":           {cluster: otherManager, controlPlane: thisManager, protected: false},
+		"another manager's control plane":     {controlPlane: otherManager, storage: thisManager, protected: false},
+		"no label, for an unfiltered manager": {protected: false},
 	} {
 		// The label of a TalosStorage for another Cluster does not count.
-		r := newReconciler(test.cluster, storageFor("a", "theirs"), storageFor("c", test.storage),
-			&controlplanev1.TalosControlPlane{ObjectMeta: watchedBy(test.controlPlane)}, &clusterv1.Machine{ObjectMeta: watchedBy("")})
+		r := reconcilerForClusterWatchedBy(test.cluster, storageFor("another-cluster", otherManager), storageFor(commonName, test.storage),
+			&controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(test.controlPlane)}, newMachine())
 
-		machine, _ := reconcileMachine(t, r)
+		machine, _ := reconcileAndGetMachine(t, r)
 		NewWithT(t).Expect(hasAnyHook(machine)).To(Equal(test.protected), name)
 
-		hasDrainRule := r.Client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: "c-longhorn"}, &clusterv1.MachineDrainRule{}) == nil
+		hasDrainRule := r.Client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: commonName + "-longhorn"}, &clusterv1.MachineDrainRule{}) == nil
 		NewWithT(t).Expect(hasDrainRule).To(Equal(test.protected), name)
 	}
 }
@@ -120,32 +130,33 @@ func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T)
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { queried.Store(true) }))
 	defer server.Close()
 
-	const queries, staysQuiet = true, false
+	const queries, staysQuiet, unfiltered = true, false, ""
 
-	for filter, reconciles := range map[string][]bool{"mine": {queries, staysQuiet}, "": {staysQuiet}} {
-		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{
+	for filter, reconciles := range map[string][]bool{thisManager: {queries, staysQuiet}, unfiltered: {staysQuiet}} {
+		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: commonName + "-kubeconfig"}, Data: map[string][]byte{
 			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
 		}}
-		r := newReconciler("", enabledControlPlane("mine"), kubeconfig, &clusterv1.Machine{ObjectMeta: watchedBy("")})
+		r := reconcilerForClusterWatchedBy(unlabeled, controlPlaneWithNodeOperations(thisManager), kubeconfig, newMachine())
 		r.WatchFilter = filter
 
 		for _, wantsQuery := range reconciles {
-			_, delay := reconcileMachine(t, r)
+			_, delay := reconcileAndGetMachine(t, r)
 			NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery), "filter %q", filter)
 			NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
 		}
 	}
 }
 
+// No Machine is protected, because the Cluster has no TalosStorage and nothing shows that it runs Longhorn.
 func TestClusterWithoutProtectedMachinesGetsNoDrainRule(t *testing.T) {
-	r, rules := newReconciler("mine", &clusterv1.Machine{ObjectMeta: watchedBy("")}), &clusterv1.MachineDrainRuleList{}
-	reconcileMachine(t, r)
+	r, rules := reconcilerForClusterWatchedBy(thisManager, newMachine()), &clusterv1.MachineDrainRuleList{}
+	reconcileAndGetMachine(t, r)
 
 	NewWithT(t).Expect(r.Client.List(t.Context(), rules)).To(Succeed())
 	NewWithT(t).Expect(rules.Items).To(BeEmpty())
 }
 
-// Without a TalosStorage, the hooks record that Longhorn was found.
+// Without a TalosStorage, the hooks record that Longhorn was found. The Machine starts with a hook, and the workload cluster is unreachable.
 func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDeleted(t *testing.T) {
 	deleted := func(object client.Object) {
 		object.SetDeletionTimestamp(new(metav1.Now()))
@@ -153,8 +164,8 @@ func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDel
 	}
 
 	for name, test := range map[string]struct {
-		change func(*controlplanev1.TalosControlPlane, *clusterv1.Machine)
-		stay   bool
+		change                func(*controlplanev1.TalosControlPlane, *clusterv1.Machine)
+		stay, pollsForStorage bool
 	}{
 		"nothing changes":              {change: func(*controlplanev1.TalosControlPlane, *clusterv1.Machine) {}, stay: true},
 		"node operations are disabled": {change: func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { tcp.Annotations = nil }, stay: false},
@@ -170,33 +181,35 @@ func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDel
 		"the Machine is deleted while Longhorn is unreadable": {change: func(_ *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
 			deleted(m)
 
-			m.Spec.ProviderID = "sim://c"
-		}, stay: true},
+			m.Spec.ProviderID = "sim://c" // it may have a Node
+		}, stay: true, pollsForStorage: true},
 	} {
-		tcp, machine := enabledControlPlane(""), &clusterv1.Machine{ObjectMeta: watchedBy("")}
+		tcp, machine := controlPlaneWithNodeOperations(unlabeled), newMachine()
 		machine.Annotations = map[string]string{preDrainHook: ""}
 		test.change(tcp, machine)
 
-		r := newReconciler("", tcp, machine)
-		r.WatchFilter = ""
+		r := reconcilerForClusterWatchedBy(unlabeled, tcp, machine)
+		r.WatchFilter = unlabeled
 
-		machine, delay := reconcileMachine(t, r)
+		machine, delay := reconcileAndGetMachine(t, r)
 		waits := conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition) == controlplanev1.StorageUnknownReason
 
 		g := NewWithT(t)
 		g.Expect(hasAnyHook(machine)).To(Equal(test.stay), name)
-		g.Expect(waits).To(Equal(!machine.DeletionTimestamp.IsZero()), name)
-		g.Expect(delay == r.PollInterval).To(Equal(waits), name)
+		g.Expect(waits).To(Equal(test.pollsForStorage), name)
+		g.Expect(delay == r.PollInterval).To(Equal(test.pollsForStorage), name)
 	}
 }
 
 // A move drops the status of the Cluster, but not the control plane's record.
 func TestBootstrapRecordShowsThatAClusterWasInitialized(t *testing.T) {
-	for record, want := range map[string]bool{
-		controlplane.BootstrapRecord{Machine: "cp"}.Marshal(): false, controlplane.BootstrapRecord{Machine: "cp", Done: true}.Marshal(): true, "damaged": true,
+	for record, initialized := range map[string]bool{
+		controlplane.BootstrapRecord{Machine: "cp", Done: false}.Marshal(): false,
+		controlplane.BootstrapRecord{Machine: "cp", Done: true}.Marshal():  true,
+		"not JSON": true, // the safe assumption
 	} {
 		tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
-		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(want), record)
+		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(initialized), record)
 	}
 }
 

@@ -36,8 +36,8 @@ func parse[T any](t *testing.T, text string) *T {
 	return parsed
 }
 
-// withNodesUp returns a state in which the given nodes are up and run longhorn-manager.
-func withNodesUp(t *testing.T, up ...string) *longhorn.State {
+// longhornWithNodesUp returns a state in which the given nodes are up and run longhorn-manager.
+func longhornWithNodesUp(t *testing.T, up ...string) *longhorn.State {
 	t.Helper()
 
 	const ready = `status: {conditions: [{type: Ready, status: "True"}]}`
@@ -52,7 +52,7 @@ func withNodesUp(t *testing.T, up ...string) *longhorn.State {
 	return longhorn.NewState(objects)
 }
 
-func longhornNode(t *testing.T) *unstructured.Unstructured {
+func schedulableLonghornNodeW1(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 
 	return parse[unstructured.Unstructured](t,
@@ -60,8 +60,8 @@ func longhornNode(t *testing.T) *unstructured.Unstructured {
 }
 
 func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) {
-	g, node := NewWithT(t), longhornNode(t)
-	p := pass{remote: newClient(node), state: withNodesUp(t, "w1")}
+	g, node := NewWithT(t), schedulableLonghornNodeW1(t)
+	p := pass{remote: newClient(node), state: longhornWithNodesUp(t, "w1")}
 
 	for _, step := range []struct {
 		action           storage.StepAction
@@ -78,6 +78,8 @@ func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) 
 	}
 }
 
+// The Machine of node w1 is deleted, and Longhorn responds to the update with err. A node that is not up gets no replicas anyway, but a timeout
+// while managers run casts doubt on the state. The default strategy is Evict.
 func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T) {
 	forbidden, invalid := apierrors.NewForbidden(schema.GroupResource{}, "w1", errors.New("down")), apierrors.NewInvalid(schema.GroupKind{}, "w1", nil)
 	timeout := apierrors.NewInternalError(errors.New("the webhook timed out"))
@@ -88,15 +90,15 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 		strategy bootstrapv1.StorageStrategy
 		holds    bool
 	}{
-		"the node is up":                      {state: withNodesUp(t, "w1"), err: forbidden, holds: true},
-		"the node is up, with strategy None":  {state: withNodesUp(t, "w1"), err: forbidden, strategy: bootstrapv1.StorageStrategyNone},
-		"Longhorn forbids it for a dead node": {state: withNodesUp(t, "w2"), err: forbidden},
-		"Longhorn rejects it for a dead node": {state: withNodesUp(t, "w2"), err: invalid},
-		"the managers do not respond":         {state: withNodesUp(t, "w2"), err: timeout, holds: true},
-		"no manager is left":                  {state: withNodesUp(t), err: timeout},
-		"Longhorn is not installed":           {state: longhorn.NotInstalled(), err: timeout},
+		"the node is up":                      {state: longhornWithNodesUp(t, "w1"), err: forbidden, holds: true},
+		"the node is up, with strategy None":  {state: longhornWithNodesUp(t, "w1"), err: forbidden, strategy: bootstrapv1.StorageStrategyNone, holds: false},
+		"Longhorn forbids it for a dead node": {state: longhornWithNodesUp(t, "another"), err: forbidden, holds: false},
+		"Longhorn rejects it for a dead node": {state: longhornWithNodesUp(t, "another"), err: invalid, holds: false},
+		"the managers do not respond":         {state: longhornWithNodesUp(t, "another"), err: timeout, holds: true},
+		"no manager is left":                  {state: longhornWithNodesUp(t), err: timeout, holds: false},
+		"Longhorn is not installed":           {state: longhorn.NotInstalled(), err: timeout, holds: false},
 	} {
-		p := pass{state: test.state, remote: interceptor.NewClient(newClient(longhornNode(t)), interceptor.Funcs{
+		p := pass{state: test.state, remote: interceptor.NewClient(newClient(schedulableLonghornNodeW1(t)), interceptor.Funcs{
 			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
 				return test.err
 			},
@@ -112,39 +114,40 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 
 func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 	for name, test := range map[string]struct {
-		held                           *disruption.Entry
-		controlPlane, wantControlPlane bool
+		held                           *disruption.Entry // the Machine's earlier lease entry, if any
+		controlPlane, wantControlPlane bool              // whether the deletion disrupts etcd, and whether its entry has the control-plane slot
 	}{
-		"a worker":             {},
+		"a worker":             {controlPlane: false, wantControlPlane: false},
 		"a control-plane node": {controlPlane: true, wantControlPlane: true},
 		"a member that died during its operation": {held: &disruption.Entry{Operation: "upgrade", ControlPlane: true}, wantControlPlane: true},
-		"an entry without the control-plane slot": {held: &disruption.Entry{Operation: "upgrade"}, controlPlane: true},
+		"an entry without the control-plane slot": {held: &disruption.Entry{Operation: "upgrade"}, controlPlane: true, wantControlPlane: false},
 	} {
-		g, machine, cluster := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}, &clusterv1.Cluster{ObjectMeta: watchedBy("")}
+		g, machine, cluster := NewWithT(t), newMachine(), &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
 		c, recorder := newClient(machine), events.NewFakeRecorder(2)
 
 		lease, err := disruption.Read(t.Context(), c, cluster)
 		g.Expect(err).NotTo(HaveOccurred())
 
 		if test.held != nil {
-			g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{"c": *test.held})).To(Succeed())
+			g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{commonName: *test.held})).To(Succeed())
 		}
 
 		p := pass{Reconciler: &Reconciler{Client: c, Recorder: recorder}, lease: lease, state: longhorn.NotInstalled()}
 
 		for _, message := range []string{"10%", "20%"} {
 			step := storage.Step{Action: storage.StepEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
-			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: "c", ControlPlane: test.controlPlane}, step)).To(Succeed())
+			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName, ControlPlane: test.controlPlane}, step)).To(Succeed())
 		}
 
 		want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.wantControlPlane}
-		g.Expect(disruption.Read(t.Context(), c, cluster)).To(HaveField("Entries", HaveKeyWithValue("c", want)), name)
+		g.Expect(disruption.Read(t.Context(), c, cluster)).To(HaveField("Entries", HaveKeyWithValue(commonName, want)), name)
 		g.Expect(recorder.Events).To(Receive(HaveSuffix("10%")))
 		g.Expect(recorder.Events).NotTo(Receive(), "only a new reason is an event")
 	}
 }
 
 func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.T) {
+	// deleted lists the deleting Machines that still have a storage hook. Evacuating holders use the budget.
 	seen := &observation{deleted: []*clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: "at-hook"}}}}
 
 	NewWithT(t).Expect(seen.holders(&disruption.Lease{Entries: map[string]disruption.Entry{
@@ -153,27 +156,27 @@ func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.
 		"worker":    {Operation: disruption.Deletion},
 		"upgrading": {Operation: "upgrade"},
 	}})).To(Equal(map[string]storage.Holder{
-		"at-hook": {ControlPlane: true, Evacuating: true}, "past-hook": {ControlPlane: true}, "worker": {Evacuating: true}, "upgrading": {},
+		"at-hook": {ControlPlane: true, Evacuating: true}, "past-hook": {ControlPlane: true, Evacuating: false}, "worker": {Evacuating: true}, "upgrading": {Evacuating: false},
 	}))
 }
 
 func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t *testing.T) {
 	const controlPlane = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
 
-	type facts struct{ mayHaveNode, controlPlane, terminating bool }
+	type facts struct{ mayHaveNode, disruptsEtcd, terminating bool }
 
-	for _, test := range []struct {
+	for name, test := range map[string]struct {
 		machine     string
-		initialized bool
+		initialized bool // the Cluster
 		want        facts
 	}{
-		{machine: "spec: {providerID: a}", initialized: true, want: facts{mayHaveNode: true}},
-		{machine: "spec: {providerID: a}", want: facts{}},
-		{machine: "spec: {bootstrap: {dataSecretName: a}}", initialized: true, want: facts{mayHaveNode: true}},
-		{machine: "spec: {}", initialized: true, want: facts{}},
-		{machine: controlPlane, want: facts{controlPlane: true}},
-		{machine: controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, want: facts{}},
-		{machine: "status: {conditions: [{type: Deleting, reason: WaitingForPreTerminateHook}]}", want: facts{terminating: true}},
+		"provisioned": {machine: "spec: {providerID: a}", initialized: true, want: facts{mayHaveNode: true}},
+		"provisioned, with no API server to join": {machine: "spec: {providerID: a}", initialized: false, want: facts{mayHaveNode: false}},
+		"has bootstrap data":                      {machine: "spec: {bootstrap: {dataSecretName: a}}", initialized: true, want: facts{mayHaveNode: true}},
+		"never configured":                        {machine: "spec: {}", initialized: true, want: facts{mayHaveNode: false}},
+		"control plane":                           {machine: controlPlane, want: facts{disruptsEtcd: true}},
+		"its etcd member is dead already":         {machine: controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, want: facts{disruptsEtcd: false}},
+		"drained":                                 {machine: "status: {conditions: [{type: Deleting, reason: WaitingForPreTerminateHook}]}", want: facts{terminating: true}},
 	} {
 		g, seen := NewWithT(t), &observation{cluster: &clusterv1.Cluster{}, initialized: test.initialized}
 
@@ -181,44 +184,45 @@ func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t
 
 		d, err := seen.deletionOf(machine, nodelookup.Of(machine, nil, nil))
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(facts{mayHaveNode: d.MayHaveNode, controlPlane: d.ControlPlane, terminating: d.Terminating}).To(Equal(test.want), test.machine)
+		g.Expect(facts{mayHaveNode: d.MayHaveNode, disruptsEtcd: d.ControlPlane, terminating: d.Terminating}).To(Equal(test.want), name)
 	}
 }
 
 func TestDeletionWithoutANodeChangesNothingInLonghorn(t *testing.T) {
-	p := pass{state: withNodesUp(t, "w1"), remote: unreachableAPI()}
+	p := pass{state: longhornWithNodesUp(t, "w1"), remote: unreachableAPI()}
 
-	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{}, storage.Step{Action: storage.StepEvict})).To(Succeed())
-	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: storage.StepEvict})).NotTo(Succeed())
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: ""}, storage.Step{Action: storage.StepEvict})).To(Succeed(), "the unreachable API is not called")
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: storage.StepEvict})).NotTo(Succeed(), "with a Node, it is called")
 }
 
 func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
-	g, machine := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}
-	r, cluster := newReconciler("", machine), &clusterv1.Cluster{ObjectMeta: watchedBy("")}
+	g, machine := NewWithT(t), newMachine()
+	r, cluster := reconcilerForClusterWatchedBy(unlabeled, machine), &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
 
 	lease, err := disruption.Read(t.Context(), r.Client, cluster)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	p := pass{Reconciler: r, lease: lease, state: longhorn.NotInstalled()}
 	step := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
-	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: "c"}, step)).To(Succeed())
+	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName}, step)).To(Succeed())
 	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))
 }
 
 func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
 	g, r := NewWithT(t), &Reconciler{Client: newClient(), APIReader: unreachableAPI()}
 
-	seen := &observation{cluster: &clusterv1.Cluster{ObjectMeta: watchedBy("")}}
-	g.Expect(r.readLease(t.Context(), seen)).Error().NotTo(HaveOccurred())
+	seen := &observation{cluster: &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}}
+	g.Expect(r.readLease(t.Context(), seen)).Error().NotTo(HaveOccurred(), "the cached Client is used")
 
 	seen.deleted = []*clusterv1.Machine{{}}
-	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable))
+	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable), "the live APIReader is used")
 }
 
+// A user can delete a Node too, so a remediated Machine without one is gone only if its infrastructure is also reported as not ready.
 func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 	const remediated, nodeDeleted = `{type: HealthCheckSucceeded, status: "False"}`, "{type: NodeReady, reason: " + clusterv1.MachineNodeDeletedReason + "}"
 
-	for list, want := range map[string]bool{
+	for list, gone := range map[string]bool{
 		remediated: false, nodeDeleted: false,
 		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: "False"}`:           true,
 		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: Unknown}`:           false,
@@ -226,6 +230,6 @@ func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 		"{type: InfrastructureReady, reason: " + clusterv1.MachineInfrastructureDeletedReason + "}": true,
 	} {
 		machine := parse[clusterv1.Machine](t, "status: {conditions: ["+list+"]}")
-		NewWithT(t).Expect(requestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", want), list)
+		NewWithT(t).Expect(requestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", gone), list)
 	}
 }

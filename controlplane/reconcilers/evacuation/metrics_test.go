@@ -17,17 +17,18 @@ import (
 func TestGaugeCountsStorageEvacuationsByReason(t *testing.T) {
 	g := NewWithT(t)
 	cluster := client.ObjectKey{Namespace: "team", Name: "c"}
+	notEvacuating := &clusterv1.Machine{}
 	stalled := &clusterv1.Machine{Status: clusterv1.MachineStatus{Conditions: []metav1.Condition{
 		{Type: controlplanev1.MachineStorageEvacuatedCondition, Reason: controlplanev1.StorageEvacuationStalledReason},
 	}}}
 
-	for range 2 {
-		recordEvacuations(cluster, []*clusterv1.Machine{stalled, stalled, {}})
+	for range 2 { // a repeated reconcile must not count twice
+		recordEvacuations(cluster, []*clusterv1.Machine{stalled, stalled, notEvacuating})
 	}
 
-	g.Expect(testutil.CollectAndCount(evacuationsGauge)).To(Equal(1))
+	g.Expect(testutil.CollectAndCount(evacuationsGauge)).To(Equal(1), "one series for the one reason")
 	g.Expect(testutil.ToFloat64(evacuationsGauge.WithLabelValues("team", "c", "EvacuationStalled"))).To(Equal(2.0))
 
 	recordEvacuations(cluster, nil)
-	g.Expect(testutil.CollectAndCount(evacuationsGauge)).To(BeZero())
+	g.Expect(testutil.CollectAndCount(evacuationsGauge)).To(BeZero(), "without Machines, the series is removed")
 }

@@ -13,12 +13,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// connectedCache is a ClusterCache with a connection to remote. It counts the reads of the storage state.
+// connectedCache is a ClusterCache with a connection to remote.
 type connectedCache struct {
 	clustercache.ClusterCache
 
-	remote client.Client
-	reads  int
+	remote       client.Client
+	storageReads int
 }
 
 func (c *connectedCache) GetUncachedClient(context.Context, client.ObjectKey) (client.Client, error) {
@@ -26,7 +26,7 @@ func (c *connectedCache) GetUncachedClient(context.Context, client.ObjectKey) (c
 }
 
 func (c *connectedCache) GetRESTConfig(context.Context, client.ObjectKey) (*rest.Config, error) {
-	c.reads++
+	c.storageReads++
 
 	return &rest.Config{}, nil
 }
@@ -37,40 +37,43 @@ func joinedMachine() *clusterv1.Machine {
 
 func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
-	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{{}}}
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no Machine has joined")
+	notJoined := &clusterv1.Machine{}
+	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{notJoined}}
+	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no Machine has joined, so the unreachable API is not searched")
 
 	seen.protected = append(seen.protected, joinedMachine())
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(MatchError(errUnreachable))
+	g.Expect(r.recoverReplaced(t.Context(), seen)).To(MatchError(errUnreachable), "a Machine has joined, so it is searched")
 
 	cache.remote = newClient()
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed())
+	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "the failed search is repeated")
 
 	cache.remote = unreachableAPI()
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "the same Machines have joined")
+	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no other Machine has joined, so it is not searched")
 }
 
+// A recovery of a reinstalled node's disks is in progress. Longhorn's state is read through the cache, which is unreachable at first.
 func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
 	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{recovering: true}}
+	failingSearch, searchFindsNothing := unreachableAPI(), newClient()
 
-	g.Expect(r.advanceRecovery(t.Context(), seen, unreachableAPI())).To(MatchError(errUnreachable))
+	g.Expect(r.advanceRecovery(t.Context(), seen, failingSearch)).To(MatchError(errUnreachable))
 	g.Expect(seen.memo.recovering).To(BeTrue(), "the search for replacements failed")
 
-	g.Expect(r.advanceRecovery(t.Context(), seen, newClient())).To(Succeed())
+	g.Expect(r.advanceRecovery(t.Context(), seen, searchFindsNothing)).To(Succeed())
 	g.Expect(seen.memo.recovering).To(BeTrue(), "the state is unreadable")
-	g.Expect(cache.reads).To(Equal(1), "a pending recovery needs no fresh state")
+	g.Expect(cache.storageReads).To(Equal(1), "only a cached read: a pending recovery needs no fresh state")
 
-	cache.remote, cache.reads = newClient(), 0
-	g.Expect(r.advanceRecovery(t.Context(), seen, newClient())).To(Succeed())
+	cache.remote, cache.storageReads = newClient(), 0
+	g.Expect(r.advanceRecovery(t.Context(), seen, searchFindsNothing)).To(Succeed())
 	g.Expect(seen.memo.recovering).To(BeFalse())
-	g.Expect(cache.reads).To(Equal(2), "the end is confirmed with a fresh state")
+	g.Expect(cache.storageReads).To(Equal(2), "a cached read, and a fresh one that confirms the end")
 }
 
 func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
-	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(BeEmpty())
-	g.Expect(cache.reads).To(Equal(1))
+	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(BeEmpty(), "a readable cluster without volumes blocks nothing")
+	g.Expect(cache.storageReads).To(Equal(1))
 
 	cache.remote = unreachableAPI()
 	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(ContainSubstring(errUnreachable.Error()))

@@ -11,6 +11,8 @@ import (
 )
 
 func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
+	const blockingVolumes = 1
+
 	m, deletions := &memo{}, []storage.Deletion{{Machine: "w1"}}
 	deletions[0].Request.Policy.Delete.StallTimeoutSeconds = 60
 
@@ -21,12 +23,12 @@ func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
 	}{
 		{second: 0, percent: 1},
 		{second: 59, percent: 1},
-		{second: 100, percent: 2},
+		{second: 100, percent: 2}, // progress restarts the timeout
 		{second: 160, percent: 2, stalled: true},
 		{second: 9999, percent: 2, stalled: true},
-		{second: 10000, percent: 3},
+		{second: 10000, percent: 3}, // and ends a stall
 	} {
-		steps := []storage.Step{{Action: storage.StepEvict, Progress: [2]int{1, test.percent}}}
+		steps := []storage.Step{{Action: storage.StepEvict, Progress: [2]int{blockingVolumes, test.percent}}}
 		m.markStalled(time.Unix(test.second, 0), deletions, steps)
 
 		if got := steps[0]; got.Action != storage.StepEvict || (got.Reason == controlplanev1.StorageEvacuationStalledReason) != test.stalled {

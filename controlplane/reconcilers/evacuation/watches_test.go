@@ -13,15 +13,15 @@ import (
 )
 
 func TestOnlyRelevantChangesOfAMachineCauseAReconcile(t *testing.T) {
-	for change, want := range map[string]bool{
+	for change, reconciles := range map[string]bool{
 		"metadata: {generation: 2}":                                                   true,
 		"metadata: {labels: {a: b}}":                                                  true,
 		"metadata: {annotations: {a: b}}":                                             true,
 		"status: {nodeRef: {name: w1}}":                                               true,
 		"status: {conditions: [{type: Deleting, reason: DrainingNode}]}":              true,
-		"status: {conditions: [{type: Ready, reason: Ready}]}":                        false,
-		"metadata: {annotations: {" + controlplanev1.OperationAnnotation + ": '{}'}}": false,
+		"status: {conditions: [{type: Ready, reason: Ready}]}":                        false, // no deletion depends on it
+		"metadata: {annotations: {" + controlplanev1.OperationAnnotation + ": '{}'}}": false, // an operation's frequent progress records
 	} {
-		check.Equal(t, want, machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}))
+		check.EqualIn(t, change, reconciles, machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}))
 	}
 }
