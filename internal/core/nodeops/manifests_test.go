@@ -28,8 +28,8 @@ func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
 	want := syncOf(later, "a", "b", "c")
 	want.Introduced = earlier
 
-	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want))
-	g.Expect(syncOf(later, "b").Including(syncOf(earlier))).To(Equal(syncOf(later, "b")))
+	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want), "the lists are merged, and Introduced is the earlier time")
+	g.Expect(syncOf(later, "b").Including(syncOf(earlier))).To(Equal(syncOf(later, "b")), "an earlier sync without manifests adds nothing")
 	g.Expect(want.Pending()).To(BeTrue())
 	g.Expect(nodeops.ManifestSync{}.Pending()).To(BeFalse())
 }
@@ -37,7 +37,7 @@ func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
 func TestManifestsExplainOnlyNewSymptoms(t *testing.T) {
 	g, trial := NewWithT(t), nodeops.ManifestTrial{Since: time.Unix(1, 0), Unhealthy: []string{"w1"}}
 
-	g.Expect(trial.Explains("w2")).To(BeTrue())
-	g.Expect(trial.Explains("w1")).To(BeFalse())
-	g.Expect(nodeops.ManifestTrial{}.Explains("w2")).To(BeFalse())
+	g.Expect(trial.Explains("w2")).To(BeTrue(), "it was healthy before the change")
+	g.Expect(trial.Explains("w1")).To(BeFalse(), "it was unhealthy already")
+	g.Expect(nodeops.ManifestTrial{}.Explains("w2")).To(BeFalse(), "no manifest has changed")
 }

@@ -26,23 +26,23 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	}
 }
 
-func TestRunningOperationSuspendsRemediation(t *testing.T) {
+func TestRunningOperationSuspendsRemediationAndLeavesTheUsersAnnotationAsItWas(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{
 		ID: "id", Work: nodeopstest.Upgrade, Step: nodeops.StepDrain, Since: nodeopstest.Now,
 		Before: nodeops.Before{System: nodeopstest.Before, BootID: "first", Ready: true, EtcdStorage: "3.6.0"},
 	}}
 
-	for _, own := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {
+	for _, usersAnnotations := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {
 		machine := &clusterv1.Machine{}
-		machine.Annotations = maps.Clone(own)
+		machine.Annotations = maps.Clone(usersAnnotations)
 		nodeopstest.Must(0, state.Store(machine.Annotations))
 
 		if _, suspended := machine.Annotations[clusterv1.MachineSkipRemediationAnnotation]; !suspended || !cmp.Equal(nodeopstest.Must(nodeops.StateOf(machine)), state) {
 			t.Errorf("during the operation: %v", machine.Annotations)
 		}
 
-		if nodeopstest.Must(0, nodeops.State{}.Store(machine.Annotations)); !maps.Equal(own, machine.Annotations) {
-			t.Errorf("after the operation: got %v, want %v", machine.Annotations, own)
+		if nodeopstest.Must(0, nodeops.State{}.Store(machine.Annotations)); !maps.Equal(usersAnnotations, machine.Annotations) {
+			t.Errorf("after the operation: got %v, want %v", machine.Annotations, usersAnnotations)
 		}
 	}
 }
@@ -95,8 +95,7 @@ func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
 }
 
 func TestEachHookHasItsOwnTemplate(t *testing.T) {
-	var hooks nodeops.HookRecord
-
+	hooks := nodeops.HookRecord{}
 	hooks.BeforeDrain.Name, hooks.AfterReboot.Name = "before", "after"
 
 	check.Equal(t, "before", hooks.Template(nodeops.HookBeforeDrain).Name)

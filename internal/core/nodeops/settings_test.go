@@ -25,9 +25,9 @@ func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 		timeout time.Duration
 		skip    []metav1.LabelSelector
 	}{
-		"neither":        {pool: controlplanev1.DrainSpec{}, timeout: time.Minute, skip: ofCluster},
-		"only timeout":   {pool: controlplanev1.DrainSpec{TimeoutSeconds: 3600}, timeout: time.Hour, skip: ofCluster},
-		"only selectors": {pool: controlplanev1.DrainSpec{SkipSelectors: ofPool}, timeout: time.Minute, skip: ofPool},
+		"the pool sets nothing": {pool: controlplanev1.DrainSpec{}, timeout: time.Minute, skip: ofCluster},
+		"only its timeout":      {pool: controlplanev1.DrainSpec{TimeoutSeconds: 3600}, timeout: time.Hour, skip: ofCluster},
+		"only its selectors":    {pool: controlplanev1.DrainSpec{SkipSelectors: ofPool}, timeout: time.Minute, skip: ofPool},
 	} {
 		tcp := &controlplanev1.TalosControlPlane{}
 		tcp.Spec.NodeOperations.Drain = controlplanev1.DrainSpec{TimeoutSeconds: 60, SkipSelectors: ofCluster}
@@ -50,15 +50,15 @@ func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		change func(objects)
-		hold   string
+		hold   string // why operations are blocked, or empty
 	}{
-		"defaults":            {change: func(objects) {}},
-		"cluster mode":        {change: func(o objects) { o.spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode }, hold: "spec.nodeOperations.mode is PlanOnly"},
-		"pool mode":           {change: func(o objects) { o.pool.Mode = controlplanev1.PlanOnlyMode }, hold: "pool all has mode PlanOnly"},
-		"pool strategy":       {change: func(o objects) { o.pool.Strategy = controlplanev1.ReplacePool }, hold: "pool all has strategy Replace"},
-		"OnDelete and worker": {change: onDelete},
-		"OnDelete":            {change: func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, hold: "spec.rollout.strategy.type is OnDelete"},
-		"lock label":          {change: func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, hold: "the Machine is locked"},
+		"defaults":                {change: func(objects) {}},
+		"cluster mode":            {change: func(o objects) { o.spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode }, hold: "spec.nodeOperations.mode is PlanOnly"},
+		"pool mode":               {change: func(o objects) { o.pool.Mode = controlplanev1.PlanOnlyMode }, hold: "pool all has mode PlanOnly"},
+		"pool strategy":           {change: func(o objects) { o.pool.Strategy = controlplanev1.ReplacePool }, hold: "pool all has strategy Replace"},
+		"OnDelete and worker":     {change: onDelete},
+		"OnDelete, control plane": {change: func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, hold: "spec.rollout.strategy.type is OnDelete"},
+		"lock label":              {change: func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, hold: "the Machine is locked"},
 	} {
 		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
 		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
@@ -88,7 +88,7 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		labels map[string]string
 		want   nodeops.Settings
 	}{
-		{labels: nil, want: nodeops.Settings{
+		{labels: nil, want: nodeops.Settings{ // outside the pool: the cluster's windows, the defaults, and the last rank
 			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
 		{labels: inPool, want: nodeops.Settings{
@@ -97,7 +97,7 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		}},
 	} {
 		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
-		got.Hold = nodeops.Blocker{}
+		got.Hold = nodeops.Blocker{} // not compared
 
 		check.Equal(t, test.want, got)
 	}
@@ -111,8 +111,8 @@ func TestLockDelaysConfigChangesAndReportingPreventsThem(t *testing.T) {
 	}{
 		"defaults": {applies: true},
 		"locked":   {labels: map[string]string{controlplanev1.LockLabel: ""}, held: true, applies: true},
-		"PlanOnly": {spec: controlplanev1.NodeOperationsSpec{Mode: controlplanev1.PlanOnlyMode}, held: true},
-		"Report":   {spec: controlplanev1.NodeOperationsSpec{ConfigChanges: controlplanev1.ReportConfigChanges}},
+		"PlanOnly": {spec: controlplanev1.NodeOperationsSpec{Mode: controlplanev1.PlanOnlyMode}, held: true, applies: false},
+		"Report":   {spec: controlplanev1.NodeOperationsSpec{ConfigChanges: controlplanev1.ReportConfigChanges}, held: false, applies: false},
 	} {
 		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
 		tcp.Spec.NodeOperations, machine.Labels = test.spec, test.labels

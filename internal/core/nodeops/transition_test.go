@@ -30,13 +30,13 @@ func TestRetriesStartOverWithOtherWork(t *testing.T) {
 
 func TestFirstFailureOfAGoalStays(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{Work: nodeopstest.Upgrade}}.WithFailure("first")
-	check.Equal(t, state.Failure, state.WithFailure("second").Failure)
+	check.EqualIn(t, "the same goal", state.Failure, state.WithFailure("second").Failure)
 
 	state.Record.Work.Goal = "other"
-	check.Equal(t, "second", state.WithFailure("second").Failure.Message)
+	check.EqualIn(t, "another goal", "second", state.WithFailure("second").Failure.Message)
 
 	state.Record.Work = nodeops.Work{Kind: nodeops.KindConfig, Goal: nodeopstest.Upgrade.Goal}
-	check.Equal(t, "second", state.WithFailure("second").Failure.Message)
+	check.EqualIn(t, "another kind of work", "second", state.WithFailure("second").Failure.Message)
 }
 
 func TestWarningsWithADetailAccumulate(t *testing.T) {
@@ -56,7 +56,7 @@ func TestEndedUpgradeReportsItsOutcomeAndCountsAsDoneOnlyIfVerified(t *testing.T
 		ended := state.End()
 
 		check.Equal(t, want, ended.Outcome(nodeopstest.Upgrade))
-		check.EqualIn(t, want, want == "Failed", ended.Failed())
-		check.EqualIn(t, want, want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
+		check.EqualIn(t, want+" is a failure", want == "Failed", ended.Failed())
+		check.EqualIn(t, want+" counts as done", want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
 	}
 }

@@ -18,12 +18,12 @@ func TestTrialIsReversibleUntilItIsFinalOrTakenBack(t *testing.T) {
 }
 
 func TestContainedChangeIsWatchedOnlyOnRequest(t *testing.T) {
-	timing, label := nodeops.Timing{Watch: time.Minute}, &nodeops.Trial{Contained: true}
-	check.Equal(t, 0, timing.WatchPeriod(label))
-	check.Equal(t, time.Minute, timing.WatchPeriod(&nodeops.Trial{}))
+	timing, contained := nodeops.Timing{Watch: time.Minute}, &nodeops.Trial{Contained: true}
+	check.EqualIn(t, "a contained change", 0, timing.WatchPeriod(contained))
+	check.EqualIn(t, "any other change", time.Minute, timing.WatchPeriod(&nodeops.Trial{}))
 
-	timing.WatchAll = true
-	check.Equal(t, time.Minute, timing.WatchPeriod(label))
+	timing.WatchAll = true // the user has set the period
+	check.Equal(t, time.Minute, timing.WatchPeriod(contained))
 }
 
 func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
@@ -34,21 +34,28 @@ func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *te
 		nodeops.DoubtUndone:     {raised: true},
 		nodeops.DoubtRepeated:   {raised: true, repeats: true},
 	} {
-		for _, d := range []nodeops.Doubt{{Phase: phase, Key: "own"}, {Phase: phase}} {
+		work := &nodeops.Work{Key: "own"}
+		aboutWork, aboutNode := nodeops.Doubt{Phase: phase, Key: work.Key}, nodeops.Doubt{Phase: phase}
+
+		check.EqualIn(t, string(phase), want.repeats, aboutWork.Repeats(work))
+		check.EqualIn(t, string(phase), false, aboutNode.Repeats(work))
+
+		for _, d := range []nodeops.Doubt{aboutWork, aboutNode} {
 			check.EqualIn(t, string(phase), want.raised, d.Raised())
 			check.EqualIn(t, string(phase), want.untested, d.Untested())
-			check.EqualIn(t, string(phase), want.repeats && d.Key == "own", d.Repeats(&nodeops.Work{Key: "own"}))
 		}
 	}
 }
 
 func TestOnlyAnInterruptibleNodeThatHasNotFailedWithTheChangeBeforeMayBeReclaimed(t *testing.T) {
-	for _, phase := range []nodeops.DoubtPhase{"", nodeops.DoubtUndoing, nodeops.DoubtTakingBack, nodeops.DoubtUndone, nodeops.DoubtRepeated} {
-		for failed, d := range map[string]nodeops.Doubt{"the node": {Phase: phase}, "a workload": {Phase: phase, Key: "key"}} {
-			failedBefore := failed == "the node" && phase == nodeops.DoubtRepeated
-			check.EqualIn(t, failed+" in "+string(phase), !failedBefore, nodeops.Trial{Doubt: d, Interruptible: true}.MayBeReclaimed())
-			check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Doubt: d}.MayBeReclaimed())
-		}
+	for phase, afterNodeFailure := range map[nodeops.DoubtPhase]bool{
+		"": true, nodeops.DoubtUndoing: true, nodeops.DoubtTakingBack: true, nodeops.DoubtUndone: true, nodeops.DoubtRepeated: false,
+	} {
+		nodeFailed, workloadFailed := nodeops.Doubt{Phase: phase}, nodeops.Doubt{Phase: phase, Key: "key"}
+
+		check.EqualIn(t, "the node in "+string(phase), afterNodeFailure, nodeops.Trial{Doubt: nodeFailed, Interruptible: true}.MayBeReclaimed())
+		check.EqualIn(t, "a workload in "+string(phase), true, nodeops.Trial{Doubt: workloadFailed, Interruptible: true}.MayBeReclaimed())
+		check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Doubt: nodeFailed}.MayBeReclaimed() || nodeops.Trial{Doubt: workloadFailed}.MayBeReclaimed())
 	}
 }
 
@@ -58,7 +65,8 @@ func TestSuspectIsRecognizedWhateverItsAvailability(t *testing.T) {
 	check.Equal(t, false, d.IsSuspect(nodeops.Workload{Name: "db"}))
 }
 
-func TestOutageOfAnApplicationIsNotConclusive(t *testing.T) {
+// A conclusive outage fails a change without a comparison.
+func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *testing.T) {
 	for name, test := range map[string]struct {
 		workload            nodeops.Workload
 		stalled, conclusive bool
@@ -73,16 +81,16 @@ func TestOutageOfAnApplicationIsNotConclusive(t *testing.T) {
 		"an operator's Pod": {workload: nodeops.Workload{Kind: nodeops.KindPod, Operator: "pg"}, stalled: true, conclusive: false},
 	} {
 		check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
-		check.EqualIn(t, name, false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
+		check.EqualIn(t, name+", which the operation cannot explain", false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
 	}
 }
 
 func TestFirstStalledOutageIsTheWorst(t *testing.T) {
 	outages := nodeops.Outages{{Cause: "a"}, {Cause: "b"}, {Cause: "c", Stalled: true}, {Cause: "d", Stalled: true}}
 
-	for count, want := range map[int]string{0: "", 1: "a", 2: "a", 3: "c", 4: "c"} {
+	for count, worstOfTheFirst := range map[int]string{0: "", 1: "a", 2: "a", 3: "c", 4: "c"} {
 		worst, found := outages[:count].Worst()
-		check.Equal(t, want, worst.Cause)
+		check.Equal(t, worstOfTheFirst, worst.Cause)
 		check.Equal(t, count > 0, found)
 	}
 }
@@ -96,7 +104,7 @@ func TestMachineIsBusyWhileItsOperationEvaluatesItsHealth(t *testing.T) {
 		check.EqualIn(t, string(step), want, m.Busy())
 
 		m.State.Record.Stuck = true
-		check.EqualIn(t, string(step), false, m.Busy())
+		check.EqualIn(t, string(step)+", stuck", false, m.Busy())
 	}
 
 	check.EqualIn(t, "idle", false, new(nodeops.Machine).Busy())

@@ -31,12 +31,12 @@ func TestControlPlaneWorkNeedsASnapshotForUpgradesAndASyncForManifests(t *testin
 		"a Talos upgrade":      {work: nodeopstest.Upgrade, want: involves{Snapshot: true}},
 		"a Kubernetes upgrade": {work: nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"}, want: involves{Snapshot: true}},
 		"a manifest":           {work: nodeops.Work{Kind: nodeops.KindConfig, ExtraManifests: []string{"cni"}}, want: involves{Sync: true}},
-		"a new Kubernetes CA":  {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, want: involves{KubernetesCA: true}},
+		"a new Kubernetes CA":  {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, want: involves{KubernetesCA: true}}, // it restarts components
 		"a new Talos CA":       {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA, Impact: nodeops.ImpactLight}, want: involves{}},
 	} {
 		m := nodeops.Machine{ControlPlane: true, Assessment: nodeops.Assessment{Work: test.work}}
 
-		check.EqualIn(t, name, true, m.Work().Pending())
+		check.EqualIn(t, name+" is pending", true, m.Work().Pending())
 		check.EqualIn(t, name, test.want, involves{Snapshot: m.NeedsSnapshot(), Sync: m.Work().SyncsManifests(), KubernetesCA: m.Work().RotatesKubernetesCA()})
 	}
 }
@@ -45,7 +45,7 @@ func TestRecoveryTakesLongerIfAnythingRestarts(t *testing.T) {
 	timing := nodeops.Timing{TryTimeout: time.Minute, RestartTimeout: time.Hour}
 
 	for impact, want := range map[nodeops.Impact]time.Duration{
-		nodeops.ImpactLight: time.Minute, nodeops.ImpactNetwork: time.Minute, nodeops.ImpactRestart: time.Hour, nodeops.ImpactReboot: time.Hour,
+		nodeops.ImpactLight: timing.TryTimeout, nodeops.ImpactNetwork: timing.TryTimeout, nodeops.ImpactRestart: timing.RestartTimeout, nodeops.ImpactReboot: timing.RestartTimeout,
 	} {
 		check.EqualIn(t, fmt.Sprint("impact ", impact), want, timing.RecoveryTime(nodeops.Work{Impact: impact}))
 	}

@@ -55,6 +55,12 @@ func upToDate(bundle *secrets.Bundle) *assess.Subject {
 // raiseTalos requests the upgrade of Talos to the target version.
 func raiseTalos(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
 
+func changeDisk(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }
+
+func addKernelArgs(s *assess.Subject) {
+	s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
+}
+
 // recordAsRendered annotates the Machine as running the active config, rendered from the current inputs.
 func recordAsRendered(s *assess.Subject) {
 	s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
@@ -69,42 +75,38 @@ func patch(documents string) func(*assess.Subject) {
 	}
 }
 
+// Each case changes a bare-metal worker that is up to date on Talos v1.13.9. raiseTalos requests v1.14.1.
 func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *testing.T) {
-	own := strings.Repeat("a", 64)
+	ownSchematic := strings.Repeat("a", 64)
 
-	runOtherConfig := func(s *assess.Subject) {
+	runWithDebug := func(s *assess.Subject) {
 		s.Node.Active = withDebug(s.Node.Active)
 		s.Node.Persistent = s.Node.Active
+	}
+	upgradeWithImage := func(image string) func(*assess.Subject) {
+		return func(s *assess.Subject) { raiseTalos(s); s.Input.TalosConfig.Spec.Install.Image = image }
 	}
 
 	for name, test := range map[string]struct {
 		change        func(*assess.Subject)
-		work, problem string
+		work, problem string // parts of the summary or installer image, and of the message; empty for none
 	}{
-		"up to date":            {change: func(*assess.Subject) {}},
-		"renderer changed":      {change: func(s *assess.Subject) { runOtherConfig(s); recordAsRendered(s) }},
-		"inputs changed":        {change: func(s *assess.Subject) { runOtherConfig(s); recordAsRendered(s); s.Fingerprint = "new" }, work: "apply config changes at Config:/debug"},
-		"drift":                 {change: func(s *assess.Subject) { recordAsRendered(s); runOtherConfig(s) }, work: "repair config drift at Config:/debug"},
-		"upgrade":               {change: raiseTalos, work: "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1"},
-		"config before upgrade": {change: func(s *assess.Subject) { raiseTalos(s); runOtherConfig(s) }, work: "apply config changes"},
-		"unknown extensions":    {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Extensions = []string{"tailscale"} }, problem: "set spec.talos.schematic or schematicID"},
-		"kubelet too old":       {change: func(s *assess.Subject) { raiseTalos(s); s.KubeletVersion = "v1.31.0" }, problem: "v1.31.0"},
-		"unsupported release":   {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Version = "v1.9.5" }, problem: "runs an unsupported release"},
-		"unreadable config":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Active = []byte("{") }, problem: "failed to read the node's config"},
-		"own image": {change: func(s *assess.Subject) {
-			raiseTalos(s)
-			s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1"
-		}, work: "r.example/own:v1.14.1"},
-		"outdated own image": {change: func(s *assess.Subject) {
-			raiseTalos(s)
-			s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9"
-		}, problem: "not tagged v1.14.1"},
-		"install disk":     {change: func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, problem: "/machine/install/disk cannot be changed"},
-		"kernel arguments": {change: func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }, work: ":v1.13.9"},
-		"kernel arguments on a UKI": {change: func(s *assess.Subject) {
-			s.Input.TalosConfig.Spec.Install.ExtraKernelArgs, s.Node.UKI = []string{"quiet"}, true
-		}, problem: "move the arguments to the schematic"},
-		"Secure Boot with own keys": {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"},
+		"up to date":                    {change: func(*assess.Subject) {}},
+		"only Ichor's renderer changed": {change: func(s *assess.Subject) { runWithDebug(s); recordAsRendered(s) }},
+		"inputs changed":                {change: func(s *assess.Subject) { runWithDebug(s); recordAsRendered(s); s.Fingerprint = "new" }, work: "apply config changes at Config:/debug"},
+		"drift":                         {change: func(s *assess.Subject) { recordAsRendered(s); runWithDebug(s) }, work: "repair config drift at Config:/debug"},
+		"upgrade":                       {change: raiseTalos, work: "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1"},
+		"config before upgrade":         {change: func(s *assess.Subject) { raiseTalos(s); runWithDebug(s) }, work: "apply config changes"},
+		"unknown extensions":            {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Extensions = []string{"tailscale"} }, problem: "set spec.talos.schematic or schematicID"},
+		"kubelet too old":               {change: func(s *assess.Subject) { raiseTalos(s); s.KubeletVersion = "v1.31.0" }, problem: "v1.31.0"},
+		"unsupported release":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Version = "v1.9.5" }, problem: "runs an unsupported release"},
+		"unreadable config":             {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Active = []byte("{") }, problem: "failed to read the node's config"},
+		"own image":                     {change: upgradeWithImage("r.example/own:v1.14.1"), work: "r.example/own:v1.14.1"},
+		"outdated own image":            {change: upgradeWithImage("r.example/own:v1.13.9"), problem: "not tagged v1.14.1"},
+		"install disk":                  {change: changeDisk, problem: "/machine/install/disk cannot be changed"},
+		"kernel arguments":              {change: addKernelArgs, work: ":v1.13.9"},
+		"kernel arguments on a UKI":     {change: func(s *assess.Subject) { addKernelArgs(s); s.Node.UKI = true }, problem: "move the arguments to the schematic"},
+		"Secure Boot with own keys":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"},
 		"Secure Boot with own keys and image": {change: func(s *assess.Subject) {
 			raiseTalos(s)
 			s.Node.SecureBoot, s.Input.TalosConfig.Spec.Install.Image = true, "r.example/own:v1.14.1"
@@ -113,19 +115,19 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 			raiseTalos(s)
 			s.Node.SecureBoot, s.Input.ClusterConfig.Spec.Talos.Installer.Registry = true, "r.example"
 		}, work: "r.example/metal-installer-secureboot"},
-		"another spelling": {change: func(s *assess.Subject) {
+		"another spelling of the same config": {change: func(s *assess.Subject) {
 			s.Node.Active = bytes.Replace(s.Node.Active, []byte("wipe: false"), []byte("legacyBIOSSupport: false"), 1)
 			s.Node.Persistent = s.Node.Active
 		}},
-		"objects stay": {change: func(s *assess.Subject) {
+		"disabling kube-proxy leaves its objects": {change: func(s *assess.Subject) {
 			s.Input.Machine.ControlPlane = true
-			boot(s)
+			bootWithDesiredConfig(s)
 			s.Input.ClusterConfig.Spec.Network.KubeProxy = bootstrapv1.Disabled
 		}, work: "(the existing kube-proxy DaemonSet stays until you delete it)"},
 		"node keeps its image's properties": {change: func(s *assess.Subject) {
 			raiseTalos(s)
-			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, own
-		}, work: "nocloud-installer-secureboot/" + own},
+			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, ownSchematic
+		}, work: "nocloud-installer-secureboot/" + ownSchematic},
 		"upgrade before a config that needs it": {change: func(s *assess.Subject) {
 			raiseTalos(s)
 			s.Input.Machine.KubernetesVersion = "v1.37.0"
@@ -146,30 +148,26 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 }
 
 func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
-	raiseWithKernelArguments := func(s *assess.Subject) {
-		s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
-		boot(s)
-		raiseTalos(s)
-	}
+	raiseWithKernelArguments := func(s *assess.Subject) { addKernelArgs(s); bootWithDesiredConfig(s); raiseTalos(s) }
 	requestReboot := func(s *assess.Subject) { s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "once"} }
 
 	for name, test := range map[string]struct {
 		change  func(*assess.Subject)
 		impact  nodeops.Impact
-		summary string
+		summary string // its end
 	}{
 		"sysctl": {change: patch(`{kind: Config, config: {machine: {sysctls: {vm.swappiness: "1"}}}}`), impact: nodeops.ImpactLight, summary: "/sysctls/vm.swappiness"},
 		"firewall": {
 			change: patch(`{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: accept}}, {kind: NetworkRuleConfig, networkRuleConfig:
 {name: kubelet, portSelector: {ports: [10250], protocol: tcp}, ingress: [{subnet: 10.0.0.0/8}]}}`), impact: nodeops.ImpactNetwork,
 		},
-		"file":                    {change: patch(`{kind: Config, config: {machine: {files: [{path: /var/x, op: create, content: x}]}}}`), impact: nodeops.ImpactReboot, summary: " with a reboot"},
-		"upgrade":                 {change: raiseTalos, impact: nodeops.ImpactReboot, summary: "upgrade Talos from v1.13.9 to v1.14.1"},
-		"with kernel arguments":   {change: raiseWithKernelArguments, impact: nodeops.ImpactLegacyUpgrade},
-		"which a UKI ignores":     {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
-		"of the same schematic":   {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
-		"requested reboot":        {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
-		"a request served before": {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
+		"file":                     {change: patch(`{kind: Config, config: {machine: {files: [{path: /var/x, op: create, content: x}]}}}`), impact: nodeops.ImpactReboot, summary: " with a reboot"},
+		"upgrade":                  {change: raiseTalos, impact: nodeops.ImpactReboot, summary: "upgrade Talos from v1.13.9 to v1.14.1"},
+		"upgrade with kernel args": {change: raiseWithKernelArguments, impact: nodeops.ImpactLegacyUpgrade},
+		"the same on a UKI":        {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
+		"same schematic":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
+		"requested reboot":         {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
+		"a served request":         {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
 	} {
 		subject := upToDate(bundle)
 		test.change(subject)
@@ -181,12 +179,14 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 	}
 }
 
+// The user removes the nodeID key. Talos enrolls the TPM key only at a boot, so a reboot with both keys comes first unless one is known to have
+// happened: for EPHEMERAL, that is if the node booted with its config.
 func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 	for _, test := range []struct {
 		volume                       string
 		appliedLive, rebootsToEnroll bool
 	}{
-		{volume: "EPHEMERAL"},
+		{volume: "EPHEMERAL", rebootsToEnroll: false},
 		{volume: "EPHEMERAL", appliedLive: true, rebootsToEnroll: true},
 		{volume: "STATE", rebootsToEnroll: true},
 	} {
@@ -196,7 +196,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 		}
 
 		setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")
-		boot(s)
+		bootWithDesiredConfig(s)
 		setKeys("{slot: 1, tpm: {}}")
 
 		if test.appliedLive {
@@ -208,7 +208,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 			t.Errorf("%+v: first work is %q", test, first.Work.Summary)
 		}
 
-		s.History.Booted = first.Work.Key
+		s.History.Booted = first.Work.Key // the first reboot is done
 
 		if second := assess.Assess(*s); !second.Work.Reboots() || bytes.Contains(second.Config, []byte("nodeID")) {
 			t.Errorf("%+v: second work is %q", test, second.Work.Summary)

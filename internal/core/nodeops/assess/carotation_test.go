@@ -16,18 +16,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 const onControlPlane, onWorker = true, false
 
-// subjectAt returns a node that runs the config of a bundle Secret.
-func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
+const request = "rotate-once"
+
+// nodeRunningBundle returns a node that runs the config of a bundle Secret.
+func nodeRunningBundle(secret *corev1.Secret, controlPlane bool) *assess.Subject {
 	bundle, rotation := nodeopstest.OpenBundle(secret)
 
 	s := upToDate(bundle)
 	s.Input.CARotation, s.Input.Machine.ControlPlane = rotation, controlPlane
-	boot(s)
+	bootWithDesiredConfig(s)
 
 	return s
 }
@@ -35,12 +38,12 @@ func subjectAt(secret *corev1.Secret, controlPlane bool) *assess.Subject {
 func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 	for _, controlPlane := range []bool{true, false} {
 		secret := nodeopstest.NewBundleSecret()
-		s := subjectAt(secret, controlPlane)
+		s := nodeRunningBundle(secret, controlPlane)
 
 		var earlier [][]byte
 
 		for phase := range 3 {
-			secret = nodeopstest.NextCAPhase(secret, "1")
+			secret = nodeopstest.NextCAPhase(secret, request)
 			s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(secret)
 
 			got := assess.Assess(*s)
@@ -49,19 +52,16 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 			}
 
 			earlier = append(earlier, s.Node.Active)
-			s.Kept, s.Node.Active = keeping(earlier...), got.Config
-
-			if !assess.Assess(*s).InSync {
-				t.Fatalf("control plane %t, phase %d: one operation is not enough", controlPlane, phase+1)
-			}
+			s.Kept, s.Node.Active = keeping(earlier...), got.Config // a return to a kept config would usually be a revert
+			check.EqualIn(t, "in sync after one operation", true, assess.Assess(*s).InSync)
 		}
 	}
 }
 
 func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
-	s := subjectAt(secret, onControlPlane)
-	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, "1"), "1"))
+	s := nodeRunningBundle(secret, onControlPlane)
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, request), request)) // two phases ahead
 
 	if got := assess.Assess(*s); got.Work.Pending() || got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
 		t.Errorf("work %q, problem %v", got.Work.Summary, got.Problem)
@@ -74,9 +74,9 @@ func withDebug(config []byte) []byte {
 
 func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
-	s := subjectAt(secret, onWorker)
-	s.Node.Active = withDebug(s.Node.Active)
-	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, "1"))
+	s := nodeRunningBundle(secret, onWorker)
+	s.Node.Active = withDebug(s.Node.Active) // the other change is to remove this
+	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, request))
 
 	first := assess.Assess(*s)
 	if first.Work.Purpose == nodeops.PurposeRotateCA || first.Work.Summary != "apply config changes at Config:/debug" {
@@ -84,32 +84,28 @@ func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
 	}
 
 	s.Node.Active = first.Config
-
-	if second := assess.Assess(*s); second.Work.Purpose != nodeops.PurposeRotateCA {
-		t.Errorf("second work: %q", second.Work.Summary)
-	}
+	check.EqualIn(t, "the second work", nodeops.PurposeRotateCA, assess.Assess(*s).Work.Purpose)
 }
 
 func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
-	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), "1")
-	lastGood := withDebug(subjectAt(accepting, onControlPlane).Node.Active)
+	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), request)
+	lastGood := withDebug(nodeRunningBundle(accepting, onControlPlane).Node.Active)
 
-	s := subjectAt(nodeopstest.NextCAPhase(accepting, "1"), onControlPlane)
+	s := nodeRunningBundle(nodeopstest.NextCAPhase(accepting, request), onControlPlane)
 	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
 	s.Kept, s.TakeBack = keeping(lastGood), true
 
 	got := assess.Assess(*s)
 	newKey := base64.StdEncoding.EncodeToString(s.Input.Bundle.Certs.OS.Key)
 
-	if got.Work.Summary != "take back the config changes at Config:/debug" || !bytes.Contains(got.Config, []byte(newKey)) {
-		t.Errorf("work %q, irreversible %q", got.Work.Summary, got.Irreversible)
-	}
+	check.Equal(t, "take back the config changes at Config:/debug", got.Work.Summary)
+	check.Contains(t, string(got.Config), newKey)
 }
 
 // kubernetesPhases returns a bundle Secret before a rotation of the Kubernetes CA, and in each of its phases.
 func kubernetesPhases() []*corev1.Secret {
 	next := func(secret *corev1.Secret) *corev1.Secret {
-		return must(secrets.AdvanceCARotation(secret, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
+		return must(secrets.AdvanceCARotation(secret, secrets.CAStep{CA: secrets.KubernetesCA, Request: request}, clock.RealClock{}))
 	}
 
 	first := nodeopstest.NewBundleSecret()
@@ -127,7 +123,7 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 	for _, talos := range []string{"v1.13.9", "v1.14.1"} {
 		for _, controlPlane := range []bool{true, false} {
 			between := func(running, desired int) *assess.Subject {
-				s := subjectAt(phases[running], controlPlane)
+				s := nodeRunningBundle(phases[running], controlPlane)
 				s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
 				s.Input.Contract = must(version.ParseTalos(talos)).Contract()
 				s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
@@ -142,9 +138,7 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 				next[accept] = drop
 			}
 
-			if inSync := assess.Assess(*between(accept, issue)).InSync; inSync == controlPlane {
-				t.Errorf("%s, control plane %t: in sync with phase 2: %t", talos, controlPlane, inSync)
-			}
+			check.EqualIn(t, talos+": only a worker needs no change from accept to issue", !controlPlane, assess.Assess(*between(accept, issue)).InSync)
 
 			for running, phase := range next {
 				got := assess.Assess(*between(running, phase))
@@ -155,11 +149,9 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 				}
 			}
 
-			if got := assess.Assess(*between(initial, drop)); got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
-				t.Errorf("%s, control plane %t: skips phases with %q", talos, controlPlane, got.Work.Summary)
-			}
+			check.EqualIn(t, talos+": skipping phases", controlplanev1.ConfigNotApplicableReason, assess.Assess(*between(initial, drop)).Problem.Reason)
 
-			s, lastGood := between(drop, drop), withDebug(between(accept, accept).Node.Active)
+			s, lastGood := between(drop, drop), withDebug(between(accept, accept).Node.Active) // a take-back to an earlier phase keeps the current CAs
 			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
 			s.Kept, s.TakeBack = keeping(lastGood), true
 

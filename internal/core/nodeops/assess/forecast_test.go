@@ -19,40 +19,38 @@ import (
 func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 	type change = func(*assess.Subject)
 
-	runOtherConfig := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = withDebug(s.Node.Active), nil }
-	stage := func(s *assess.Subject) { s.Node.Persistent = withDebug(s.Node.Active) }
-	extend := func(s *assess.Subject) { s.Node.Extensions = []string{"tailscale"} }
-	otherDisk := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }
-	kernelArgs := func(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }
+	runWithDebug := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = withDebug(s.Node.Active), nil }
+	stageDebug := func(s *assess.Subject) { s.Node.Persistent = withDebug(s.Node.Active) }
+	unlistedExtension := func(s *assess.Subject) { s.Node.Extensions = []string{"tailscale"} }
 	unsupported := func(s *assess.Subject) { s.Node.Version = "v1.2.0" }
 	include := func(part string) OmegaMatcher { return ContainElement(ContainSubstring(part)) }
-	kubernetes := func(from, to string) change {
+	kubeFromTo := func(from, to string) change {
 		return func(s *assess.Subject) {
 			s.KubeletVersion, s.Input.Machine.KubernetesVersion = from, from
-			boot(s)
+			bootWithDesiredConfig(s)
 			s.Input.Machine.KubernetesVersion = to
 		}
 	}
 
 	for name, test := range map[string]struct {
-		changes []change
-		talos   nodeops.System
-		effect  configchange.Effect
-		reboot  bool
-		paths   OmegaMatcher
-		problem string
+		changes    []change
+		finalTalos nodeops.System
+		effect     configchange.Effect
+		reboot     bool
+		paths      OmegaMatcher
+		problem    string // a regular expression, or empty for none
 	}{
-		"up to date":                {talos: before, effect: configchange.None, paths: BeEmpty()},
-		"config":                    {changes: []change{runOtherConfig}, talos: before, effect: configchange.Immediate, paths: ConsistOf("Config:/debug")},
-		"only the renderer changed": {changes: []change{runOtherConfig, recordAsRendered}, talos: before, effect: configchange.None, paths: BeEmpty()},
-		"staged by hand":            {changes: []change{stage}, talos: before, effect: configchange.Immediate, paths: ConsistOf("Config:/debug")},
-		"config with a reboot":      {changes: []change{kernelArgs}, talos: before, effect: configchange.Reinstall, reboot: true, paths: include("extraKernelArgs")},
-		"config is blocked":         {changes: []change{kernelArgs, otherDisk}, talos: before, effect: configchange.Impossible, problem: "ConfigNotApplicable"},
-		"config and upgrade":        {changes: []change{runOtherConfig, raiseTalos}, talos: target, effect: configchange.Reinstall, reboot: true, paths: include("Config:/debug")},
-		"upgrade is blocked":        {changes: []change{raiseTalos, extend}, talos: target, effect: configchange.Impossible, problem: "UpgradeUnsupported.*system extensions"},
-		"Kubernetes goes first":     {changes: []change{kubernetes("v1.31.0", "v1.35.4"), raiseTalos}, talos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},
-		"Talos goes first":          {changes: []change{kubernetes("v1.36.0", "v1.37.0"), raiseTalos}, talos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},
-		"unsupported release":       {changes: []change{unsupported}, talos: nodeops.System{Version: "v1.2.0"}, effect: configchange.Impossible, problem: "unsupported release"},
+		"up to date":                {finalTalos: before, effect: configchange.None, paths: BeEmpty()},
+		"config":                    {changes: []change{runWithDebug}, finalTalos: before, effect: configchange.Immediate, paths: ConsistOf("Config:/debug")},
+		"only the renderer changed": {changes: []change{runWithDebug, recordAsRendered}, finalTalos: before, effect: configchange.None, paths: BeEmpty()},
+		"staged by hand":            {changes: []change{stageDebug}, finalTalos: before, effect: configchange.Immediate, paths: ConsistOf("Config:/debug")},
+		"config with a reboot":      {changes: []change{addKernelArgs}, finalTalos: before, effect: configchange.Reinstall, reboot: true, paths: include("extraKernelArgs")},
+		"config is blocked":         {changes: []change{addKernelArgs, changeDisk}, finalTalos: before, effect: configchange.Impossible, problem: "ConfigNotApplicable"},
+		"config and upgrade":        {changes: []change{runWithDebug, raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("Config:/debug")},
+		"upgrade is blocked":        {changes: []change{raiseTalos, unlistedExtension}, finalTalos: target, effect: configchange.Impossible, problem: "UpgradeUnsupported.*system extensions"},
+		"Kubernetes goes first":     {changes: []change{kubeFromTo("v1.31.0", "v1.35.4"), raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},
+		"Talos goes first":          {changes: []change{kubeFromTo("v1.36.0", "v1.37.0"), raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},
+		"unsupported release":       {changes: []change{unsupported}, finalTalos: nodeops.System{Version: "v1.2.0"}, effect: configchange.Impossible, problem: "unsupported release"},
 	} {
 		subject := upToDate(bundle)
 		for _, change := range test.changes {
@@ -60,7 +58,7 @@ func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 		}
 
 		g, f := NewWithT(t), assess.ForecastOf(*subject)
-		g.Expect(f).To(And(HaveField("Target.String()", test.talos.String()), HaveField("Effect", test.effect), HaveField("Reboot", test.reboot)), name)
+		g.Expect(f).To(And(HaveField("Target.String()", test.finalTalos.String()), HaveField("Effect", test.effect), HaveField("Reboot", test.reboot)), name)
 
 		if test.problem == "" {
 			g.Expect(f.Problems).To(BeEmpty(), name)

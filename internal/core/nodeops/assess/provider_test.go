@@ -24,13 +24,13 @@ func onTalos(talos string) *assess.Subject {
 	s := upToDate(bundle)
 	s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
 	s.Input.Contract = must(version.ParseTalos(talos)).Contract()
-	boot(s)
+	bootWithDesiredConfig(s)
 
 	return s
 }
 
-// boot gives the node the config of a new Machine.
-func boot(s *assess.Subject) {
+// bootWithDesiredConfig gives the node the config of a new Machine.
+func bootWithDesiredConfig(s *assess.Subject) {
 	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
 }
 
@@ -48,6 +48,7 @@ func expectNoChange(g Gomega, s *assess.Subject) {
 	g.ExpectWithOffset(1, got.Goals).To(HaveKeyWithValue(nodeops.KindConfig, nodeops.Digest(nodeops.Hash(s.Node.Active))))
 }
 
+// vSphere updates the host label of a Machine whenever its VM moves.
 func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
 	g, s := NewWithT(t), onTalos(target.Version)
 	recorded := fingerprint(s)
@@ -58,7 +59,7 @@ func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
 		g.Expect(fingerprint(s)).To(Equal(recorded))
 	}
 
-	s.Input.Machine.Labels["node.cluster.x-k8s.io/pool"] = "gpu"
+	s.Input.Machine.Labels["node.cluster.x-k8s.io/pool"] = "gpu" // any other label does change the node
 	g.Expect(assess.Assess(*s).Work.Summary).To(And(ContainSubstring("apply config changes"), Not(ContainSubstring("esxi-host"))))
 }
 
@@ -68,7 +69,7 @@ func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 
 		// Earlier releases rendered it like any other label.
 		s.Input.Machine.Labels = map[string]string{hostLabel + "-other": "esx1"}
-		boot(s)
+		bootWithDesiredConfig(s)
 		s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(hostLabel+"-other"), []byte(hostLabel))
 		s.Input.Machine.Labels = map[string]string{hostLabel: "esx1"}
 		expectNoChange(g, s)
@@ -85,23 +86,27 @@ func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 	}
 }
 
+// Tinkerbell replaces the placeholder in the bootstrap data. Each case has the ID of the Machine, that in its node's config, and the desired one.
 func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	const id, placeholder = "tinkerbell://tink/host-1.lab", "PROVIDER_ID"
 
-	for name, test := range map[string]struct{ machine, node, want string }{
-		"provisioned":                   {machine: id, node: id, want: id},
-		"booting":                       {machine: "", node: id, want: id},
+	for name, test := range map[string]struct {
+		machine, node, want string
+		inSync              bool
+	}{
+		"provisioned":                   {machine: id, node: id, want: id, inSync: true},
+		"booting":                       {machine: "", node: id, want: id, inSync: true},
 		"edited by hand":                {machine: id, node: "tinkerbell://tink/other", want: id},
-		"damaged by an earlier release": {machine: id, node: placeholder, want: placeholder},
+		"damaged by an earlier release": {machine: id, node: placeholder, want: placeholder, inSync: true},
 		"another provider":              {machine: "vsphere://1", node: "edited", want: placeholder},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, s := NewWithT(t), onTalos(before.Version)
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID}}}}}`)(s)
-			boot(s)
+			bootWithDesiredConfig(s)
 
 			s.ProviderID, s.Node.Active = test.machine, bytes.ReplaceAll(s.Node.Active, []byte(placeholder), []byte(test.node))
-			g.Expect(assess.Assess(*s).InSync).To(Equal(test.node == test.want))
+			g.Expect(assess.Assess(*s).InSync).To(Equal(test.inSync))
 
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID, v: "2"}}}}}`)(s)
 			g.Expect(string(assess.Assess(*s).Config)).To(ContainSubstring("provider-id: " + test.want + "\n"))
@@ -109,15 +114,16 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	}
 }
 
+// A vSphere node runs the guest agent, which the new schematic lacks. An upgrade that does not start names the annotation that allows the loss.
 func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
 	const agent = "vmtoolsd-guest-agent"
 
-	allow := func(name string) func(*assess.Subject) {
+	allowDropping := func(name string) func(*assess.Subject) {
 		return func(s *assess.Subject) {
 			s.Annotations = map[string]string{controlplanev1.DropExtensionAnnotation: name}
 		}
 	}
-	byID := func(id string) func(*assess.Subject) {
+	useSchematicID := func(id string) func(*assess.Subject) {
 		return func(s *assess.Subject) {
 			s.Input.ClusterConfig.Spec.Talos.Schematic, s.Input.ClusterConfig.Spec.Talos.SchematicID = bootstrapv1.Schematic{}, id
 		}
@@ -131,17 +137,17 @@ func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
 		starts bool
 	}{
 		"dropped":               {change: func(*assess.Subject) {}, starts: false},
-		"no extensions":         {change: byID(machineconfig.VanillaSchematic), starts: false},
+		"no extensions":         {change: useSchematicID(machineconfig.VanillaSchematic), starts: false},
 		"own image without any": {change: pin, starts: false},
-		"another one allowed":   {change: allow("tailscale"), starts: false},
-		"allowed":               {change: allow(agent), starts: true},
+		"another one allowed":   {change: allowDropping("tailscale"), starts: false},
+		"allowed":               {change: allowDropping(agent), starts: true},
 		"listed": {change: func(s *assess.Subject) {
 			s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions[0] = "siderolabs/" + agent
 		}, starts: true},
-		"same schematic":    {change: byID(""), starts: true},
-		"unknown schematic": {change: byID(strings.Repeat("b", 64)), starts: true},
-		"never had it":      {change: func(s *assess.Subject) { s.Node.Extensions = nil }, starts: true},
-		"another provider":  {change: func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, starts: true},
+		"no ID, so the node's own": {change: useSchematicID(""), starts: true},
+		"unknown schematic":        {change: useSchematicID(strings.Repeat("b", 64)), starts: true},
+		"never had it":             {change: func(s *assess.Subject) { s.Node.Extensions = nil }, starts: true},
+		"another provider":         {change: func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, starts: true},
 	} {
 		s := onTalos(before.Version)
 		s.Node.Schematic, s.Node.Extensions = strings.Repeat("a", 64), []string{agent}
@@ -161,16 +167,16 @@ func TestOnlyNewNodesGetTheEndpointsInTheirCertificates(t *testing.T) {
 		g, s := NewWithT(t), onTalos(talos)
 		s.Input.Machine.ControlPlane = true
 		patch(`{kind: Config, config: {machine: {certSANs: [patched.example.com]}}}`)(s)
-		boot(s) // as an earlier release did, whatever the endpoints were
+		bootWithDesiredConfig(s) // as an earlier release did, whatever the endpoints were
 
 		s.Input.ClusterConfig.Spec.TalosAPI.Endpoints = []string{"lb.example.com", "lb.example.com:50001", "[fd00::1]:50000", "patched.example.com"}
 		expectNoChange(g, s)
 
-		boot(s)
+		bootWithDesiredConfig(s) // as a new node
 		expectNoChange(g, s)
 
 		for _, host := range []string{"lb.example.com", "fd00::1", "patched.example.com"} {
-			g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), host)
+			g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), "%s is listed once", host)
 		}
 	}
 }

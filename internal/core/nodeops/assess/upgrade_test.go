@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// The path from v1.12.11 to v1.14.1 has a hop at v1.13.9. The next hop begins once all nodes have passed on that.
 func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 	g := NewWithT(t)
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_12, secrets.WithECDSAServiceAccountKey()))
@@ -52,7 +53,7 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 
 func TestNewInstallerImageAfterAnUpgradeIsNotWatched(t *testing.T) {
 	s := upToDate(bundle)
-	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10"
+	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10" // its config still names the installer of v1.13.9
 
 	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Node: s.Node, Assessment: assess.Assess(*s)}
 	o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
@@ -67,8 +68,8 @@ func TestPinnedInstallerImageDeterminesWhatAnUpgradeInstalls(t *testing.T) {
 	settings := machineconfig.Talos{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: "metal"}}
 
 	for image, want := range map[string]struct {
-		pinned, upgrades bool
-		installs         nodeops.System
+		pinned, upgrades bool           // upgrades is true if the image can install the desired v1.13.9
+		installs         nodeops.System // as far as its name shows
 	}{
 		"":                              {},
 		must(settings.InstallerImage()): {},

@@ -15,9 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// Each case starts with a requested rotation of the Talos CA, and nodes that only have the old CA. None of them lets it advance.
 func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	const blocked, waiting = controlplanev1.CARotationBlockedReason, controlplanev1.CARotationInProgressReason
+	const finished secrets.CAPhase = ""
 
+	planOnly := nodeops.Blocked(controlplanev1.PlanOnlyReason, "set it to Automatic")
+	unreachable := nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "the node is unreachable")}
 	inPhase := func(phase secrets.CAPhase) func(*rotation) {
 		return func(r *rotation) {
 			r.State = secrets.CARotation{Request: "1", Phase: phase, New: "new", Replaced: []string{"old"}}
@@ -26,21 +30,17 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		change          func(*rotation)
-		reason, message string
+		reason, message string // empty if no rotation is due
 	}{
-		"no request":     {change: func(r *rotation) { r.Request = "" }},
-		"served request": {change: inPhase("")},
-		"foreign bundle": {change: func(r *rotation) { r.BundleObstacle = "it is immutable" }, reason: blocked, message: "it is immutable"},
-		"MachinePool":    {change: func(r *rotation) { r.Uncovered = []string{"MachinePool p"} }, reason: blocked, message: "MachinePool p"},
-		"OnDelete":       {change: func(r *rotation) { r.OnDelete = true }, reason: blocked, message: "OnDelete"},
-		"Replace":        {change: func(r *rotation) { r.Get("a2").Settings.Replace = true }, reason: blocked, message: "pool a has strategy Replace"},
-		"Report":         {change: func(r *rotation) { r.Get("a2").Settings.ReportConfig = true }, reason: blocked, message: "set it to Apply"},
-		"PlanOnly": {change: func(r *rotation) {
-			r.Get("a2").Settings.Hold = nodeops.Blocked(controlplanev1.PlanOnlyReason, "set it to Automatic")
-		}, reason: blocked, message: "Machine a2 is not changed in place: set it to Automatic"},
-		"unreachable node": {change: func(r *rotation) {
-			r.Get("b1").Assessment = nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "the node is unreachable")}
-		}, reason: waiting, message: "Machine b1: the node is unreachable"},
+		"no request":          {change: func(r *rotation) { r.Request = "" }},
+		"served request":      {change: inPhase(finished)},
+		"foreign bundle":      {change: func(r *rotation) { r.BundleObstacle = "it is immutable" }, reason: blocked, message: "it is immutable"},
+		"MachinePool":         {change: func(r *rotation) { r.Uncovered = []string{"MachinePool p"} }, reason: blocked, message: "MachinePool p"},
+		"OnDelete":            {change: func(r *rotation) { r.OnDelete = true }, reason: blocked, message: "OnDelete"},
+		"Replace":             {change: func(r *rotation) { r.Get("a2").Settings.Replace = true }, reason: blocked, message: "pool a has strategy Replace"},
+		"Report":              {change: func(r *rotation) { r.Get("a2").Settings.ReportConfig = true }, reason: blocked, message: "set it to Apply"},
+		"PlanOnly":            {change: func(r *rotation) { r.Get("a2").Settings.Hold = planOnly }, reason: blocked, message: "Machine a2 is not changed in place: set it to Automatic"},
+		"unreachable node":    {change: func(r *rotation) { r.Get("b1").Assessment = unreachable }, reason: waiting, message: "Machine b1: the node is unreachable"},
 		"deletion":            {change: func(r *rotation) { r.Get("b1").Deleting = true }, reason: waiting, message: "Machine b1: it is being deleted"},
 		"failed change":       {change: func(r *rotation) { r.Get("b1").State.Failure.Kind = nodeops.KindConfig }, reason: waiting, message: "has failed"},
 		"running operation":   {change: func(r *rotation) { r.Get("b1").Leased = true }, reason: waiting, message: "operations on b1"},
@@ -78,11 +78,11 @@ func TestPlanHasThePhaseWhileNodesAreChanged(t *testing.T) {
 }
 
 func TestCAMismatchIsReportedOnlyIfEveryControlPlaneNodeHasIt(t *testing.T) {
-	for prefix, want := range map[string]bool{"cp": true, "cp1": false, "a": false} {
+	for prefix, reported := range map[string]bool{"cp": true, "cp1": false, "a": false} { // cp1 and cp2, only cp1, and the workers of pool a
 		f := nodeopstest.NewFleet()
 		f.Each(prefix, func(m *nodeops.Machine) { m.OtherCA = true })
 
 		plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decision{})
-		check.EqualIn(t, "Machines "+prefix+"*", want, plan.Reason == controlplanev1.TalosCAMismatchReason)
+		check.EqualIn(t, "Machines "+prefix+"*", reported, plan.Reason == controlplanev1.TalosCAMismatchReason)
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+const restartTimeout = 5 * time.Minute
+
 // rotation is a fleet whose nodes all have one phase of a CA rotation.
 type rotation struct {
 	*nodeopstest.Fleet
@@ -47,7 +49,7 @@ func (k *rotation) decide() carotation.Decision {
 
 func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 	for message, test := range map[string]struct {
-		phase  secrets.CAPhase
+		phase  secrets.CAPhase // empty before the first
 		change func(*rotation)
 	}{
 		"Ichor runs in this cluster":  {change: func(k *rotation) { k.SelfHosted = true }},
@@ -61,7 +63,7 @@ func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 		"spec.acceptedCAsSecretRef":   {phase: secrets.CADrop, change: func(k *rotation) { k.trust["cp1"] = carotation.Trust{Accepted: []string{"old"}} }},
 	} {
 		k := kubernetesRotation(test.phase)
-		check.EqualIn(t, message, true, k.decide().Advance)
+		check.EqualIn(t, "it advances without the obstacle: "+message, true, k.decide().Advance)
 
 		test.change(k)
 
@@ -73,7 +75,7 @@ func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 
 func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) {
 	k := kubernetesRotation(secrets.CAIssue)
-	k.State.Switched = k.Now
+	k.State.Switched = k.Now // all API servers have just switched to the new CA
 	k.pods.System = []carotation.SystemWorkload{
 		{Workload: nodeops.Workload{Name: "coredns"}, Complete: true, Restarted: k.Now.Add(-time.Hour)},
 		{Workload: nodeops.Workload{Name: "kube-proxy"}, Complete: true, HostNetwork: true},
@@ -81,29 +83,29 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 	dns, proxy := &k.pods.System[0], &k.pods.System[1]
 
 	k.Get("b1").Unavailable = true
-	check.Equal(t, []nodeops.Workload{proxy.Workload}, k.decide().Restart)
+	check.EqualIn(t, "the host network goes first, even with a node down", []nodeops.Workload{proxy.Workload}, k.decide().Restart)
 
 	k.Get("b1").Unavailable = false
 	proxy.Restarted, proxy.Complete = k.Now, false
-	check.Equal(t, 0, len(k.decide().Restart))
+	check.EqualIn(t, "restarts while kube-proxy rolls out", 0, len(k.decide().Restart))
 
 	proxy.Complete = true
-	check.Equal(t, []nodeops.Workload{dns.Workload}, k.decide().Restart)
+	check.EqualIn(t, "the others follow", []nodeops.Workload{dns.Workload}, k.decide().Restart)
 
 	dns.Restarted, dns.Complete = k.Now, false
-	check.Equal(t, false, k.decide().Advance)
+	check.EqualIn(t, "it advances while CoreDNS rolls out", false, k.decide().Advance)
 
-	k.Now = k.Now.Add(5 * time.Minute)
-	check.Equal(t, true, k.decide().Advance)
+	k.Now = k.Now.Add(restartTimeout)
+	check.EqualIn(t, "it advances although CoreDNS never completes", true, k.decide().Advance)
 }
 
 func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	both := map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
 
-	check.Equal(t, secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
-	check.Equal(t, secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
-	check.Equal(t, secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
-	check.Equal(t, true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
+	check.EqualIn(t, "neither is served", secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
+	check.EqualIn(t, "the Talos request is served", secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
+	check.EqualIn(t, "a running rotation finishes first", secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
+	check.EqualIn(t, "none is next once both are served", true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
 }
 
 func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
@@ -118,6 +120,6 @@ func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
 	k.pods.FailingSince = map[nodeops.Workload]time.Time{rejected: k.Now}
 	check.EqualIn(t, "a failed request is retried", []nodeops.Workload{rejected}, k.decide().Restart)
 
-	k.Now = k.Now.Add(5 * time.Minute)
+	k.Now = k.Now.Add(restartTimeout)
 	check.EqualIn(t, "the rotation advances in the end", true, k.decide().Advance)
 }

@@ -125,8 +125,8 @@ func (w *caWorld) pass() {
 	}
 }
 
-// progress is one thing that happens in a healthy cluster.
-func (w *caWorld) progress() {
+// doSomethingHealthy is one thing that happens in a healthy cluster.
+func (w *caWorld) doSomethingHealthy() {
 	n := w.anyNode()
 
 	switch w.random.IntN(5) {
@@ -151,8 +151,8 @@ func (w *caWorld) progress() {
 	}
 }
 
-// disturb injects one fault.
-func (w *caWorld) disturb() {
+// injectFault injects one fault.
+func (w *caWorld) injectFault() {
 	switch n := w.anyNode(); w.random.IntN(5) {
 	case 0: // The manager is away until Talos has undone every tried config.
 		for _, other := range w.nodes {
@@ -196,9 +196,9 @@ func TestCARotationNeverLosesAccessToANodeAndFinishes(t *testing.T) {
 
 		for step := 0; !w.finished(); step++ {
 			if step < faultySteps && w.random.IntN(40) == 0 {
-				w.disturb()
+				w.injectFault()
 			} else {
-				w.progress()
+				w.doSomethingHealthy()
 			}
 
 			if name := w.lockedOut(); name != "" {

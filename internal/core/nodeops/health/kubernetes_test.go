@@ -44,20 +44,19 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 	upgradeOf := func(component, image string) nodeops.Work {
 		return nodeops.Work{Component: component, Images: map[string]string{component: image}}
 	}
+	podNotReady := func(k *health.Kubernetes) {
+		k.MirrorPods[apiServer].Status.Conditions[0].Status = corev1.ConditionFalse
+	}
 	unchanged := func(*health.Kubernetes) {}
 
 	for name, test := range map[string]struct {
 		change func(*health.Kubernetes)
 		work   nodeops.Work
-		want   string
+		want   string // the problem of a node that runs the API server image "old" and kubelet v1.35.4
 	}{
-		"healthy":     {change: unchanged},
-		"missing pod": {change: func(k *health.Kubernetes) { k.MirrorPods = nil }, want: "kube-apiserver has no pod"},
-		"unready pod": {
-			change: func(k *health.Kubernetes) {
-				k.MirrorPods[apiServer].Status.Conditions[0].Status = corev1.ConditionFalse
-			}, want: "kube-apiserver is not ready",
-		},
+		"healthy":            {change: unchanged},
+		"missing pod":        {change: func(k *health.Kubernetes) { k.MirrorPods = nil }, want: "kube-apiserver has no pod"},
+		"unready pod":        {change: podNotReady, want: "kube-apiserver is not ready"},
 		"unready Node":       {change: func(k *health.Kubernetes) { k.Node.Status.Conditions[0].Status = corev1.ConditionUnknown }, want: "its Node is not ready"},
 		"previous boot":      {change: func(k *health.Kubernetes) { k.Node.Status.NodeInfo.BootID = "earlier" }, want: "its kubelet has not reported since the reboot"},
 		"missing Node":       {change: func(k *health.Kubernetes) { k.Node = nil }, want: "its kubelet has not registered a Node"},
@@ -100,17 +99,17 @@ func TestOnlyAnOutdatedPodCannotBeExcludedWhileTheKubeletRuns(t *testing.T) {
 
 	check.Equal(t, true, checks.IsOutdated("kube-apiserver"))
 	check.Equal(t, false, checks.IsOutdated("kube-scheduler"))
-	check.Equal(t, health.Checks{kubelet, pod}, checks.Except(excluded))
+	check.EqualIn(t, "the outdated pod still counts", health.Checks{kubelet, pod}, checks.Except(excluded))
 
 	checks[0].Problem = "the kubelet has stopped"
-	check.Equal(t, []string{kubelet.Name}, checks.Except(excluded).Failing())
+	check.EqualIn(t, "without a kubelet, it is excluded", []string{kubelet.Name}, checks.Except(excluded).Failing())
 }
 
 func TestReadyzFailsAnAPIServerOnlyIfTheManagerHasOrHadARouteToIt(t *testing.T) {
 	const hadRoute, hadNoRoute = true, false
 
 	unreachable := health.APIServer{Machine: "cp1", NotReady: "timeout", PodReady: true}
-	alone, withPeer := health.APIServers{unreachable}, health.APIServers{unreachable, {Machine: "cp2", Responded: true}}
+	alone, withPeer := health.APIServers{unreachable}, health.APIServers{unreachable, {Machine: "cp2", Responded: true}} // a response shows a route
 
 	check.Equal(t, "", alone.Check("cp1", hadNoRoute).Problem)
 	check.Contains(t, alone.Check("cp1", hadRoute).Problem, "timeout")

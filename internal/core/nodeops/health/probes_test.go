@@ -23,7 +23,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	for name, c := range map[string]struct {
 		change       configchange.Change
 		controlPlane bool
-		want         []string
+		want         []string // the probes, if any
 	}{
 		"a label":                       {change: change("KubeNodeConfig", "labels", "a"), controlPlane: true},
 		"another spelling of a value":   {change: configchange.Change{Kind: "KubeletConfig", Effect: configchange.None}},
@@ -40,6 +40,7 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	}
 }
 
+// A contained change cannot harm workloads. Placement is true if a change may leave a workload without a Node.
 func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	label := configchange.Change{Kind: "KubeNodeConfig", Path: []string{"labels", "a"}, Effect: configchange.Immediate}
 	taint := configchange.Change{Kind: "Config", Path: []string{"machine", "nodeTaints", "a"}, Effect: configchange.Restart}

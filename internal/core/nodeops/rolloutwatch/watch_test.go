@@ -24,7 +24,7 @@ func afterAMinute(c nodeops.Cluster) rolloutwatch.Verdict {
 }
 
 func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
-	for nothingResponds, blamed := range map[bool]string{false: "cp", true: ""} {
+	for nothingResponds, blamed := range map[bool]string{false: "cp", true: ""} { // the blamed Machine has its change taken back
 		m := nodeops.Machine{Name: "cp", ControlPlane: true, Unhealthy: "unreachable"}
 		m.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
 
@@ -34,7 +34,7 @@ func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 	}
 }
 
-// Three workers have a change, and the first has been unreachable for a minute.
+// Three workers have a change, and w1 has been unreachable for a minute. With an empty result, the rollout goes on.
 func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)
@@ -46,7 +46,7 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 
 	const w1, w2 = 0, 1
 
-	trials := func(change func(*nodeops.Trial)) edit {
+	onEveryTrial := func(change func(*nodeops.Trial)) edit {
 		return func(c *nodeops.Cluster) {
 			for i := range c.Machines {
 				change(&c.Machines[i].State.History.Trial)
@@ -63,11 +63,11 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 			c.Machines[w1].State.Record = nodeops.Record{ID: "id", Step: step, Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}}
 		}
 	}
-	contained, interruptible := trials(func(t *nodeops.Trial) { t.Contained = true }), trials(func(t *nodeops.Trial) { t.Interruptible = true })
+	contained, interruptible := onEveryTrial(func(t *nodeops.Trial) { t.Contained = true }), onEveryTrial(func(t *nodeops.Trial) { t.Interruptible = true })
 	stuck := func(c *nodeops.Cluster) { c.Machines[w1].State.Record.Stuck = true }
 	responds := func(c *nodeops.Cluster) { c.Machines[w1].Assessment.Current.Version = "v1.14.1" }
 	healthy := func(c *nodeops.Cluster) { responds(c); c.Machines[w1].Unhealthy = "" }
-	manifest := func(c *nodeops.Cluster) {
+	onlyW2ChangedAManifest := func(c *nodeops.Cluster) {
 		c.Machines[w1].Interruptible, c.Machines[w1].State = true, nodeops.State{}
 		c.Machines[w2].State.History.Trial.Manifests.Since = now
 	}
@@ -77,28 +77,28 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		edits []edit
 		want  result
 	}{
-		"an ordinary node":                {want: result{blamed: "w1"}},
-		"a label":                         {edits: []edit{contained}, want: result{}},
-		"a label with an explicit period": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
-		"a label on only that node":       {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
-		"a reclaimed node":                {edits: []edit{interruptible}, want: result{}},
-		"the only changed node":           {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
-		"reclaimed in its reboot":         {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
-		"most nodes are lost":             {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
-		"the node still responds":         {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
-		"the node fails again":            {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
-		"reclaimed after a manifest":      {edits: []edit{manifest}, want: result{}},
-		"not ready after a manifest":      {edits: []edit{manifest, responds}, want: result{blamed: "w2"}},
-		"a comparison runs":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
-		"a comparison is stuck":           {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
-		"a comparison is due":             {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
-		"its node is gone":                {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
-		"the user insists":                {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
-		"two workloads are lost":          {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
-		"one is lost twice":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
+		"an ordinary node":                   {want: result{blamed: "w1"}},
+		"a contained change":                 {edits: []edit{contained}, want: result{}},
+		"contained, with an explicit period": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
+		"contained on only that node":        {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
+		"a reclaimed node":                   {edits: []edit{interruptible}, want: result{}},
+		"the only changed node":              {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
+		"reclaimed in its reboot":            {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
+		"most nodes are lost":                {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
+		"the node still responds":            {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
+		"the node fails again":               {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
+		"reclaimed after a manifest":         {edits: []edit{onlyW2ChangedAManifest}, want: result{}},
+		"not ready after a manifest":         {edits: []edit{onlyW2ChangedAManifest, responds}, want: result{blamed: "w2"}},
+		"a comparison runs":                  {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
+		"a comparison is stuck":              {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
+		"a comparison is due":                {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
+		"it is due on a reclaimed node":      {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
+		"the user insists":                   {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
+		"two nodes lose different workloads": {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
+		"two nodes lose the same workload":   {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
 	} {
 		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
-		trials(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
+		onEveryTrial(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
 
 		for _, change := range test.edits {
 			change(&c)
@@ -112,8 +112,8 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 
 func TestManifestIsBlamedForAWorkerThatWasHealthyBefore(t *testing.T) {
 	for name, test := range map[string]struct {
-		manifests nodeops.ManifestTrial
-		created   time.Time
+		manifests nodeops.ManifestTrial // of the change on cp1
+		created   time.Time             // of the unhealthy worker w1
 		blamed    string
 	}{
 		"a manifest":         {manifests: nodeops.ManifestTrial{Since: now}, blamed: "cp1"},

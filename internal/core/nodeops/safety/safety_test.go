@@ -56,9 +56,9 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 
 func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 	for name, test := range map[string]struct {
-		members, servers states // those of the reverting node come first
+		members, servers states // of etcd and the API servers; those of the reverting node come first
 		impact           nodeops.Impact
-		blocker          string
+		blocker          string // empty if the revert may start
 	}{
 		"live, without quorum":           {members: states{up, down, down}, servers: states{down, down, down}, impact: nodeops.ImpactNetwork},
 		"live, beside another server":    {members: states{up, up, up}, servers: states{up, up, down}, impact: nodeops.ImpactNetwork},
@@ -90,7 +90,7 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 
 func TestOnlyRebootsAndNetworkChangesOnTheControlPlaneWaitForEtcd(t *testing.T) {
 	for impact, waits := range map[nodeops.Impact]bool{nodeops.ImpactRestart: false, nodeops.ImpactNetwork: true, nodeops.ImpactReboot: true} {
-		d := safety.Disruption{Machine: "cp0", Etcd: nodeopstest.Etcd(up, up, down), Work: &nodeops.Work{Impact: impact}}
+		d := safety.Disruption{Machine: "cp0", Etcd: nodeopstest.Etcd(up, up, down), Work: &nodeops.Work{Impact: impact}} // another member is down
 		check.EqualIn(t, "a worker", false, d.Check().Blocks())
 
 		d.ControlPlane = true
@@ -111,20 +111,20 @@ func TestUnreadableStorageHoldsARebootUnlessThatRestoresTheAPI(t *testing.T) {
 	absent, unreadable := longhorn.NotInstalled(), longhorn.Unreadable(errors.New("forbidden"))
 
 	for name, test := range map[string]struct {
-		longhorn             *longhorn.State
-		purpose              nodeops.Purpose
-		disrupted            []string
-		drained, restoresAPI bool
-		blocker              string
+		longhorn                        *longhorn.State
+		purpose                         nodeops.Purpose
+		disrupted                       []string
+		drained, controlPlaneWithoutAPI bool
+		blocker                         string // empty if the node "own" may reboot
 	}{
-		"no Longhorn":                  {longhorn: absent, disrupted: []string{"other"}, drained: true},
-		"unreadable":                   {longhorn: unreadable, disrupted: []string{"own"}, blocker: unsafe},
-		"another node goes first":      {longhorn: unreadable, disrupted: []string{"other"}, blocker: controlplanev1.OperationQueuedReason},
-		"a drained node is not queued": {longhorn: unreadable, disrupted: []string{"other"}, drained: true, blocker: unsafe},
-		"an urgent revert of a worker": {purpose: urgent, blocker: unsafe},
-		"it restores the API":          {longhorn: unreadable, purpose: urgent, restoresAPI: true},
+		"no Longhorn":                          {longhorn: absent, disrupted: []string{"other"}, drained: true},
+		"unreadable":                           {longhorn: unreadable, disrupted: []string{"own"}, blocker: unsafe},
+		"another node goes first":              {longhorn: unreadable, disrupted: []string{"other"}, blocker: controlplanev1.OperationQueuedReason},
+		"a drained node is not queued":         {longhorn: unreadable, disrupted: []string{"other"}, drained: true, blocker: unsafe},
+		"another system, and an urgent worker": {purpose: urgent, blocker: unsafe},
+		"it restores the API":                  {longhorn: unreadable, purpose: urgent, controlPlaneWithoutAPI: true},
 	} {
-		d := safety.Disruption{ControlPlane: test.restoresAPI, Longhorn: test.longhorn, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+		d := safety.Disruption{ControlPlane: test.controlPlaneWithoutAPI, Longhorn: test.longhorn, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
 		d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
 
 		if test.purpose == urgent {

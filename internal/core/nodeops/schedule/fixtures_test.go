@@ -25,17 +25,19 @@ var (
 	restart = nodeops.Work{Kind: nodeops.KindConfig, Signature: "restart"}
 	reboot  = nodeops.Work{Kind: nodeops.KindReboot, Signature: "reboot", Impact: nodeops.ImpactReboot}
 
-	blocked = nodeops.Blocked("Reason", "the blocker")
+	blocked = nodeops.Blocked("Reason", blockerMessage)
 
 	apiServerUpgrade = nodeops.Work{Kind: nodeops.KindConfig, Signature: "kubernetes", Component: "kube-apiserver"}
 )
 
-// everyMachine is the prefix of all names.
-const everyMachine = ""
+const (
+	everyMachine   = "" // the prefix of all names
+	blockerMessage = "the blocker"
+)
 
 type fleet struct{ *nodeopstest.Fleet }
 
-// newFleet returns Machines that are up to date, after some changes.
+// newFleet returns cp1, cp2 and the workers a1, a2, b1 and b2 of pools a and b, all up to date, after some changes.
 func newFleet(changes ...func(*fleet)) *fleet {
 	f := &fleet{nodeopstest.NewFleet()}
 	f.needs(everyMachine, nodeops.Work{})
@@ -50,10 +52,7 @@ func newFleet(changes ...func(*fleet)) *fleet {
 func unchanged(*fleet) {}
 
 func workersNeed(work nodeops.Work) func(*fleet) {
-	return func(f *fleet) {
-		f.needs("a", work)
-		f.needs("b", work)
-	}
+	return func(f *fleet) { f.needs("a", work); f.needs("b", work) }
 }
 
 // granted returns the names of the Machines whose operation may start.
@@ -84,13 +83,13 @@ func (f *fleet) needs(prefix string, work nodeops.Work) {
 	})
 }
 
-// only gives a pending operation to the named Machines, and none to the others.
-func (f *fleet) only(prefix string, work nodeops.Work) {
+// onlyNeeds gives a pending operation to the Machines whose names have a prefix, and none to the others.
+func (f *fleet) onlyNeeds(prefix string, work nodeops.Work) {
 	f.needs(everyMachine, nodeops.Work{})
 	f.needs(prefix, work)
 }
 
-func (f *fleet) disconnectBy(unavailable string) {
+func (f *fleet) loseAPIAndNode(unavailable string) {
 	f.Disconnected = true
 	f.Get(unavailable).Unavailable = true
 }
@@ -104,7 +103,7 @@ func (f *fleet) maxUnavailable(workers string) {
 	f.Spec.MaxUnavailableWorkers = new(intstr.Parse(workers))
 }
 
-func (f *fleet) canaries() {
+func (f *fleet) useCanaryPerPool() {
 	f.maxUnavailable("100%")
 	f.Spec.Order.Canary = controlplanev1.CanaryPerPool
 }
@@ -132,6 +131,6 @@ func (f *fleet) runs(name string, work nodeops.Work) *nodeops.Record {
 func (f *fleet) onlyConfig(name string, purpose nodeops.Purpose, impact nodeops.Impact) {
 	work := nodeops.Work{Kind: nodeops.KindConfig, Purpose: purpose, Impact: impact}
 
-	f.only(name, work)
+	f.onlyNeeds(name, work)
 	f.Verdict.Orders = map[string]rolloutwatch.Orders{name: {Urgent: work.Urgent()}}
 }

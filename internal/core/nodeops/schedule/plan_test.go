@@ -3,7 +3,6 @@
 package schedule_test
 
 import (
-	"slices"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -23,9 +22,9 @@ func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	f.Get("b1").Assessment.Current = before
 
 	plan := schedule.NewPlan(schedule.Admit(f.Input))
-	if !slices.Equal(plan.Unapplied, []string{"cp2"}) || plan.UpToDate != 4 || plan.TalosVersion != before.Version {
-		t.Errorf("got %+v", plan.Summary)
-	}
+	check.EqualIn(t, "no worker is listed", []string{"cp2"}, plan.Unapplied)
+	check.EqualIn(t, "up to date, of six Machines", 4, plan.UpToDate)
+	check.EqualIn(t, "the oldest Talos version", before.Version, plan.TalosVersion)
 }
 
 func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
@@ -35,14 +34,15 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 		machine nodeops.Machine
 		want    nodeops.System
 	}{
-		"down":                 {machine: nodeops.Machine{State: running}, want: before},
-		"back":                 {machine: nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, want: target},
-		"without an operation": {machine: nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, want: target},
+		"down, so the version is unknown": {machine: nodeops.Machine{State: running}, want: before},
+		"back":                            {machine: nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, want: target},
+		"without an operation":            {machine: nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, want: target},
 	} {
 		check.EqualIn(t, name, test.want, schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current)
 	}
 }
 
+// The path leads through Talos 1.13. Its release v1.13.8 breaks iSCSI, which the worker uses.
 func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
 	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Current: nodeops.System{Version: "v1.12.11"}, UsesISCSI: true}}
@@ -50,7 +50,7 @@ func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 		return schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{m}).Warnings
 	}
 
-	g.Expect(warnings(worker)).To(BeEmpty(), "a built-in hop is known to be bad")
+	g.Expect(warnings(worker)).To(BeEmpty(), "no built-in hop is known to be bad")
 
 	j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.8"}
 	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`^Talos v1.13.8 .*no longer attach.*extensions/issues/1182`)))
@@ -60,14 +60,14 @@ func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g.Expect(warnings(waiting)).To(ConsistOf(HavePrefix("Talos v1.13.8")), "a node that has reached its hop")
 
 	worker.Assessment.UsesISCSI, worker.Unavailable = false, true
-	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)))
+	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)), "a lost worker whose replacement would be too new")
 
 	j.Spec.Version = "v1.35.4"
-	g.Expect(warnings(worker)).To(BeEmpty())
+	g.Expect(warnings(worker)).To(BeEmpty(), "the control plane is to stay at its version")
 
 	j.Spec.NodeOperations.UpgradePath.Mode = ""
 	worker.Assessment.UsesISCSI, worker.Assessment.Target.Version = true, "v1.13.8"
-	g.Expect(warnings(worker)).To(ConsistOf(HavePrefix("Talos v1.13.8")))
+	g.Expect(warnings(worker)).To(ConsistOf(HavePrefix("Talos v1.13.8")), "a direct upgrade to the bad release")
 }
 
 func TestPlanOmitsTheWarningsOfDeletedMachines(t *testing.T) {
@@ -114,6 +114,7 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 	}
 }
 
+// A rollout on a1 and a2 has failed on a1, whose check has passed again since. Each key is the expected message.
 func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
 		"Ichor reverted the change, and the node passes its checks again": unchanged,
@@ -143,7 +144,7 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 
 func TestPlanCountsADeletionAndReportsItsCause(t *testing.T) {
 	f := newFleet()
-	f.only("a", upgrade)
+	f.onlyNeeds("a", upgrade)
 
 	draining, held := f.Get("a1"), f.Get("a2")
 	draining.Deleting, draining.Deletion = true, nodeops.Blocked(controlplanev1.PlanMachineDeletingReason, "draining")
@@ -151,7 +152,7 @@ func TestPlanCountsADeletionAndReportsItsCause(t *testing.T) {
 
 	plan := schedule.NewPlan(schedule.Admit(f.Input))
 	check.Equal(t, len(f.Machines), plan.Total)
-	check.Equal(t, plan.Total-2, plan.UpToDate)
+	check.EqualIn(t, "up to date, of six Machines", 4, plan.UpToDate)
 	check.Equal(t, "Machine a2 is being deleted: a volume blocks it", plan.Message)
 }
 
@@ -168,7 +169,7 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	m.State.Failure = nodeops.Failure{Message: "the cause", Retest: nodeops.Retest{Passed: true}}
 	input.Verdict.FailedRollouts = map[string]bool{"rollout": true}
 
-	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", "1f")))
+	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", input.Revision)))
 	g.Expect(plan().Nodes).To(ConsistOf(And(HaveField("Failure", "the cause"), HaveField("Recovery", ""))))
 
 	m.Leased, m.State.Record.Step = true, nodeops.StepRecover

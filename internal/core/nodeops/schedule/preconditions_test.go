@@ -39,7 +39,7 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		config  *bootstrapv1.TalosClusterConfig
-		blocker string
+		blocker string // empty if upgrades may start
 	}{
 		"no TalosClusterConfig":   {},
 		"no schematic":            {config: &bootstrapv1.TalosClusterConfig{}},
@@ -52,7 +52,7 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 	}
 }
 
-// The gates were open with a change on a1, and have been closed since b2 got it.
+// a1 got a change an hour ago, and b2 just now. The gates are closed, and were last open at openAt. Every Machine has the same work.
 func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	withReboot := nodeops.Work{Kind: nodeops.KindConfig, Signature: "module", Impact: nodeops.ImpactReboot}
 	deleted, takenBack := withReboot, withReboot
@@ -79,21 +79,22 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 }
 
 func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
-	running := func(canary nodeops.CanaryRecord) func(*fleet) {
+	a1Drains := func(canary nodeops.CanaryRecord) func(*fleet) {
 		return func(f *fleet) {
 			record := f.runs("a1", upgrade)
 			record.Step, record.Canary = nodeops.StepDrain, canary
 		}
 	}
-	passed := func(f *fleet) {
+	a1Passed := func(f *fleet) {
 		f.Get("a1").State.History.Verified = map[nodeops.Kind]string{upgrade.Kind: upgrade.Signature}
 	}
+	noCanary := nodeops.CanaryRecord{}
 
 	grants{
 		"no node has started":      {given: unchanged, granted: []string{"a1", "b1"}},
-		"a1 runs the canary":       {given: running(nodeops.CanaryRecord{Started: now}), granted: []string{"b1"}},
-		"a1 cannot run the canary": {given: running(nodeops.CanaryRecord{}), granted: []string{"a2", "b1"}},
-		"a1 has passed":            {given: passed, granted: []string{"a1", "a2", "b1"}},
+		"a1 runs the canary":       {given: a1Drains(nodeops.CanaryRecord{Started: now}), granted: []string{"b1"}},
+		"a1 cannot run the canary": {given: a1Drains(noCanary), granted: []string{"a2", "b1"}},
+		"a1 has passed":            {given: a1Passed, granted: []string{"a1", "a2", "b1"}},
 	}.check(t, func(f *fleet) {
 		workersNeed(upgrade)(f)
 		f.maxUnavailable("100%")
@@ -106,9 +107,9 @@ func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 		"cp2 lacks them": {given: unchanged, granted: nil},
 		"cp2 has them":   {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = true }, granted: []string{"a1"}},
 	}.check(t, func(f *fleet) {
-		f.only("a1", nodeops.Work{Kind: nodeops.KindConfig, Signature: "cas", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA})
-		f.Get("a1").Unavailable = true
-		f.Get("cp1").Assessment.InSync = true
+		f.onlyNeeds("a1", nodeops.Work{Kind: nodeops.KindConfig, Signature: "cas", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA})
+		f.Get("a1").Unavailable = true        // even a repair waits
+		f.Get("cp1").Assessment.InSync = true // it has the new CAs
 	})
 }
 
@@ -122,13 +123,13 @@ func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
 		"a gate holds no later node":  {given: func(f *fleet) { f.Checks.Gates, f.Get("cp2").Assessment.InSync = blocked, true }, granted: []string{"cp1"}},
 	}.check(t, func(f *fleet) {
 		f.onlyConfig("cp1", nodeops.PurposeRotateCA, nodeops.ImpactRestart)
-		f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane })
+		f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane }) // in sync means that it has the new CAs
 	})
 }
 
-// The work of a1 was postponed. The other work, on b1, is postponed for another hour.
+// The work of a1 was postponed. The other work, on b1, is postponed for another hour. The default work is a live change.
 func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
-	due, waiting := nodeops.Postponed{Until: now}, nodeops.Postponed{Until: now.Add(time.Minute)}
+	due, notDue := nodeops.Postponed{Until: now}, nodeops.Postponed{Until: now.Add(time.Minute)}
 
 	for name, test := range map[string]struct {
 		purpose   nodeops.Purpose
@@ -137,12 +138,12 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 		other     nodeops.Work
 		granted   []string
 	}{
-		"before the retry":               {postponed: waiting},
+		"before the retry":               {postponed: notDue, granted: nil},
 		"a live change ignores a reboot": {postponed: due, other: reboot, granted: []string{"a1"}},
-		"a reboot waits for another":     {impact: nodeops.ImpactReboot, postponed: due, other: reboot},
+		"a reboot waits for another":     {impact: nodeops.ImpactReboot, postponed: due, other: reboot, granted: nil},
 		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: restart, granted: []string{"a1"}},
-		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: waiting, granted: []string{"a1"}},
-		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: waiting.Until, Urgent: true}},
+		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: notDue, granted: []string{"a1"}},
+		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: notDue.Until, Urgent: true}, granted: nil},
 	} {
 		f := newFleet()
 		f.onlyConfig("a1", test.purpose, test.impact)
@@ -156,7 +157,7 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 
 func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
 	f := newFleet(workersNeed(upgrade))
-	old := nodeops.System{Version: "v1.13.0"}
+	old := nodeops.System{Version: "v1.13.0"} // its etcd would hold the upgrade of a control-plane node
 	f.Get("cp2").Assessment = nodeops.Assessment{Current: old, Target: old}
 
 	check.Equal(t, []string{"a1"}, f.granted())
@@ -170,8 +171,8 @@ func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testin
 		"the reboot is stuck":    {given: func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, granted: []string{"a1"}},
 		"the reboot is held":     {given: func(f *fleet) { f.Get("cp2").Settings.Hold = nodeops.Queued("locked") }, granted: []string{"a1"}},
 	}.check(t, func(f *fleet) {
-		f.Machines = f.Machines[1:]
-		f.only("cp2", reboot)
+		f.Machines = f.Machines[1:] // without cp1
+		f.onlyNeeds("cp2", reboot)
 		f.needs("a1", restart)
 	})
 }
@@ -188,7 +189,7 @@ func TestGatesAreAwaitedFromAChangeUntilTheyAreOpen(t *testing.T) {
 	check.EqualIn(t, "open since", false, f.AwaitsOpenGates())
 }
 
-// The gates are read from the examples in docs/how-to/upgrade-controls.md.
+// The first example in docs/how-to/upgrade-controls.md requires healthy CloudNativePG clusters without a switchover, and at least one.
 func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 	_, recipes, _ := strings.Cut(string(nodeopstest.Must(os.ReadFile("../../../../docs/how-to/upgrade-controls.md"))), "```yaml\ngates:")
 	recipes, _, _ = strings.Cut(recipes, "```")
@@ -199,22 +200,20 @@ func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 
 	const healthy = "spec: {instances: 3}\nstatus: {phase: Cluster in healthy state, readyInstances: 3, currentPrimary: a, targetPrimary: a}"
 
-	for _, test := range []struct {
+	for name, test := range map[string]struct {
 		objects []string
 		open    bool
 	}{
-		{objects: []string{healthy, healthy}, open: true},
-		{objects: []string{healthy, strings.Replace(healthy, "readyInstances: 3", "readyInstances: 2", 1)}, open: false},
-		{objects: []string{strings.Replace(healthy, "targetPrimary: a", "targetPrimary: b", 1)}, open: false},
-		{open: false},
+		"all are healthy": {objects: []string{healthy, healthy}, open: true},
+		"one is degraded": {objects: []string{healthy, strings.Replace(healthy, "readyInstances: 3", "readyInstances: 2", 1)}, open: false},
+		"a switchover":    {objects: []string{strings.Replace(healthy, "targetPrimary: a", "targetPrimary: b", 1)}, open: false},
+		"no object":       {objects: nil, open: false},
 	} {
 		objects := make([]unstructured.Unstructured, len(test.objects))
 		for i, text := range test.objects {
 			nodeopstest.Must(0, yaml.Unmarshal([]byte("kind: Any\n"+text), &objects[i]))
 		}
 
-		if got := schedule.CheckGate(gates[0], objects); got.Blocks() == test.open {
-			t.Errorf("gate %s on %q: got %q", gates[0].Name, test.objects, got.Message)
-		}
+		check.EqualIn(t, name, test.open, !schedule.CheckGate(gates[0], objects).Blocks())
 	}
 }

@@ -18,17 +18,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// newQueue returns a fleet in which a proven light change has filled all slots, and the queue of the other workers.
+// newQueue returns 48 workers with a proven light change. w00 to w15 fill all slots, and w16 to w47 wait in the queue.
 func newQueue() (*fleet, *schedule.Queue) {
 	f := newFleet()
 	for i := range 3 * schedule.MaxLightOperations {
 		f.Machines = append(f.Machines, nodeops.Machine{Name: fmt.Sprintf("w%02d", i)})
 	}
 
-	f.only("w", sysctl)
+	f.onlyNeeds("w", sysctl)
 	f.finished("a1", sysctl)
 	f.Each("w", func(m *nodeops.Machine) {
-		m.Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "now", Cron: now.UTC().Format("4 15 * * *"), DurationMinutes: 60}}
+		m.Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "now", Cron: now.UTC().Format("4 15 * * *"), DurationMinutes: 60}} // it opens now
 	})
 
 	input := f.Input
@@ -63,6 +63,7 @@ var setbacks = map[string]func(*nodeops.Machine){
 	"stuck":       func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: sysctl, Stuck: true} },
 }
 
+// w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is still valid.
 func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
 	for name, setback := range setbacks {
 		f, queue := newQueue()
@@ -93,7 +94,7 @@ func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 			switch rare := random.IntN(100); {
 			case rare == 0:
 				event = setbacks[slices.Sorted(maps.Keys(setbacks))[random.IntN(len(setbacks))]]
-			case rare == 1:
+			case rare == 1: // the maintenance window closes
 				f.Now = f.Now.Add(time.Hour)
 			case rare == 2:
 				f.Checks.Gates = nodeops.Blocked("Reason", "a closed gate")
@@ -120,12 +121,12 @@ func TestQueueFillsEachFreedSlotUntilItIsEmpty(t *testing.T) {
 	g := NewWithT(t)
 	_, queue := newQueue()
 
-	for i := range waiting {
+	for i := range waiting { // worker i ends its change, and the first in the queue takes its slot
 		g.Expect(queue.HasFreeSlot()).To(BeFalse())
 		g.Expect(queue.Update(&nodeops.Machine{Name: fmt.Sprintf("w%02d", i)})).To(BeTrue())
 
 		granted, valid := queue.Admit(now, nodeops.Blocker{})
 		g.Expect(grantedIn(granted)).To(ConsistOf(fmt.Sprintf("w%02d", i+schedule.MaxLightOperations)))
-		g.Expect(valid).To(Equal(i < waiting-1))
+		g.Expect(valid).To(Equal(i < waiting-1), "the queue is valid until it is empty")
 	}
 }

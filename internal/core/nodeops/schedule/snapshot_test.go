@@ -21,12 +21,13 @@ func TestPreUpgradeEtcdSnapshotCoversOnlyItsOwnUpgradeAndExpiresInAnHour(t *test
 }
 
 func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
-	var record schedule.SnapshotRecord
+	const hourly, atMidnight, onFebruary30, noSchedule = "30 * * * *", "0 0 * * *", "0 0 30 2 *", ""
 
-	record.LastSuccessTime.Time = now
+	record := schedule.SnapshotRecord{}
+	record.LastSuccessTime.Time = now // noon
 
-	for cron, want := range map[string]bool{"30 * * * *": true, "0 0 * * *": false, "0 0 30 2 *": false, "": false} {
-		check.EqualIn(t, "schedule "+cron, want, record.Due(cron, now.Add(time.Hour)))
+	for cron, dueAnHourLater := range map[string]bool{hourly: true, atMidnight: false, onFebruary30: false, noSchedule: false} {
+		check.EqualIn(t, "schedule "+cron, dueAnHourLater, record.Due(cron, now.Add(time.Hour)))
 	}
 }
 
@@ -34,7 +35,7 @@ func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 	var record schedule.SnapshotRecord
 
 	for _, taken := range []struct {
-		name, upgrade string
+		name, upgrade string // snapshots in the order taken; a scheduled one has no upgrade
 		pinned        []string
 	}{
 		{name: "a"},

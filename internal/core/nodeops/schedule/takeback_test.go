@@ -14,17 +14,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// cp1 is restarting, and another Machine has to go back urgently.
+// cp1 holds the lease and is restarting, which may take 5 minutes. The Machine of each case has an urgent take-back with some impact.
 func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.Each("cp1", change) } }
-	at := func(step nodeops.Step, age time.Duration) func(*fleet) {
+	holderAt := func(step nodeops.Step, age time.Duration) func(*fleet) {
 		return holder(func(m *nodeops.Machine) { m.State.Record.Step, m.State.Record.Since = step, now.Add(-age) })
 	}
-	notServing := func(f *fleet) { f.Vitals.APIServers[0].NotReady = "down" }
-	light := holder(func(m *nodeops.Machine) { m.State.Record.Work = sysctl })
-	deleted := func(f *fleet) { light(f); f.Get("cp1").Deleting = true }
+	cp2Down := func(f *fleet) { f.Vitals.APIServers[0].NotReady = "down" }
+	holderIsLight := holder(func(m *nodeops.Machine) { m.State.Record.Work = sysctl })
+	holderDeleted := func(f *fleet) { holderIsLight(f); f.Get("cp1").Deleting = true }
 	endpointDown := func(f *fleet) { f.Verdict.EndpointDown = "down" }
-	noRoute := func(f *fleet) {
+	noRouteToCP2 := func(f *fleet) {
 		f.Vitals.APIServers[0] = health.APIServer{Machine: "cp2", PodReady: true, NotReady: "timeout"}
 	}
 
@@ -34,30 +34,30 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 		change  func(*fleet)
 		granted bool
 	}{
-		"a serving node":                  {machine: "cp2", impact: nodeops.ImpactRestart, change: unchanged, granted: false},
-		"a light change":                  {machine: "cp2", impact: nodeops.ImpactLight, change: unchanged, granted: true},
-		"a node that is down":             {machine: "cp2", impact: nodeops.ImpactRestart, change: notServing, granted: true},
-		"its reboot":                      {machine: "cp2", impact: nodeops.ImpactReboot, change: notServing, granted: false},
-		"a ready pod":                     {machine: "cp2", impact: nodeops.ImpactRestart, change: noRoute, granted: false},
-		"a ready pod without an endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { noRoute(f); endpointDown(f) }, granted: true},
-		"a worker":                        {machine: "a1", impact: nodeops.ImpactReboot, change: unchanged, granted: true},
-		"a worker without the API":        {machine: "a1", impact: nodeops.ImpactReboot, change: func(f *fleet) { f.Disconnected = true }, granted: false},
-		"a live change without the API":   {machine: "a1", impact: nodeops.ImpactRestart, change: func(f *fleet) { f.Disconnected = true }, granted: true},
+		"cp2 serves":                            {machine: "cp2", impact: nodeops.ImpactRestart, change: unchanged, granted: false},
+		"a light change":                        {machine: "cp2", impact: nodeops.ImpactLight, change: unchanged, granted: true},
+		"cp2 is down":                           {machine: "cp2", impact: nodeops.ImpactRestart, change: cp2Down, granted: true},
+		"cp2 is down, and needs a reboot":       {machine: "cp2", impact: nodeops.ImpactReboot, change: cp2Down, granted: false},
+		"cp2 is only known to have a ready pod": {machine: "cp2", impact: nodeops.ImpactRestart, change: noRouteToCP2, granted: false},
+		"the same, while the endpoint is down":  {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { noRouteToCP2(f); endpointDown(f) }, granted: true},
+		"a worker":                              {machine: "a1", impact: nodeops.ImpactReboot, change: unchanged, granted: true},
+		"a worker without the API":              {machine: "a1", impact: nodeops.ImpactReboot, change: func(f *fleet) { f.Disconnected = true }, granted: false},
+		"a live change without the API":         {machine: "a1", impact: nodeops.ImpactRestart, change: func(f *fleet) { f.Disconnected = true }, granted: true},
 		"a worker after the control plane": {
 			machine: "a1", impact: nodeops.ImpactReboot, change: holder(func(m *nodeops.Machine) { m.State.Record.Work.Purpose = nodeops.PurposeUrgentTakeBack }), granted: false,
 		},
-		"the holder restarts nothing":     {machine: "cp2", impact: nodeops.ImpactReboot, change: light, granted: true},
+		"the holder restarts nothing":     {machine: "cp2", impact: nodeops.ImpactReboot, change: holderIsLight, granted: true},
 		"the holder is about to start":    {machine: "cp2", impact: nodeops.ImpactRestart, change: holder(func(m *nodeops.Machine) { m.State = nodeops.State{} }), granted: false},
-		"the holder has passed":           {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepWorkloads, 0), granted: true},
-		"the holder takes long":           {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepVerify, time.Hour), granted: false},
-		"the holder may still recover":    {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepRecover, 5*time.Minute), granted: false},
-		"the holder does not recover":     {machine: "cp2", impact: nodeops.ImpactRestart, change: at(nodeops.StepRecover, 6*time.Minute), granted: true},
-		"the holder is being deleted":     {machine: "cp2", impact: nodeops.ImpactRestart, change: deleted, granted: false},
+		"the holder has passed":           {machine: "cp2", impact: nodeops.ImpactRestart, change: holderAt(nodeops.StepWorkloads, 0), granted: true},
+		"the holder takes long":           {machine: "cp2", impact: nodeops.ImpactRestart, change: holderAt(nodeops.StepVerify, time.Hour), granted: false},
+		"the holder may still recover":    {machine: "cp2", impact: nodeops.ImpactRestart, change: holderAt(nodeops.StepRecover, 5*time.Minute), granted: false},
+		"the holder does not recover":     {machine: "cp2", impact: nodeops.ImpactRestart, change: holderAt(nodeops.StepRecover, 6*time.Minute), granted: true},
+		"the holder is being deleted":     {machine: "cp2", impact: nodeops.ImpactRestart, change: holderDeleted, granted: false},
 		"the endpoint is down":            {machine: "cp2", impact: nodeops.ImpactRestart, change: endpointDown, granted: false},
-		"the deletion needs the endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { deleted(f); endpointDown(f) }, granted: true},
+		"the deletion needs the endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { holderDeleted(f); endpointDown(f) }, granted: true},
 	} {
 		f := newFleet()
-		f.only(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
+		f.onlyNeeds(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
 		f.Timing, f.Vitals.APIServers = nodeops.DefaultTiming(), health.APIServers{{Machine: "cp2", Responded: true}}
 		f.Verdict.Orders = map[string]rolloutwatch.Orders{test.machine: {Urgent: true}}
 		f.Get("cp1").Leased, f.Get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: restart, Step: nodeops.StepTry, Since: now}
@@ -69,8 +69,8 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 
 func TestSecondAttemptPrecedesOtherNodes(t *testing.T) {
 	f := newFleet()
-	f.only("b", restart)
-	f.Get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone
+	f.onlyNeeds("b", restart)
+	f.Get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone // b2 awaits its second attempt; otherwise b1 would go first
 
 	check.Equal(t, []string{"b2"}, f.granted())
 }
@@ -85,28 +85,16 @@ func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
 }
 
 func TestFailedChangeStopsRevertsUnlessItHasCutItsNodeOff(t *testing.T) {
-	for name, test := range map[string]struct {
-		failed               nodeops.Kind
-		unreachable, reverts bool
-		granted              []string
-	}{
-		"a change has failed":           {failed: nodeops.KindConfig},
-		"a change has cut its node off": {failed: nodeops.KindConfig, unreachable: true, granted: []string{"a1"}},
-		"a revert has cut its node off": {failed: nodeops.KindConfig, unreachable: true, reverts: true},
-		"an upgrade has failed":         {failed: nodeops.KindUpgrade, granted: []string{"a1"}},
-	} {
-		f := newFleet()
-		f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart)
+	changeFailedOnB1 := func(f *fleet) { f.Get("b1").State.Failure.Kind = nodeops.KindConfig }
+	revertFailedOnB1 := func(f *fleet) { changeFailedOnB1(f); f.Get("b1").State.History.Trial.Reverts = true }
+	b1Unreachable := func(f *fleet) { f.Get("b1").Assessment = nodeops.Assessment{} }
 
-		other := f.Get("b1")
-		other.State.Failure.Kind, other.State.History.Trial.Reverts = test.failed, test.reverts
-
-		if test.unreachable {
-			other.Assessment = nodeops.Assessment{}
-		}
-
-		check.EqualIn(t, name, test.granted, f.granted())
-	}
+	grants{
+		"a change has failed":           {given: changeFailedOnB1, granted: nil},
+		"a change has cut its node off": {given: func(f *fleet) { changeFailedOnB1(f); b1Unreachable(f) }, granted: []string{"a1"}},
+		"a revert has cut its node off": {given: func(f *fleet) { revertFailedOnB1(f); b1Unreachable(f) }, granted: nil},
+		"an upgrade has failed":         {given: func(f *fleet) { f.Get("b1").State.Failure.Kind = nodeops.KindUpgrade }, granted: []string{"a1"}},
+	}.check(t, func(f *fleet) { f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart) })
 }
 
 func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
@@ -115,28 +103,20 @@ func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
 	workerStuck := func(f *fleet) { f.runs("b1", reboot).Stuck = true }
 	gateClosed := func(f *fleet) { f.Checks.Gates = nodeops.Blocked("GateClosed", "Ceph is not healthy") }
 	suspected := func(f *fleet) { f.Verdict.Suspect = "the endpoint fails" }
-
-	for name, test := range map[string]struct {
-		purpose  nodeops.Purpose
-		impact   nodeops.Impact
-		obstacle func(*fleet)
-		granted  []string
-	}{
-		"a take-back passes a lost worker":      {purpose: nodeops.PurposeTakeBack, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: []string{"a1"}},
-		"an urgent revert passes a lost worker": {purpose: nodeops.PurposeUrgentRevert, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: []string{"a1"}},
-		"a live revert passes a lost worker":    {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactRestart, obstacle: workerDown, granted: []string{"a1"}},
-		"a revert with a reboot waits for it":   {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactReboot, obstacle: workerDown, granted: nil},
-		"an urgent reboot waits for another":    {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactReboot, obstacle: workerBusy, granted: nil},
-		"an urgent reboot passes a stuck one":   {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactReboot, obstacle: workerStuck, granted: []string{"a1"}},
-		"urgent live work passes a reboot":      {purpose: nodeops.PurposeUrgentTakeBack, impact: nodeops.ImpactRestart, obstacle: workerBusy, granted: []string{"a1"}},
-		"a live revert passes a gate":           {purpose: nodeops.PurposeRevert, impact: nodeops.ImpactRestart, obstacle: gateClosed, granted: []string{"a1"}},
-		"a take-back passes a symptom":          {purpose: nodeops.PurposeTakeBack, impact: nodeops.ImpactRestart, obstacle: suspected, granted: []string{"a1"}},
-		"the change waits during a symptom":     {purpose: nodeops.PurposeUpdate, impact: nodeops.ImpactRestart, obstacle: suspected, granted: nil},
-	} {
-		f := newFleet()
-		f.onlyConfig("a1", test.purpose, test.impact)
-		test.obstacle(f)
-
-		check.EqualIn(t, name, test.granted, f.granted())
+	a1Needs := func(purpose nodeops.Purpose, impact nodeops.Impact, obstacle func(*fleet)) func(*fleet) {
+		return func(f *fleet) { f.onlyConfig("a1", purpose, impact); obstacle(f) }
 	}
+
+	grants{
+		"a take-back passes a lost worker":        {given: a1Needs(nodeops.PurposeTakeBack, nodeops.ImpactReboot, workerDown), granted: []string{"a1"}},
+		"an urgent revert passes a lost worker":   {given: a1Needs(nodeops.PurposeUrgentRevert, nodeops.ImpactReboot, workerDown), granted: []string{"a1"}},
+		"a live revert passes a lost worker":      {given: a1Needs(nodeops.PurposeRevert, nodeops.ImpactRestart, workerDown), granted: []string{"a1"}},
+		"a rebooting revert awaits a lost worker": {given: a1Needs(nodeops.PurposeRevert, nodeops.ImpactReboot, workerDown), granted: nil},
+		"an urgent reboot waits for another":      {given: a1Needs(nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerBusy), granted: nil},
+		"an urgent reboot passes a stuck one":     {given: a1Needs(nodeops.PurposeUrgentTakeBack, nodeops.ImpactReboot, workerStuck), granted: []string{"a1"}},
+		"urgent live work passes a reboot":        {given: a1Needs(nodeops.PurposeUrgentTakeBack, nodeops.ImpactRestart, workerBusy), granted: []string{"a1"}},
+		"a live revert passes a gate":             {given: a1Needs(nodeops.PurposeRevert, nodeops.ImpactRestart, gateClosed), granted: []string{"a1"}},
+		"a take-back passes a symptom":            {given: a1Needs(nodeops.PurposeTakeBack, nodeops.ImpactRestart, suspected), granted: []string{"a1"}},
+		"the change waits during a symptom":       {given: a1Needs(nodeops.PurposeUpdate, nodeops.ImpactRestart, suspected), granted: nil},
+	}.check(t, unchanged)
 }

@@ -22,7 +22,7 @@ import (
 
 var (
 	defaultCanary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{})
-	kubeletChange = nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "kubelet", Summary: "change it", ConfigHash: nodeops.Hash([]byte("new"))}
+	kubeletChange = nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "kubelet", Summary: "apply the change", ConfigHash: nodeops.Hash([]byte(newConfig))}
 )
 
 // canaryRun names the checks that fail in one run of the canary. A run whose "start" fails never ends.
@@ -39,23 +39,23 @@ type canaryNode struct {
 	// runs begins with the run before the change. The last entry repeats.
 	runs []canaryRun
 
-	// before runs ahead of each decision.
-	before func(*canaryNode)
+	// eachDecision runs ahead of each decision, and overrides what the manager observes.
+	eachDecision func(*canaryNode)
 
 	// killedAt is the number of the decision after whose action the manager is killed for an hour.
 	killedAt int
 
-	jobs    map[string]canaryRun
-	started int
-	steps   []nodeops.Step
+	jobs       map[string]canaryRun
+	canaryRuns int
+	steps      []nodeops.Step
 }
 
 func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
-	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, before: func(*canaryNode) {}}
-	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, 5*time.Minute
+	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, eachDecision: func(*canaryNode) {}}
+	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, workloadsTimeout
 	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]string{work.Kind: work.Goal}
 	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
-	n.Node.Active, n.Node.Persistent = []byte("old"), []byte("old")
+	n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 
 	return n
 }
@@ -69,28 +69,28 @@ func (n *canaryNode) observe() {
 		n.Canary.Checks = append(n.Canary.Checks, nodeops.CanaryCheck{Name: name, Problem: map[bool]string{true: name + " fails"}[fails(name)]})
 	}
 
-	if n.started > 0 && slices.Contains(n.runs[min(n.started, len(n.runs))-1], nodeops.CanaryRelease) {
+	if n.canaryRuns > 0 && slices.Contains(n.runs[min(n.canaryRuns, len(n.runs))-1], nodeops.CanaryRelease) {
 		n.Canary.Unreleased = "release fails"
 	}
 
-	n.before(n)
+	n.eachDecision(n)
 }
 
 func (n *canaryNode) perform(action steps.Action) {
 	switch name := n.State.Record.CanaryName("w1"); nameOf(action) {
 	case "StartCanary":
-		n.jobs[name] = n.runs[min(n.started, len(n.runs)-1)]
-		n.started++
+		n.jobs[name] = n.runs[min(n.canaryRuns, len(n.runs)-1)]
+		n.canaryRuns++
 	case "StopCanary":
 		delete(n.jobs, name)
 	case "Try":
-		n.Node.Active = []byte("new")
+		n.Node.Active = []byte(newConfig)
 	case "Confirm":
 		n.Node.Persistent = n.Node.Active
 	case "Undo":
 		n.Node.Active = n.Node.Persistent
 	case "Revert":
-		n.Node.Active, n.Node.Persistent = []byte("old"), []byte("old")
+		n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 	case "Reboot":
 		n.Node.System, n.Node.BootID = target, "second"
 	}
@@ -139,25 +139,26 @@ func (n *canaryNode) run(g Gomega) int {
 	return 0
 }
 
+// The canary runs once before the change, and after it until it passes or has failed three times. The manager is killed at each decision in turn.
 func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	for name, test := range map[string]struct {
 		work             nodeops.Work
 		before           canaryRun
 		after            []canaryRun // the last one repeats
-		jobs             int
-		failure, warning string
+		runs             int         // in total
+		failure, warning string      // parts of the messages, or empty for none
 	}{
-		"harmless":               {work: kubeletChange, before: passes, after: []canaryRun{passes}, jobs: 2},
-		"DNS breaks":             {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("log")}, jobs: 4, failure: "failed to change it: dns fails"},
-		"no pod starts":          {work: kubeletChange, before: passes, after: []canaryRun{fails("start")}, jobs: 4, failure: "change it: start fails"},
-		"a passing failure":      {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("start"), passes}, jobs: 4},
-		"DNS never worked":       {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns")}, jobs: 2, warning: "ignores what failed before the change: dns fails"},
-		"more breaks":            {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns", "log")}, jobs: 4, failure: "change it: log fails"},
-		"the change repairs DNS": {work: kubeletChange, before: fails("dns"), after: []canaryRun{passes}, jobs: 2},
-		"no pod ever started":    {work: kubeletChange, before: fails("start"), after: []canaryRun{fails("start")}, jobs: 1, warning: "the canary pod could not run: start fails"},
-		"a good upgrade":         {work: upgrade, before: passes, after: []canaryRun{passes}, jobs: 2},
-		"no volume attaches":     {work: upgrade, before: passes, after: []canaryRun{fails("volume")}, jobs: 4, failure: "since the upgrade to Talos v1.14.1, volume fails"},
-		"no volume detaches":     {work: upgrade, before: passes, after: []canaryRun{fails("release")}, jobs: 4, failure: "release fails"},
+		"harmless":               {work: kubeletChange, before: passes, after: []canaryRun{passes}, runs: 2},
+		"DNS breaks":             {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("log")}, runs: 4, failure: "failed to apply the change: dns fails"},
+		"no pod starts":          {work: kubeletChange, before: passes, after: []canaryRun{fails("start")}, runs: 4, failure: "apply the change: start fails"},
+		"a transient failure":    {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("start"), passes}, runs: 4},
+		"DNS never worked":       {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns")}, runs: 2, warning: "ignores what failed before the change: dns fails"},
+		"more breaks":            {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns", "log")}, runs: 4, failure: "apply the change: log fails"},
+		"the change repairs DNS": {work: kubeletChange, before: fails("dns"), after: []canaryRun{passes}, runs: 2},
+		"no pod ever started":    {work: kubeletChange, before: fails("start"), after: []canaryRun{fails("start")}, runs: 1, warning: "the canary pod could not run: start fails"},
+		"a good upgrade":         {work: upgrade, before: passes, after: []canaryRun{passes}, runs: 2},
+		"no volume attaches":     {work: upgrade, before: passes, after: []canaryRun{fails("volume")}, runs: 4, failure: "since the upgrade to Talos v1.14.1, volume fails"},
+		"no volume detaches":     {work: upgrade, before: passes, after: []canaryRun{fails("release")}, runs: 4, failure: "release fails"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -174,11 +175,11 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 
 				g.Expect(n.State.Running()).To(BeFalse(), "killed at %d", killedAt)
 				g.Expect(n.jobs).To(BeEmpty(), "killed at %d", killedAt)
-				g.Expect(n.started).To(Equal(test.jobs), "killed at %d", killedAt)
+				g.Expect(n.canaryRuns).To(Equal(test.runs), "killed at %d", killedAt)
 				g.Expect(n.State.Failed()).To(Equal(failed))
 				g.Expect(n.State.Failure.Message).To(ContainSubstring(test.failure))
 				g.Expect(n.State.Failure.Rollout != "").To(Equal(failed && test.work.Kind == nodeops.KindConfig), "only a config change is taken back")
-				g.Expect(n.State.History.Verified).To(HaveLen(map[bool]int{false: 1}[failed]))
+				g.Expect(n.State.History.Verified).To(HaveLen(map[bool]int{false: 1}[failed]), "only work that has not failed is verified")
 				g.Expect(n.State.History.Warning).To(ContainSubstring(test.warning))
 				g.Expect(n.State.History.Warning == "").To(Equal(test.warning == ""))
 			}
@@ -187,9 +188,9 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 }
 
 func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
-	for _, cordoned := range []bool{true, false} {
-		g, n := NewWithT(t), newCanaryNode(upgrade, passes, fails("volume"))
-		n.before = func(n *canaryNode) {
+	for cordoned, want := range map[bool]struct{ fails, warns bool }{true: {warns: true}, false: {fails: true}} {
+		g, n := NewWithT(t), newCanaryNode(upgrade, passes, fails("volume")) // no volume attaches after the upgrade
+		n.eachDecision = func(n *canaryNode) {
 			if n.State.Record.Step == nodeops.StepDrain {
 				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
 			}
@@ -197,9 +198,9 @@ func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
 		n.run(g)
 
 		g.Expect(n.State.Running()).To(BeFalse())
-		g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
+		g.Expect(n.State.Failed()).To(Equal(want.fails), n.State.Failure.Message)
 		g.Expect(n.State.History.Verified).To(BeEmpty(), "the pool's next node would run no canary")
-		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
+		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(want.warns))
 	}
 }
 
@@ -208,10 +209,10 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 		"disabled": func(n *canaryNode) {
 			n.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{Mode: "Disabled"})
 		},
-		"not the first node": func(n *canaryNode) { n.ProvenInPool = true },
-		"insisted":           func(n *canaryNode) { n.Verdict.Insisted = true },
-		"a take-back":        func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeTakeBack },
-		"a CA rotation":      func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeRotateCA },
+		"its pool has passed": func(n *canaryNode) { n.ProvenInPool = true },
+		"insisted":            func(n *canaryNode) { n.Verdict.Insisted = true },
+		"a take-back":         func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeTakeBack },
+		"a CA rotation":       func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeRotateCA },
 		"started by an earlier release": func(n *canaryNode) {
 			n.State.Record = nodeops.Record{ID: n.Granted, Work: kubeletChange, Step: nodeops.StepPull, Since: now}
 		},
@@ -221,8 +222,8 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 			change(n)
 			n.run(g)
 
-			g.Expect(n.started).To(BeZero())
-			g.Expect(n.Node.Persistent).To(BeEquivalentTo("new"))
+			g.Expect(n.canaryRuns).To(BeZero())
+			g.Expect(n.Node.Persistent).To(BeEquivalentTo(newConfig), "the change is still applied")
 			g.Expect(n.State.History.Warning).To(BeEmpty())
 		})
 	}
@@ -232,7 +233,7 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	g := NewWithT(t)
 	unreadableAt := func(step nodeops.Step) *canaryNode {
 		n := newCanaryNode(kubeletChange, passes)
-		n.before = func(n *canaryNode) {
+		n.eachDecision = func(n *canaryNode) {
 			if n.State.Record.Step == step {
 				n.Canary = nodeops.Canary{Obstacle: "forbidden"}
 			}
@@ -247,15 +248,15 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	g.Expect(schedule.NewPlan([]schedule.Admission{{Machine: &nodeops.Machine{Name: "w1", State: n.State}}}).Warnings).
 		To(ConsistOf("Machine w1: the canary pod could not run: forbidden"))
 
-	for outcome, exit := range map[string]func(*canaryNode){
-		"Succeeded": func(n *canaryNode) { n.Settings.Canary = nodeops.CanarySettings{} },
+	for outcome, userAction := range map[string]func(*canaryNode){
+		"Succeeded": func(n *canaryNode) { n.Settings.Canary = nodeops.CanarySettings{} }, // the user disables the canary
 		"Failed":    func(n *canaryNode) { n.State.Abort = true },
-		"Abandoned": func(n *canaryNode) { n.Assessment.Goals[nodeops.KindConfig] = "other" },
+		"Abandoned": func(n *canaryNode) { configCorrected(&n.Operation) },
 	} {
 		n = unreadableAt(nodeops.StepCanaryAfter)
 		g.Expect(n.State.Record).To(And(HaveField("Stuck", true), HaveField("Message", ContainSubstring("canaryPod.mode"))))
 
-		exit(n)
+		userAction(n)
 		n.run(g)
 		g.Expect(n.State.Running()).To(BeFalse())
 		g.Expect(n.State.Outcome(kubeletChange)).To(Equal(outcome))
@@ -263,17 +264,17 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 }
 
 func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
-	unplaced := fails(nodeops.CanaryPlacement, nodeops.CanaryStart)
+	unscheduled := fails(nodeops.CanaryPlacement, nodeops.CanaryStart)
 
 	for name, test := range map[string]struct {
-		runs             []canaryRun
-		passedElsewhere  bool
-		untested         []string
+		runs             []canaryRun // the first is before the change, and the last repeats
+		passedElsewhere  bool        // on another control-plane node with the change
+		untested         []string    // components whose leaders lack the change
 		failure, warning string
 	}{
-		"the changed leader fails":         {runs: []canaryRun{passes, unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
-		"a changed node already leads":     {runs: []canaryRun{unplaced}, passedElsewhere: true, failure: "failed to change it: placement fails"},
-		"it failed before any node had it": {runs: []canaryRun{unplaced}, warning: "the canary pod could not run: start fails"},
+		"the changed leader fails":         {runs: []canaryRun{passes, unscheduled}, passedElsewhere: true, failure: "failed to apply the change: placement fails"},
+		"a changed node already leads":     {runs: []canaryRun{unscheduled}, passedElsewhere: true, failure: "failed to apply the change: placement fails"},
+		"it failed before any node had it": {runs: []canaryRun{unscheduled}, warning: "the canary pod could not run: start fails"},
 		"no changed node ever leads": {
 			runs: []canaryRun{passes}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
 		},
@@ -283,7 +284,7 @@ func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
 
 		g, n := NewWithT(t), newCanaryNode(work, test.runs...)
 		n.ProvenInPool = true
-		n.before = func(n *canaryNode) { n.Canary.PassedElsewhere, n.Canary.Untested = test.passedElsewhere, test.untested }
+		n.eachDecision = func(n *canaryNode) { n.Canary.PassedElsewhere, n.Canary.Untested = test.passedElsewhere, test.untested }
 		n.run(g)
 
 		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
@@ -295,16 +296,16 @@ func TestFailingCanaryRequestsAfterAManagerOutageFailAChangeOnlyIfTheyPersist(t 
 	work := kubeletChange
 	work.Elected = []string{"kube-scheduler"}
 
-	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} {
+	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} { // one request every 5 s, and failures count after a minute
 		n := newCanaryNode(work, passes)
 		resumed := false
-		n.before = func(n *canaryNode) {
+		n.eachDecision = func(n *canaryNode) {
 			if n.State.Record.Step != nodeops.StepCanaryAfter || failingRequests == 0 {
 				return
 			}
 
 			if !resumed {
-				n.Now, resumed = n.Now.Add(time.Hour), true
+				n.Now, resumed = n.Now.Add(time.Hour), true // the outage
 			}
 
 			n.Canary = nodeops.Canary{Obstacle: "not connected"}
@@ -319,15 +320,15 @@ func TestFailingCanaryRequestsAfterAManagerOutageFailAChangeOnlyIfTheyPersist(t 
 
 func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
 	g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
-	n.before = func(n *canaryNode) {
+	n.eachDecision = func(n *canaryNode) {
 		switch record := &n.State.Record; {
-		case record.Step != nodeops.StepTry:
+		case record.Step != nodeops.StepTry: // the node is healthy without the change
 			n.Health = nil
 
 			if record.Step == nodeops.StepUndo {
 				n.Node.Active = n.Node.Persistent
 			}
-		case record.ProbeFailed.IsZero():
+		case record.ProbeFailed.IsZero(): // the first failure
 			n.Health = health.Checks{{Name: health.ProbeVIP, Probe: true, Problem: "the virtual IP is gone"}}
 		default:
 			n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "a pod does not respond"}}
@@ -339,8 +340,10 @@ func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
 	g.Expect(n.steps).NotTo(ContainElement(nodeops.StepCanaryAfter))
 }
 
-// tick is the time between two decisions.
-const tick = 5 * time.Second
+const (
+	tick             = 5 * time.Second // between two decisions
+	workloadsTimeout = 5 * time.Minute
+)
 
 func nameOf(action steps.Action) string { return reflect.TypeOf(action).Name() }
 
@@ -349,16 +352,17 @@ func recordedFirst(action steps.Action) bool {
 }
 
 func TestCanaryGetsThreeTimesAsLongForAnUpgrade(t *testing.T) {
-	enabled := func(o *steps.Operation) { o.Settings.Canary = defaultCanary }
+	oneMinute := func(o *steps.Operation) { o.Settings.Canary.Timeout = time.Minute }
 
-	NewWithT(t).Expect(changeAt(nodeops.StepCanaryAfter, enabled).CanaryTimeout()).To(Equal(time.Minute))
-	NewWithT(t).Expect(upgradeAt(nodeops.StepCanaryAfter, enabled).CanaryTimeout()).To(Equal(3 * time.Minute))
+	NewWithT(t).Expect(changeAt(nodeops.StepCanaryAfter, oneMinute).CanaryTimeout()).To(Equal(time.Minute))
+	NewWithT(t).Expect(upgradeAt(nodeops.StepCanaryAfter, oneMinute).CanaryTimeout()).To(Equal(3 * time.Minute))
 }
 
 func TestCanaryWaitsAThirdOfItsTimeoutForItsPeer(t *testing.T) {
-	for elapsed, want := range map[time.Duration]steps.StartCanary{20 * time.Second: {}, 21 * time.Second: {WithoutPeer: true}} {
+	for elapsed, want := range map[time.Duration]steps.StartCanary{20 * time.Second: {WithoutPeer: false}, 21 * time.Second: {WithoutPeer: true}} {
 		o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
-		o.Settings.Canary, o.Canary = defaultCanary, nodeops.Canary{Exists: true, Incomplete: true}
+		o.Settings.Canary = nodeops.CanarySettings{Image: "image", Timeout: 60 * time.Second}
+		o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer pod has no address yet
 
 		NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
 	}

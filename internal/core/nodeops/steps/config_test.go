@@ -29,14 +29,9 @@ type liveChange struct {
 	managerDown     bool
 }
 
-// trying returns how long the node has been running the new config, or a negative duration if it runs another config.
-func (l *liveChange) trying() time.Duration {
-	if string(l.Node.Active) != newConfig {
-		return -1
-	}
+func (l *liveChange) hasChange() bool { return string(l.Node.Active) == newConfig }
 
-	return l.Now.Sub(l.triedAt)
-}
+func (l *liveChange) sinceTry() time.Duration { return l.Now.Sub(l.triedAt) }
 
 func (l *liveChange) fails(name, problem string, severity health.Severity) {
 	l.Health = append(l.Health, health.Check{Name: name, Problem: problem, Severity: severity})
@@ -115,8 +110,8 @@ func (l *liveChange) decide(t *testing.T) {
 // for 10 more it restarts. From then on, effect sets what the manager observes.
 func restartsThen(effect func(*liveChange)) func(*liveChange) {
 	return func(l *liveChange) {
-		switch age := l.trying(); {
-		case age < 0:
+		switch age := l.sinceTry(); {
+		case !l.hasChange():
 		case age < 20*time.Second:
 			l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", health.Outdated)
 		case age < 30*time.Second:
@@ -129,17 +124,17 @@ func restartsThen(effect func(*liveChange)) func(*liveChange) {
 
 func serves(*liveChange) {}
 
-func crashes(l *liveChange) {
+func apiServerKeepsExiting(l *liveChange) {
 	l.fails(health.CheckAPIServer, "it keeps exiting: no such file", health.Crashing)
 }
 
 func holdsVIP(o *steps.Operation) { o.HoldsVIP = true }
 
-// liveChanges are named cases of runLiveChange. want has the calls and the outcome, and message a part of the failure.
+// liveChanges are named cases of runLiveChange. timeline has the calls and the outcome, and cause a part of the failure.
 type liveChanges map[string]struct {
-	given         event
-	eachSecond    func(*liveChange)
-	want, message string
+	given           event
+	eachSecond      func(*liveChange)
+	timeline, cause string
 }
 
 func (tests liveChanges) check(t *testing.T) {
@@ -147,8 +142,8 @@ func (tests liveChanges) check(t *testing.T) {
 
 	for name, test := range tests {
 		l := runLiveChange(t, test.given, test.eachSecond)
-		check.EqualIn(t, name, test.want, strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", "))
-		NewWithT(t).Expect(l.State.Failure.Message).To(ContainSubstring(test.message), name)
+		check.EqualIn(t, name, test.timeline, strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", "))
+		NewWithT(t).Expect(l.State.Failure.Message).To(ContainSubstring(test.cause), name)
 
 		if l.State.Failed() {
 			check.EqualIn(t, name, oldConfig, string(l.Node.Active))
@@ -156,28 +151,29 @@ func (tests liveChanges) check(t *testing.T) {
 	}
 }
 
+// The node is cp0, the first of three API servers. Its restart takes 30 s from the Try, and it must then stay healthy for 30 s.
 func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *testing.T) {
 	liveChanges{
 		"a valid change is confirmed after the stability period": {
-			eachSecond: restartsThen(serves), want: "Try at 2s, Confirm at 62s, Succeeded",
+			eachSecond: restartsThen(serves), timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
 		"an API server may crash for a while after new Kubernetes CAs": {
 			eachSecond: restartsThen(func(l *liveChange) {
 				l.State.Record.Work.Purpose = nodeops.PurposeRotateCA
-				if l.trying() < 90*time.Second {
-					crashes(l)
+				if l.sinceTry() < 90*time.Second {
+					apiServerKeepsExiting(l)
 				}
 			}),
-			want: "Try at 2s, Confirm at 122s, Succeeded",
+			timeline: "Try at 2s, Confirm at 122s, Succeeded",
 		},
 		"a component that was down must still get the change": {
 			eachSecond: func(l *liveChange) {
-				if l.trying() < 0 {
+				if !l.hasChange() {
 					l.fails("kube-apiserver pod", "kube-apiserver is not ready", health.Failing)
 				}
 				restartsThen(serves)(l)
 			},
-			want: "Try at 2s, Confirm at 62s, Succeeded",
+			timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
 		"a node that hides its persistent config is still confirmed": {
 			eachSecond: func(l *liveChange) {
@@ -186,32 +182,34 @@ func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *te
 				}
 				restartsThen(serves)(l)
 			},
-			want: "Try at 2s, Confirm at 62s, Succeeded",
+			timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
 	}.check(t)
 }
 
+// The node is cp0, the first of three API servers. Its restart takes 30 s from the Try, and it must then stay healthy for 30 s.
 func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
 	liveChanges{
 		"the virtual IP moves first": {
-			given: holdsVIP, eachSecond: restartsThen(serves), want: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
+			given: holdsVIP, eachSecond: restartsThen(serves), timeline: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
 		},
 		"the virtual IP stays on a node that does not serve": {
 			eachSecond: func(l *liveChange) {
-				if l.trying() < 0 {
+				if !l.hasChange() {
 					l.Disruption.APIServers[0].NotReady = "it refuses connections"
 				}
 				restartsThen(serves)(l)
 			},
-			given: holdsVIP, want: "Try at 2s, Confirm at 52s, Succeeded",
+			given: holdsVIP, timeline: "Try at 2s, Confirm at 52s, Succeeded",
 		},
 		"nothing starts while another API server is down": {
 			eachSecond: func(l *liveChange) { l.Disruption.APIServers[2].NotReady = "it refuses connections" },
-			want:       "Postponed",
+			timeline:   "Postponed",
 		},
 	}.check(t)
 }
 
+// A restart takes 30 s from the Try, and the node must then stay healthy for 30 s. "Abandoned" is neither a success nor a failure.
 func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *testing.T) {
 	liveChanges{
 		"an earlier problem is not blamed on the change": {
@@ -219,34 +217,36 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 				l.fails("Node", "its Node is not ready", health.Failing)
 				restartsThen(serves)(l)
 			},
-			want: "Try at 2s, Confirm at 62s, Abandoned",
+			timeline: "Try at 2s, Confirm at 62s, Abandoned",
 		},
 		"a change does not wait for a kubelet that was down": {
 			eachSecond: func(l *liveChange) {
-				l.Health[0].Problem = "service kubelet is not running"
+				l.Health[0] = health.Check{Name: health.CheckKubelet, Problem: "service kubelet is not running"}
 				l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", health.Outdated)
 			},
-			given: holdsVIP, want: "Try at 2s, Confirm at 33s, Abandoned",
+			given: holdsVIP, timeline: "Try at 2s, Confirm at 33s, Abandoned",
 		},
 		"a change whose workloads are unknown proves nothing": {
 			eachSecond: func(l *liveChange) { l.WorkloadsUnknown = true; restartsThen(serves)(l) },
-			want:       "Try at 2s, Confirm at 62s, Abandoned",
+			timeline:   "Try at 2s, Confirm at 62s, Abandoned",
 		},
 	}.check(t)
 }
 
+// The node is cp0, whose restart takes 30 s from the Try. Ichor undoes a crash at once, a failing probe after 10 s, and other problems
+// after 280 s, which is 20 s before Talos would.
 func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 	liveChanges{
 		"a crashing API server is undone at once": {
-			eachSecond: restartsThen(crashes), want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+			eachSecond: restartsThen(apiServerKeepsExiting), timeline: "Try at 2s, Undo at 33s, Failed", cause: "no such file",
 		},
 		"a ready pod that never answers is undone": {
 			eachSecond: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
-			want:       "Try at 2s, Undo at 284s, Failed", message: "/readyz returned 500",
+			timeline:   "Try at 2s, Undo at 284s, Failed", cause: "/readyz returned 500",
 		},
 		"restarts between probes are noticed": {
-			eachSecond: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.trying().Seconds()) / 20) }),
-			want:       "Try at 2s, Undo at 284s, Failed",
+			eachSecond: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.sinceTry().Seconds()) / 20) }), // the kubelet restarts every 20 s
+			timeline:   "Try at 2s, Undo at 284s, Failed",
 		},
 		"a firewall that cuts off all API servers is undone": {
 			eachSecond: restartsThen(func(l *liveChange) {
@@ -254,54 +254,55 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 					l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
 				}
 			}),
-			want: "Try at 2s, Undo at 284s, Failed", message: "no response",
+			timeline: "Try at 2s, Undo at 284s, Failed", cause: "no response",
 		},
 		"an unreachable node is left to Talos": {
 			eachSecond: restartsThen(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
-			want:       "Try at 2s, Talos undoes at 303s, Failed", message: "unreachable",
+			timeline:   "Try at 2s, Talos undoes at 303s, Failed", cause: "unreachable",
 		},
 		"a change that takes the manager down is not repeated": {
-			eachSecond: func(l *liveChange) { l.managerDown = l.trying() >= 0 },
-			want:       "Try at 2s, Talos undoes at 303s, Failed", message: "did not confirm",
+			eachSecond: func(l *liveChange) { l.managerDown = l.hasChange() },
+			timeline:   "Try at 2s, Talos undoes at 303s, Failed", cause: "did not confirm",
 		},
 		"a missing network plugin does not hide a crash": {
 			eachSecond: func(l *liveChange) {
 				l.fails("Node", "its Node is not ready", health.Failing)
-				restartsThen(crashes)(l)
+				restartsThen(apiServerKeepsExiting)(l)
 			},
-			want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+			timeline: "Try at 2s, Undo at 33s, Failed", cause: "no such file",
 		},
 		"a kubelet that no longer reaches the API is undone": {
 			eachSecond: func(l *liveChange) {
 				l.Disruption.ControlPlane = false
-				l.Health = append(l.Health, health.Check{Name: "Node", Heartbeat: l.Now.Add(-max(l.trying(), 0)).String()})
+				heartbeat := map[bool]time.Time{false: l.Now, true: l.triedAt}[l.hasChange()] // it stops with the change
+				l.Health = append(l.Health, health.Check{Name: "Node", Heartbeat: heartbeat.String()})
 			},
-			want: "Try at 2s, Undo at 284s, Failed", message: "has not reached the Kubernetes API",
+			timeline: "Try at 2s, Undo at 284s, Failed", cause: "has not reached the Kubernetes API",
 		},
 		"the worst problem is reported, not the last": {
 			eachSecond: restartsThen(func(l *liveChange) {
-				if l.trying() < time.Minute {
+				if l.sinceTry() < time.Minute {
 					l.fails("kube-scheduler", "it keeps exiting: unknown flag", health.Restarting)
 				} else {
 					l.fails("kube-scheduler", "kube-scheduler is not running", health.Failing)
 				}
 			}),
-			want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
+			timeline: "Try at 2s, Undo at 284s, Failed", cause: "unknown flag",
 		},
 		"a ready API server that fails each write is undone": {
 			eachSecond: restartsThen(func(l *liveChange) {
 				l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated)
 				l.Health = append(l.Health, health.Check{Name: health.ProbeWrites, Problem: "status 500", Probe: true})
 			}),
-			want: "Try at 2s, Undo at 43s, Failed", message: "status 500",
+			timeline: "Try at 2s, Undo at 43s, Failed", cause: "status 500",
 		},
 		"a start-up sample is not the cause": {
 			eachSecond: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
-			want:       "Try at 2s, Undo at 284s, Failed", message: "its pod is not reported",
+			timeline:   "Try at 2s, Undo at 284s, Failed", cause: "its pod is not reported",
 		},
 		"an abort undoes the change": {
-			eachSecond: func(l *liveChange) { l.State.Abort = l.trying() == 5*time.Second; restartsThen(serves)(l) },
-			want:       "Try at 2s, Undo at 8s, Failed", message: "aborted at step Try",
+			eachSecond: func(l *liveChange) { l.State.Abort = l.sinceTry() == 5*time.Second; restartsThen(serves)(l) },
+			timeline:   "Try at 2s, Undo at 8s, Failed", cause: "aborted at step Try",
 		},
 	}.check(t)
 }
@@ -317,14 +318,14 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 		"a failed install stops the rollout":       {from: "Install", called: steps.Install{}, result: rejected, to: "Restore", failed: true},
 		"a rejected reboot does not drain again":   {from: "Reboot", called: steps.Reboot{}, result: rejected, to: "Restore", failed: true},
 		"a rejected legacy upgrade is retried":     {from: "Reboot", called: steps.Reboot{}, result: rejected, given: legacy, to: "Restore", postponed: true},
-		"an impossible legacy upgrade is not":      {from: "Reboot", called: steps.Reboot{}, result: impossible, given: legacy, to: "Restore", failed: true},
+		"an impossible legacy upgrade fails":       {from: "Reboot", called: steps.Reboot{}, result: impossible, given: legacy, to: "Restore", failed: true},
 		"a rejected config stops the rollout":      {from: "Try", called: steps.Try{}, result: rejected, given: impact(nodeops.ImpactRestart), to: idle, failed: true},
 		"a canary that cannot start is skipped":    {from: "CanaryBefore", called: steps.StartCanary{}, result: timedOut, to: "Prepare"},
-		"after the change, it is retried":          {from: "CanaryAfter", called: steps.StartCanary{}, result: timedOut, to: "CanaryAfter"},
+		"a canary after the change is retried":     {from: "CanaryAfter", called: steps.StartCanary{}, result: timedOut, to: "CanaryAfter"},
 		"a failed uncordon is retried":             {from: "Restore", called: steps.Restore{}, result: timedOut, to: "Restore"},
-		"an uncordon that keeps failing is stuck":  {from: "Restore", called: steps.Restore{}, result: timedOut, given: anHourLater, to: "Restore", stuck: true},
-		"a manifest sync that keeps failing, too":  {from: "SyncManifests", called: steps.SyncManifests{}, result: timedOut, given: anHourLater, to: "SyncManifests", stuck: true},
-		"the uncordon comes before storage heals":  {from: "Restore", called: steps.Restore{}, given: hasStorage, to: "Heal"},
+		"an uncordon that keeps failing is stuck":  {from: "Restore", called: steps.Restore{}, result: timedOut, given: pastDeadline, to: "Restore", stuck: true},
+		"a sync that keeps failing is stuck":       {from: "SyncManifests", called: steps.SyncManifests{}, result: timedOut, given: pastDeadline, to: "SyncManifests", stuck: true},
+		"the uncordon comes before storage heals":  {from: "Restore", called: steps.Restore{}, given: hadLonghorn, to: "Heal"},
 		"a finished install is followed by checks": {from: "Install", called: steps.Install{}, to: "Recheck"},
 	}.check(t, upgradeAt)
 }
@@ -336,9 +337,8 @@ func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 	confirm := steps.Decision{State: o.State, Action: steps.Confirm{}}
 
 	o.State = steps.After(*o, confirm, steps.Result{Error: "first"})
-	if harm := steps.After(*o, confirm, steps.Result{Error: "second"}).Record.Harm; !strings.HasSuffix(harm.Problem, "confirmation: first") {
-		t.Errorf("got %q", harm.Problem)
-	}
+	o.State = steps.After(*o, confirm, steps.Result{Error: "second"})
+	NewWithT(t).Expect(o.State.Record.Harm.Problem).To(HaveSuffix("confirmation: first"), "the first error is kept")
 }
 
-func hasStorage(o *steps.Operation) { o.State.Record.Storage = &longhorn.Baseline{Ready: true} }
+func hadLonghorn(o *steps.Operation) { o.State.Record.Storage = &longhorn.Baseline{Ready: true} }

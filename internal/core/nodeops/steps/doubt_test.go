@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	web = nodeops.Workload{Kind: nodeops.KindDeployment, Namespace: "shop", Name: "web", Available: 2}
-	db  = nodeops.Workload{Kind: nodeops.KindStatefulSet, Namespace: "shop", Name: "db", Available: 1}
+	webApp = nodeops.Workload{Kind: nodeops.KindDeployment, Namespace: "shop", Name: "web", Available: 2}
+	dbApp  = nodeops.Workload{Kind: nodeops.KindStatefulSet, Namespace: "shop", Name: "db", Available: 1}
 
 	sysctlChange = func() nodeops.Work { w := kubeletChange; w.Impact = nodeops.ImpactLight; return w }()
 )
@@ -44,6 +44,8 @@ func (n *busyNode) failIf(fails bool, outage nodeops.Outage) {
 
 func starting(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w, Blamed: true} }
 
+func unexplained(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }
+
 func stalled(w nodeops.Workload) nodeops.Outage {
 	return nodeops.Outage{Workload: w, Cause: "it is stalled", Blamed: true, Stalled: true}
 }
@@ -52,10 +54,10 @@ func stalled(w nodeops.Workload) nodeops.Outage {
 func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	n := &busyNode{canaryNode: newCanaryNode(work)}
 	n.Settings.Canary = nodeops.CanarySettings{}
-	n.before = func(*canaryNode) {
+	n.eachDecision = func(*canaryNode) {
 		n.Workloads, n.Outages, n.Health, n.Unreachable = nil, nil, nil, ""
 		if n.Reads().Has(steps.ReadsWorkloads) {
-			n.Workloads = []nodeops.Workload{web, db, cni}
+			n.Workloads = []nodeops.Workload{webApp, dbApp, nodeAgent}
 		}
 
 		world(n)
@@ -70,24 +72,26 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	return n
 }
 
+// A change has a minute in try mode. If only an application fails, it is undone for a comparison, and gets a second attempt of 5 minutes.
+// "Abandoned" is neither a success nor a failure.
 func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	const always = true
 
-	lostIf := func(n *busyNode, lost bool) {
+	unreachableInTryIf := func(n *busyNode, lost bool) {
 		if lost && n.State.Record.Step == nodeops.StepTry {
 			n.Unreachable = "the node is unreachable"
 		}
 	}
-	interrupted := func(step nodeops.Step, by func(*busyNode)) func(*busyNode) {
+	whileAppIsDownAt := func(step nodeops.Step, by func(*busyNode)) func(*busyNode) {
 		return func(n *busyNode) {
-			n.failIf(always, starting(web))
+			n.failIf(always, starting(webApp))
 
 			if n.State.Record.Step == step {
 				by(n)
 			}
 		}
 	}
-	withdraw := func(n *busyNode) { n.Assessment.Goals[nodeops.KindConfig] = "other" }
+	withdraw := func(n *busyNode) { configCorrected(&n.Operation) }
 	abort := func(n *busyNode) { n.State.Abort = true }
 
 	for name, test := range map[string]struct {
@@ -97,59 +101,59 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 		changeStays bool
 		warning     string
 	}{
-		"a pod is back in time": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(30), starting(web)) }, attempts: 1, outcome: "Succeeded", changeStays: true},
+		"a pod is back in time": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(30), starting(webApp)) }, attempts: 1, outcome: "Succeeded", changeStays: true},
 		"pods take turns": {given: func(n *busyNode) {
-			n.failIf(n.inFirstSeconds(30), starting(web))
-			n.failIf(!n.inFirstSeconds(30), starting(db))
+			n.failIf(n.inFirstSeconds(30), starting(webApp))
+			n.failIf(!n.inFirstSeconds(30), starting(dbApp))
 		}, attempts: 1, outcome: "Succeeded", changeStays: true},
-		"a pod is slow in both attempts": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(200), starting(web)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
-		"a pod is stalled once":          {given: func(n *busyNode) { n.failIf(n.attempt == 1 && n.inFirstSeconds(30), stalled(web)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
-		"a pod follows the change":       {given: func(n *busyNode) { n.failIf(n.changed(), starting(web)) }, attempts: 2, outcome: "Failed"},
-		"an edit is no excuse":           {given: func(n *busyNode) { n.failIf(n.changed(), nodeops.Outage{Workload: web}) }, attempts: 2, outcome: "Failed"},
+		"a pod is slow in both attempts":   {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(200), starting(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod is stalled once":            {given: func(n *busyNode) { n.failIf(n.attempt == 1 && n.inFirstSeconds(30), stalled(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod follows the change":         {given: func(n *busyNode) { n.failIf(n.changed(), starting(webApp)) }, attempts: 2, outcome: "Failed"},
+		"an unexplained outage follows it": {given: func(n *busyNode) { n.failIf(n.changed(), unexplained(webApp)) }, attempts: 2, outcome: "Failed"},
 		"the symptom returns later": {
-			given: func(n *busyNode) { n.failIf(n.changed() && (n.attempt == 1 || !n.inFirstSeconds(25)), stalled(web)) }, attempts: 2, outcome: "Failed",
+			given: func(n *busyNode) { n.failIf(n.changed() && (n.attempt == 1 || !n.inFirstSeconds(25)), stalled(webApp)) }, attempts: 2, outcome: "Failed",
 		},
 		"another node has passed meanwhile": {given: func(n *busyNode) {
 			if n.attempt == 2 {
 				n.Proven, n.Workloads = true, nil
 			}
 
-			n.failIf(n.changed(), stalled(web))
+			n.failIf(n.changed(), stalled(webApp))
 		}, attempts: 2, outcome: "Failed"},
 		"a suspect cannot be read without the change": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(web))
-			n.failIf(!n.changed(), nodeops.UnreadOutage(web))
+			n.failIf(n.changed(), stalled(webApp))
+			n.failIf(!n.changed(), nodeops.UnreadOutage(webApp))
 		}, attempts: 2, outcome: "Failed"},
 		"a pod fails without the change too": {
-			given: func(n *busyNode) { n.failIf(n.attempt == 1, stalled(web)) }, attempts: 2, outcome: "Abandoned", changeStays: true,
+			given: func(n *busyNode) { n.failIf(n.attempt == 1, stalled(webApp)) }, attempts: 2, outcome: "Abandoned", changeStays: true,
 			warning: "Deployment shop/web is not available: it is stalled",
 		},
 		"another pod fails in the second attempt": {given: func(n *busyNode) {
-			n.failIf(n.attempt == 1 && n.changed(), stalled(web))
-			n.failIf(n.attempt == 2, stalled(db))
+			n.failIf(n.attempt == 1 && n.changed(), stalled(webApp))
+			n.failIf(n.attempt == 2, stalled(dbApp))
 		}, attempts: 2, outcome: "Abandoned", changeStays: true, warning: "StatefulSet shop/db is not available: it is stalled"},
 		"a node agent fails too": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(web))
-			n.failIf(n.changed(), starting(cni))
+			n.failIf(n.changed(), stalled(webApp))
+			n.failIf(n.changed(), starting(nodeAgent))
 		}, attempts: 1, outcome: "Failed"},
 		"a probe fails too": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(web))
+			n.failIf(n.changed(), stalled(webApp))
 
 			if n.changed() && !n.inFirstSeconds(10) {
 				n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "no response"}}
 			}
 		}, attempts: 1, outcome: "Failed"},
 
-		"a node is lost":                      {given: func(n *busyNode) { lostIf(n, always) }, attempts: 1, outcome: "Failed"},
-		"an interruptible node is lost once":  {given: func(n *busyNode) { n.Interruptible = true; lostIf(n, n.attempt == 1) }, attempts: 2, outcome: "Succeeded", changeStays: true},
-		"an interruptible node is lost twice": {given: func(n *busyNode) { n.Interruptible = true; lostIf(n, always) }, attempts: 2, outcome: "Failed"},
-		"its node agent fails":                {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), stalled(cni)) }, attempts: 1, outcome: "Failed"},
+		"a node is lost":                      {given: func(n *busyNode) { unreachableInTryIf(n, always) }, attempts: 1, outcome: "Failed"},
+		"an interruptible node is lost once":  {given: func(n *busyNode) { n.Interruptible = true; unreachableInTryIf(n, n.attempt == 1) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"an interruptible node is lost twice": {given: func(n *busyNode) { n.Interruptible = true; unreachableInTryIf(n, always) }, attempts: 2, outcome: "Failed"},
+		"an interruptible node's agent fails": {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), stalled(nodeAgent)) }, attempts: 1, outcome: "Failed"},
 
-		"the patch is deleted in try mode":     {given: interrupted(nodeops.StepTry, withdraw), attempts: 1, outcome: "Abandoned"},
-		"the patch is deleted during the test": {given: interrupted(nodeops.StepCompare, withdraw), attempts: 1, outcome: "Abandoned"},
-		"the user insists during the test":     {given: interrupted(nodeops.StepCompare, func(n *busyNode) { n.Verdict.Insisted = true }), attempts: 1, outcome: "Abandoned"},
-		"the user aborts before the test":      {given: interrupted(nodeops.StepRecover, abort), attempts: 1, outcome: "Failed"},
-		"the user aborts the test":             {given: interrupted(nodeops.StepCompare, abort), attempts: 1, outcome: "Failed"},
+		"the patch is deleted in try mode":       {given: whileAppIsDownAt(nodeops.StepTry, withdraw), attempts: 1, outcome: "Abandoned"},
+		"the patch is deleted in the comparison": {given: whileAppIsDownAt(nodeops.StepCompare, withdraw), attempts: 1, outcome: "Abandoned"},
+		"the user insists in the comparison":     {given: whileAppIsDownAt(nodeops.StepCompare, func(n *busyNode) { n.Verdict.Insisted = true }), attempts: 1, outcome: "Abandoned"},
+		"the user aborts before the comparison":  {given: whileAppIsDownAt(nodeops.StepRecover, abort), attempts: 1, outcome: "Failed"},
+		"the user aborts the comparison":         {given: whileAppIsDownAt(nodeops.StepCompare, abort), attempts: 1, outcome: "Failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := rollOut(NewWithT(t), sysctlChange, test.given)
@@ -162,28 +166,30 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	}
 }
 
-func TestLostInterruptibleNodeReleasesItsLease(t *testing.T) {
-	for name, test := range map[string]struct {
-		interruptible bool
-		phase         nodeops.DoubtPhase
-		unreachable   string
-		after         time.Duration
-		want          nodeops.Step
-	}{
-		"reclaimed":             {interruptible: true, phase: nodeops.DoubtUndoing, unreachable: "gone", after: 61 * time.Second, want: nodeops.StepEnd},
-		"Talos may yet undo it": {interruptible: true, phase: nodeops.DoubtUndoing, unreachable: "gone", after: time.Minute, want: nodeops.StepUndo},
-		"it has returned":       {interruptible: true, phase: nodeops.DoubtUndoing, after: time.Hour, want: nodeops.StepRecover},
-		"the change has failed": {interruptible: true, phase: nodeops.DoubtRepeated, unreachable: "gone", after: time.Hour, want: nodeops.StepUndo},
-		"an ordinary node":      {phase: nodeops.DoubtUndoing, unreachable: "gone", after: time.Hour, want: nodeops.StepUndo},
-	} {
-		o := upgradeAt(nodeops.StepUndo)
-		o.State.Record.Work, o.Unreachable, o.Now = sysctlChange, test.unreachable, now.Add(test.after)
-		o.State.History.Trial = nodeops.Trial{Interruptible: test.interruptible, Doubt: nodeops.Doubt{Phase: test.phase}}
+func TestUndoOfADoubtedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
+	interruptible := func(o *steps.Operation) { o.State.History.Trial.Interruptible = true }
+	doubt := func(phase nodeops.DoubtPhase) event {
+		return func(o *steps.Operation) { o.State.Record.Work, o.State.History.Trial.Doubt.Phase = sysctlChange, phase }
+	}
+	inDoubt, failedAgain := doubt(nodeops.DoubtUndoing), doubt(nodeops.DoubtRepeated)
+	gone := func(o *steps.Operation) { o.Unreachable = "gone" }
+	tryTimeout := nodeops.DefaultTiming().TryTimeout
 
-		check.EqualIn(t, name, test.want, steps.Next(*o).State.Record.Step)
+	for name, test := range map[string]struct {
+		given event
+		next  nodeops.Step
+	}{
+		"reclaimed":             {given: all(interruptible, inDoubt, gone, after(tryTimeout+time.Second)), next: idle},
+		"Talos may yet undo it": {given: all(interruptible, inDoubt, gone, after(tryTimeout)), next: nodeops.StepUndo},
+		"it has returned":       {given: all(interruptible, inDoubt, pastDeadline), next: nodeops.StepRecover},
+		"the change has failed": {given: all(interruptible, failedAgain, gone, pastDeadline), next: nodeops.StepUndo},
+		"an ordinary node":      {given: all(inDoubt, gone, pastDeadline), next: nodeops.StepUndo},
+	} {
+		check.EqualIn(t, name, test.next, steps.Next(*upgradeAt(nodeops.StepUndo, test.given)).State.Record.Step)
 	}
 }
 
+// Each case starts with a change in doubt that is to be taken back. A result without a Step is idle, and one without a Phase has no doubt.
 func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T) {
 	type result struct {
 		Step              nodeops.Step
@@ -195,7 +201,7 @@ func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T
 		o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: upgrade.Goal, Doubt: nodeops.Doubt{Phase: nodeops.DoubtTakingBack}}
 	}
 
-	ordered := func(o *steps.Operation) { o.State.History.Trial.Doubt, o.Orders.Doubt = nodeops.Doubt{}, "not ready" }
+	doubtOnlyOrdered := func(o *steps.Operation) { o.State.History.Trial.Doubt, o.Orders.Doubt = nodeops.Doubt{}, "not ready" }
 	takenBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
 	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" }
 	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }
@@ -206,17 +212,17 @@ func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T
 		given event
 		want  result
 	}{
-		"the watch orders it":        {step: idle, given: ordered, want: result{Phase: nodeops.DoubtTakingBack}},
-		"the change is final":        {step: idle, given: all(ordered, final), want: result{}},
-		"it waits for its take-back": {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
-		"it is back":                 {step: nodeops.StepHeal, given: takenBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
-		"another stage follows":      {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
-		"a part stays":               {step: nodeops.StepHeal, given: all(takenBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
-		"other work ends":            {step: nodeops.StepHeal, given: all(takenBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
-		"it was not tested":          {step: idle, given: takenBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, TakenBack: true}},
-		"another node has failed":    {step: idle, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, TakenBack: true}},
-		"the test ends":              {step: nodeops.StepCompare, given: takenBack, want: result{Phase: nodeops.DoubtUndone, TakenBack: true}},
-		"the test is moot":           {step: nodeops.StepCompare, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
+		"the watch raises a doubt":        {step: idle, given: doubtOnlyOrdered, want: result{Phase: nodeops.DoubtTakingBack}},
+		"a final change gets no doubt":    {step: idle, given: all(doubtOnlyOrdered, final), want: result{}},
+		"it waits for its take-back":      {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
+		"the take-back ends":              {step: nodeops.StepHeal, given: takenBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
+		"another stage follows":           {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
+		"a part cannot be taken back":     {step: nodeops.StepHeal, given: all(takenBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
+		"other work ends":                 {step: nodeops.StepHeal, given: all(takenBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
+		"taken back without a comparison": {step: idle, given: takenBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, TakenBack: true}},
+		"another node has failed":         {step: idle, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, TakenBack: true}},
+		"the comparison ends":             {step: nodeops.StepCompare, given: takenBack, want: result{Phase: nodeops.DoubtUndone, TakenBack: true}},
+		"a failure ends the comparison":   {step: nodeops.StepCompare, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
 	} {
 		s := steps.Next(*upgradeAt(test.step, withoutLease, inDoubt, test.given)).State
 
@@ -226,21 +232,21 @@ func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T
 
 func TestDoubtLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
-		goal                    string
+		doubtedGoal             string
 		phase                   nodeops.DoubtPhase
 		takenBack, staysInDoubt bool
 	}{
-		"the second attempt":  {goal: "goal", phase: nodeops.DoubtUndone, takenBack: true, staysInDoubt: true},
-		"its next stage":      {goal: "goal", phase: nodeops.DoubtRepeated, staysInDoubt: true},
-		"a retry by the user": {goal: "goal", phase: nodeops.DoubtRepeated, takenBack: true, staysInDoubt: false},
-		"an aborted test":     {goal: "goal", phase: nodeops.DoubtUndoing, staysInDoubt: false},
-		"another change":      {goal: "other", phase: nodeops.DoubtUndone, staysInDoubt: false},
+		"the second attempt":    {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtUndone, takenBack: true, staysInDoubt: true},
+		"its next stage":        {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtRepeated, staysInDoubt: true},
+		"a retry by the user":   {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtRepeated, takenBack: true, staysInDoubt: false},
+		"an aborted comparison": {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtUndoing, staysInDoubt: false},
+		"another change":        {doubtedGoal: "other", phase: nodeops.DoubtUndone, staysInDoubt: false},
 	} {
 		n := newCanaryNode(kubeletChange)
-		n.State.History.Trial = nodeops.Trial{Goal: test.goal, Time: now, TakenBack: test.takenBack, Contained: true, Doubt: nodeops.Doubt{Phase: test.phase}}
+		n.State.History.Trial = nodeops.Trial{Goal: test.doubtedGoal, Time: now, TakenBack: test.takenBack, Contained: true, Doubt: nodeops.Doubt{Phase: test.phase}}
 
 		trial := steps.Next(n.Operation).State.Record.Trial
 		check.EqualIn(t, name, test.staysInDoubt, trial.Doubt.Phase == nodeops.DoubtRepeated)
-		check.EqualIn(t, name, false, trial.Contained)
+		check.EqualIn(t, name+": inherits Contained", false, trial.Contained)
 	}
 }

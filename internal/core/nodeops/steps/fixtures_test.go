@@ -48,19 +48,20 @@ func all(events ...event) event {
 	}
 }
 
+// after advances the clock. The step of each fixture begins at now, so the delay is also the time spent in that step.
 func after(delay time.Duration) event { return func(o *steps.Operation) { o.Now = o.Now.Add(delay) } }
 
-func anHourLater(o *steps.Operation)     { o.Now = o.Now.Add(time.Hour) }
+func pastDeadline(o *steps.Operation)    { o.Now = o.Now.Add(time.Hour) }
 func twoMinutesLater(o *steps.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
-func unhealthy(o *steps.Operation) {
+func nodeNotReady(o *steps.Operation) {
 	o.Health = health.Checks{{Name: "Node", Problem: "its Node is not ready"}}
 }
-func undrained(o *steps.Operation) { o.Undrained = "waiting for pod x" }
+func podXRemains(o *steps.Operation) { o.Undrained = "waiting for pod x" }
 func longhornUnreadable(o *steps.Operation) {
 	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
 }
-func rebooted(o *steps.Operation)    { o.Node.BootID = "second" }
-func unconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
+func rebooted(o *steps.Operation)           { o.Node.BootID = "second" }
+func installUnconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
 func installed(o *steps.Operation) {
 	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
 }
@@ -70,9 +71,9 @@ func upgraded(o *steps.Operation) {
 	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
 }
 
-var neverReady = all(upgraded, unhealthy, anHourLater)
+var neverReady = all(upgraded, nodeNotReady, pastDeadline) // on the new image
 
-func retargeted(o *steps.Operation) {
+func targetChanged(o *steps.Operation) {
 	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
 }
 
@@ -80,14 +81,14 @@ func unreachable(o *steps.Operation) {
 	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
 }
 
-// etcdMembers makes the node the first member of an etcd cluster.
-func etcdMembers(states ...nodeopstest.Health) event {
+// ownAndPeerEtcd makes the node the first member of an etcd cluster.
+func ownAndPeerEtcd(states ...nodeopstest.Health) event {
 	return func(o *steps.Operation) {
 		o.Disruption.Machine, o.Disruption.ControlPlane, o.Disruption.Etcd = "cp0", true, nodeopstest.Etcd(states...)
 	}
 }
 
-// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds.
+// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds, which a worker needs.
 func healthyAfter(delay time.Duration) event {
 	return func(o *steps.Operation) {
 		o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
@@ -97,11 +98,14 @@ func healthyAfter(delay time.Duration) event {
 	}
 }
 
+var stayedHealthy = healthyAfter(0)
+
 func installing(o *steps.Operation)      { o.Installing = true }
 func aborted(o *steps.Operation)         { o.State.Abort = true }
 func deletionWaits(o *steps.Operation)   { o.DeletionWaits = true }
 func downtimeAllowed(o *steps.Operation) { o.Disruption.Request.AllowDowntime = true }
 
+// upgradeAt returns the granted upgrade of a healthy worker from Talos v1.13.9 to v1.14.1 at a step, after some events.
 func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 	o := &steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
@@ -182,18 +186,18 @@ func changeAt(step nodeops.Step, events ...event) *steps.Operation {
 
 // Events on the node and in the cluster.
 
-func inTryMode(o *steps.Operation)       { o.Node.Active = []byte(newConfig) }
-func persisted(o *steps.Operation)       { inTryMode(o); o.Node.Persistent = o.Node.Active }
+func triesChange(o *steps.Operation)     { o.Node.Active = []byte(newConfig) }
+func keepsChange(o *steps.Operation)     { triesChange(o); o.Node.Persistent = o.Node.Active }
 func takeBackOrdered(o *steps.Operation) { o.Orders.TakeBack = true }
 func rolloutFailed(o *steps.Operation)   { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
 func insisted(o *steps.Operation)        { o.Verdict.Insisted = true }
 func repairing(o *steps.Operation)       { o.Verdict.Repairing = true }
 func urgently(o *steps.Operation)        { o.Orders.Urgent = true }
 func withoutLease(o *steps.Operation)    { o.Granted = "" }
-func corrected(o *steps.Operation)       { o.Assessment.Goals[nodeops.KindConfig] = "other" }
+func configCorrected(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "other" }
 
 func onControlPlane(o *steps.Operation) {
-	etcdMembers(up, up, up)(o)
+	ownAndPeerEtcd(up, up, up)(o)
 	o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
 }
 
@@ -201,7 +205,7 @@ func reports(result health.Check) event {
 	return func(o *steps.Operation) { o.Health = append(o.Health, result) }
 }
 
-var crashing = reports(health.Check{Name: health.CheckAPIServer, Problem: "it keeps exiting", Severity: health.Crashing})
+var apiServerCrashes = reports(health.Check{Name: health.CheckAPIServer, Problem: "it keeps exiting", Severity: health.Crashing})
 
 func suffers(outage nodeops.Outage) event {
 	return func(o *steps.Operation) { o.Outages = append(o.Outages, outage) }

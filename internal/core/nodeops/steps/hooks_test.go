@@ -8,17 +8,18 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
 func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 	o := upgradeAt(nodeops.StepBeforeHook)
 	o.Settings.Hooks.BeforeDrain = controlplanev1.CronJobReference{Namespace: "ops", Name: "before"}
 	o.TemplateProblem = "the endpoint does not respond"
-	o.Disruption.Unused = true
+	o.Disruption.Unused = true // it has never served
 
-	if record := steps.Next(*o).State.Record; record.Step != nodeops.StepPrepare || record.Hooks.Open() {
-		t.Errorf("got %+v", record)
-	}
+	record := steps.Next(*o).State.Record
+	check.EqualIn(t, "the next step", nodeops.StepPrepare, record.Step)
+	check.EqualIn(t, "a hook has begun", false, record.Hooks.Open())
 }
 
 func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
@@ -26,30 +27,30 @@ func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 	noTemplate := func(o *steps.Operation) {
 		o.Settings.Hooks.BeforeDrain, o.TemplateProblem = template, "no such CronJob"
 	}
-	onlySecond := func(o *steps.Operation) {
+	onlyAfterReboot := func(o *steps.Operation) {
 		o.State.Record.Hooks = nodeops.HookRecord{Started: now, AfterReboot: template}
 	}
-	jobs := func(first, second nodeops.JobPhase) event {
+	jobs := func(beforeDrain, afterReboot nodeops.JobPhase) event {
 		return func(o *steps.Operation) {
 			o.State.Record.Hooks = nodeops.HookRecord{Started: now, BeforeDrain: template, AfterReboot: template}
-			o.Jobs = map[nodeops.Hook]nodeops.Job{nodeops.HookBeforeDrain: {Name: "a", Phase: first}, nodeops.HookAfterReboot: {Name: "b", Phase: second}}
+			o.Jobs = map[nodeops.Hook]nodeops.Job{nodeops.HookBeforeDrain: {Name: "pre", Phase: beforeDrain}, nodeops.HookAfterReboot: {Name: "post", Phase: afterReboot}}
 		}
 	}
-	first := func(phase nodeops.JobPhase) event { return jobs(phase, nodeops.JobAbsent) }
-	second := func(phase nodeops.JobPhase) event { return jobs(nodeops.JobSucceeded, phase) }
+	beforeDrain := func(phase nodeops.JobPhase) event { return jobs(phase, nodeops.JobAbsent) }
+	afterReboot := func(phase nodeops.JobPhase) event { return jobs(nodeops.JobSucceeded, phase) }
 
 	transitions{
 		"a template is missing": {from: "BeforeDrainHook", given: noTemplate, to: "BeforeDrainHook", message: "no such CronJob"},
-		"no first hook":         {from: "BeforeDrainHook", given: onlySecond, to: "Prepare"},
-		"the first starts":      {from: "BeforeDrainHook", given: first(nodeops.JobAbsent), to: "BeforeDrainHook", calls: steps.StartHook{}},
-		"it runs":               {from: "BeforeDrainHook", given: first(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job a"},
-		"it hangs":              {from: "BeforeDrainHook", given: all(first(nodeops.JobRunning), anHourLater), to: "BeforeDrainHook", stuck: true, message: "Job a. Delete the Job"},
-		"it fails":              {from: "BeforeDrainHook", given: first(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job a failed. Delete the Job"},
-		"it cannot be read":     {from: "BeforeDrainHook", given: all(first(nodeops.JobUnknown), anHourLater), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
-		"it succeeds":           {from: "BeforeDrainHook", given: first(nodeops.JobSucceeded), to: "Prepare"},
-		"it outlasts an abort":  {from: "AfterRebootHook", given: first(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
-		"the second fails":      {from: "AfterRebootHook", given: second(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job b failed"},
-		"an abort waits for it": {from: "AfterRebootHook", given: all(second(nodeops.JobRunning), aborted), to: "AfterRebootHook", failed: true},
-		"the second succeeds":   {from: "AfterRebootHook", given: second(nodeops.JobSucceeded), to: idle},
+		"no first hook":         {from: "BeforeDrainHook", given: onlyAfterReboot, to: "Prepare"},
+		"the first starts":      {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobAbsent), to: "BeforeDrainHook", calls: steps.StartHook{}},
+		"it runs":               {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job pre"},
+		"it hangs":              {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobRunning), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Job pre. Delete the Job"},
+		"it fails":              {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job pre failed. Delete the Job"},
+		"it cannot be read":     {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobUnknown), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
+		"it succeeds":           {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobSucceeded), to: "Prepare"},
+		"it outlasts an abort":  {from: "AfterRebootHook", given: beforeDrain(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
+		"the second fails":      {from: "AfterRebootHook", given: afterReboot(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job post failed"},
+		"an abort waits for it": {from: "AfterRebootHook", given: all(afterReboot(nodeops.JobRunning), aborted), to: "AfterRebootHook", failed: true},
+		"the second succeeds":   {from: "AfterRebootHook", given: afterReboot(nodeops.JobSucceeded), to: idle},
 	}.check(t, upgradeAt)
 }

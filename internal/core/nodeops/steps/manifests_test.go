@@ -14,9 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-var cniObjects = []nodeops.ObjectRef{{Kind: "DaemonSet", Name: "cni"}}
+var cniObjects, succeeds = []nodeops.ObjectRef{{Kind: "DaemonSet", Name: "cni"}}, steps.Result{}
 
-// manifestWorkAt returns an operation whose node keeps the config of a work that changes a manifest.
+// manifestWorkAt returns an operation that changes the manifest 99-cni, which had cniObjects. Its node has persisted the new config.
 func manifestWorkAt(step nodeops.Step, purpose nodeops.Purpose) *steps.Operation {
 	o := &steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Granted: "id"}
 	o.Settings.ReadyTimeout = 15 * time.Minute
@@ -45,15 +45,15 @@ func attemptsSync(o *steps.Operation, result steps.Result) bool {
 }
 
 func TestTakeBackRestoresManifestsBeforeTheNodeIsHealthy(t *testing.T) {
-	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} {
+	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} { // healthy, unhealthy and unknown
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
 		o.Health, o.Now = health.Checks{result}, now.Add(time.Minute)
 
-		g.Expect(attemptsSync(o, steps.Result{})).To(BeTrue())
-		g.Expect(o.State.Record).To(And(HaveField("Step", nodeops.StepRecover), HaveField("Since", BeTemporally("==", o.Now))))
+		g.Expect(attemptsSync(o, succeeds)).To(BeTrue())
+		g.Expect(o.State.Record).To(And(HaveField("Step", nodeops.StepRecover), HaveField("Since", BeTemporally("==", o.Now))), "the step starts over")
 
 		for o.Health = nil; o.State.Running(); o.Now = o.Now.Add(tick) {
-			g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse())
+			g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), "once the node is healthy, no second sync follows")
 		}
 
 		g.Expect(o.State.History.Sync).To(BeZero())
@@ -64,7 +64,7 @@ func TestPendingSyncOutlivesItsOperation(t *testing.T) {
 	g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
 	o.Health = health.Checks{{Problem: "its Node is not ready"}}
 
-	for range 200 {
+	for range 200 { // seconds, which outlasts the step
 		attemptsSync(o, steps.Result{Error: "no response"})
 		o.Now = o.Now.Add(time.Second)
 	}
@@ -73,11 +73,13 @@ func TestPendingSyncOutlivesItsOperation(t *testing.T) {
 	g.Expect(o.State.History.Sync).To(And(HaveField("Problem", "no response"), HaveField("ExtraManifests", ConsistOf("99-cni"))))
 
 	o.Assessment.InSync = true // The user has deleted the edit.
-	g.Expect(attemptsSync(o, steps.Result{})).To(BeTrue())
+	g.Expect(attemptsSync(o, succeeds)).To(BeTrue())
 	g.Expect(o.State.History.Sync).To(BeZero())
 	g.Expect(o.State.Record).To(BeZero())
 }
 
+// Each case starts with an idle, up-to-date node and the pending sync of a manifest whose download was "old". Talos gets 10 s to render its
+// own manifests, and 30 s to download another.
 func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
 	at := func(step nodeops.Step, purpose nodeops.Purpose) event {
 		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
@@ -87,37 +89,37 @@ func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *tes
 	}
 	manifestOfTalos := func(o *steps.Operation) { o.State.History.Sync.Manifests = []string{"05-flannel"} }
 	failed := func(o *steps.Operation) { o.State.Failure.Message = "aborted" }
-	retry := func(o *steps.Operation) { o.State.History.Sync.Retry = now.Add(time.Second) }
-	inStep := at(nodeops.StepSync, nodeops.PurposeUpdate)
+	retryInASecond := func(o *steps.Operation) { o.State.History.Sync.Retry = now.Add(time.Second) }
+	atStepSync := at(nodeops.StepSync, nodeops.PurposeUpdate)
 
 	for name, test := range map[string]struct {
-		given           []event
-		attempts, warns bool
+		given        []event
+		syncs, warns bool
 	}{
-		"idle":                          {attempts: true},
-		"nothing is pending":            {given: []event{func(o *steps.Operation) { o.State.History.Sync = nodeops.ManifestSync{} }}},
-		"the config is outdated":        {given: []event{func(o *steps.Operation) { o.Assessment.InSync = false }}},
-		"the config has failed":         {given: []event{failed}},
-		"it was taken back":             {given: []event{failed, func(o *steps.Operation) { o.State.History.Trial.TakenBack = true }}, attempts: true},
-		"deleted":                       {given: []event{func(o *steps.Operation) { o.Deleting = true }}},
-		"aborted":                       {given: []event{aborted}},
-		"unreachable":                   {given: []event{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
-		"locked":                        {given: []event{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
-		"before the retry":              {given: []event{retry}},
-		"at the retry":                  {given: []event{retry, after(time.Second)}, attempts: true},
-		"Talos renders its own":         {given: []event{manifestOfTalos}},
-		"Talos has rendered them":       {given: []event{manifestOfTalos, after(10 * time.Second)}, attempts: true},
-		"Talos downloads":               {given: []event{downloaded("old")}},
-		"Talos has downloaded":          {given: []event{downloaded("new")}, attempts: true},
-		"the content stays":             {given: []event{downloaded("old"), after(30 * time.Second)}, attempts: true, warns: true},
-		"a change is being verified":    {given: []event{at(nodeops.StepVerify, nodeops.PurposeUpdate)}},
-		"a take-back is being verified": {given: []event{at(nodeops.StepVerify, nodeops.PurposeTakeBack)}, attempts: true},
-		"a check is being repeated":     {given: []event{at(nodeops.StepRetest, nodeops.PurposeTakeBack)}, attempts: true},
-		"a change is being tried":       {given: []event{at(nodeops.StepTry, nodeops.PurposeUpdate)}},
-		"a change has passed":           {given: []event{inStep}, attempts: true},
-		"it waits for a download":       {given: []event{inStep, downloaded("old")}},
-		"it has waited":                 {given: []event{inStep, downloaded("old"), after(30 * time.Second)}, attempts: true, warns: true},
-		"it has failed elsewhere":       {given: []event{inStep, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
+		"idle":                             {syncs: true},
+		"nothing is pending":               {given: []event{func(o *steps.Operation) { o.State.History.Sync = nodeops.ManifestSync{} }}},
+		"the config is outdated":           {given: []event{func(o *steps.Operation) { o.Assessment.InSync = false }}},
+		"the config has failed":            {given: []event{failed}},
+		"the failed config was taken back": {given: []event{failed, func(o *steps.Operation) { o.State.History.Trial.TakenBack = true }}, syncs: true},
+		"deleted":                          {given: []event{func(o *steps.Operation) { o.Deleting = true }}},
+		"aborted":                          {given: []event{aborted}},
+		"unreachable":                      {given: []event{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
+		"locked":                           {given: []event{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
+		"before the retry":                 {given: []event{retryInASecond}},
+		"at the retry":                     {given: []event{retryInASecond, after(time.Second)}, syncs: true},
+		"Talos renders its own":            {given: []event{manifestOfTalos}},
+		"Talos has rendered them":          {given: []event{manifestOfTalos, after(10 * time.Second)}, syncs: true},
+		"Talos downloads":                  {given: []event{downloaded("old")}},
+		"Talos has downloaded":             {given: []event{downloaded("new")}, syncs: true},
+		"the download never changes":       {given: []event{downloaded("old"), after(30 * time.Second)}, syncs: true, warns: true},
+		"a change is being verified":       {given: []event{at(nodeops.StepVerify, nodeops.PurposeUpdate)}},
+		"a take-back is being verified":    {given: []event{at(nodeops.StepVerify, nodeops.PurposeTakeBack)}, syncs: true},
+		"a check is being repeated":        {given: []event{at(nodeops.StepRetest, nodeops.PurposeTakeBack)}, syncs: true},
+		"a change is being tried":          {given: []event{at(nodeops.StepTry, nodeops.PurposeUpdate)}},
+		"a change has passed":              {given: []event{atStepSync}, syncs: true},
+		"that change awaits its download":  {given: []event{atStepSync, downloaded("old")}},
+		"it has awaited that in vain":      {given: []event{atStepSync, downloaded("old"), after(30 * time.Second)}, syncs: true, warns: true},
+		"that change is to be taken back":  {given: []event{atStepSync, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
 	} {
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
 		o.State.History.Sync = o.PendingSync()
@@ -125,13 +127,13 @@ func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *tes
 
 		all(test.given...)(o)
 
-		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.attempts), name)
+		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncs), name)
 		g.Expect(o.State.History.Warning != "").To(Equal(test.warns), name)
 	}
 }
 
 func TestOnlyATakeBackWithdrawsObjects(t *testing.T) {
-	g := NewWithT(t)
+	g := NewWithT(t) // Before each operation, the node's manifests have cniObjects.
 
 	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeRevert).PendingSync()).To(And(HaveField("Before.Objects", cniObjects), HaveField("Withdrawn", BeEmpty())))
 	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("Withdrawn", cniObjects)))
@@ -139,9 +141,9 @@ func TestOnlyATakeBackWithdrawsObjects(t *testing.T) {
 
 func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 	for name, test := range map[string]struct {
-		objects []nodeops.ObjectRef
-		proven  bool
-		want    nodeops.ManifestSync
+		objects []nodeops.ObjectRef  // those that the tried config adds
+		proven  bool                 // on another node
+		want    nodeops.ManifestSync // pending after the undo, or zero for none
 	}{
 		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, Withdrawn: cniObjects}},
 		"a later node":   {objects: cniObjects, proven: true},
@@ -149,27 +151,26 @@ func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 	} {
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
 		o.Node.Persistent, o.Proven, o.State.History.Trial.Manifests.Since = []byte("previous"), test.proven, now
-
 		o.State.Record.Before.Manifests.Objects = nil
 
-		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} {
+		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} { // in try mode, the objects appear and vanish again
 			o.Manifests.Objects = seen
-			g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse(), name)
+			g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), name)
 			g.Expect(o.PendingSync()).To(BeZero(), name)
 		}
 
-		o.Node.Active, o.State.Record.Step = o.Node.Persistent, nodeops.StepRecover
+		o.Node.Active, o.State.Record.Step = o.Node.Persistent, nodeops.StepRecover // the undo
 		g.Expect(o.PendingSync()).To(Equal(test.want), name)
-		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.want.Pending()), name)
+		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.want.Pending()), name)
 		g.Expect(o.PendingSync()).To(BeZero(), name)
 	}
 }
 
 func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
 	g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
-	g.Expect(attemptsSync(o, steps.Result{})).To(BeFalse())
+	g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), "the first decision only enters step SyncManifests")
 
-	for _, generation := range []int64{1, 2} {
+	for _, generation := range []int64{1, 2} { // two rejected attempts, between which the workload changes
 		o.Workloads = []nodeops.Workload{{Name: "cni", InManifests: true, Generation: generation}}
 		g.Expect(attemptsSync(o, steps.Result{Error: "rejected"})).To(BeTrue())
 		g.Expect(o.State.Record).To(And(HaveField("Message", "rejected"), HaveField("Workloads", ConsistOf(HaveField("Generation", int64(1))))))
@@ -178,18 +179,18 @@ func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
 
 func TestTrialOfManifestsRecordsTheUnhealthyMachines(t *testing.T) {
 	ids := []string{"id"}
-	fresh, earlier := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}, nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
+	w1Unhealthy, earlier := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}, nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
 
 	for name, test := range map[string]struct {
 		work          nodeops.Work
-		earlier, want nodeops.ManifestTrial
+		earlier, want nodeops.ManifestTrial // zero for no trial of manifests
 	}{
-		"no manifest":          {},
-		"an inline manifest":   {work: nodeops.Work{ExtraManifests: ids}, want: fresh},
-		"one of Talos":         {work: nodeops.Work{Manifests: ids}, want: fresh},
-		"a Kubernetes upgrade": {work: nodeops.Work{Manifests: ids, Component: "kubelet"}},
-		"both":                 {work: nodeops.Work{ExtraManifests: ids, Component: "kubelet"}, want: fresh},
-		"a later stage":        {work: nodeops.Work{ExtraManifests: ids}, earlier: earlier, want: earlier},
+		"no manifest":                    {},
+		"an inline manifest":             {work: nodeops.Work{ExtraManifests: ids}, want: w1Unhealthy},
+		"a manifest of Talos":            {work: nodeops.Work{Manifests: ids}, want: w1Unhealthy},
+		"a Kubernetes upgrade":           {work: nodeops.Work{Manifests: ids, Component: "kubelet"}},
+		"an inline one in an upgrade":    {work: nodeops.Work{ExtraManifests: ids, Component: "kubelet"}, want: w1Unhealthy},
+		"a later stage keeps the record": {work: nodeops.Work{ExtraManifests: ids}, earlier: earlier, want: earlier},
 	} {
 		test.work.Kind, test.work.Goal, test.work.Key = nodeops.KindConfig, "goal", "key"
 
@@ -206,11 +207,11 @@ func TestObjectsOfAChangeInDoubtAreWithdrawnOnlyOnceItHasFailed(t *testing.T) {
 		withoutChange event
 		fails         bool
 	}{
-		"the application recovers": {withoutChange: all()},
-		"it still fails":           {withoutChange: suffers(starting(web)), fails: true},
+		"the application recovers": {withoutChange: all(), fails: false},
+		"it still fails":           {withoutChange: suffers(starting(webApp)), fails: true},
 		"the node fails too":       {withoutChange: reports(health.Check{Name: "Node", Problem: "its Node is not ready"}), fails: true},
 	} {
-		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), inTryMode, suffers(starting(web)))
+		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), triesChange, suffers(starting(webApp)))
 		o.State.Record.Work.ExtraManifests, o.Manifests.Objects = []string{"99-cni"}, cniObjects
 
 		for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {
@@ -218,19 +219,20 @@ func TestObjectsOfAChangeInDoubtAreWithdrawnOnlyOnceItHasFailed(t *testing.T) {
 			o.State = d.State
 			g.Expect(o.State.History.Sync.Withdrawn).To(BeEmpty(), name)
 
-			if d.Action == (steps.Undo{}) {
+			if d.Action == (steps.Undo{}) { // the comparison begins
 				o.Node.Active, o.Manifests, o.Outages = o.Node.Persistent, nodeops.ManifestState{}, nil
 				test.withoutChange(o)
 			}
 		}
 
-		g.Expect(o.State.Failure.Rollout == "rollout").To(Equal(test.fails), name)
+		g.Expect(o.State.Failure.Rollout == o.State.History.Trial.Rollout).To(Equal(test.fails), name)
 
-		o.Verdict.FailedRollouts = map[string]bool{"rollout": true}
+		rolloutFailed(o)
 		g.Expect(o.PendingSync().Withdrawn).To(Equal(cniObjects), name)
 	}
 }
 
+// The sync of the manifest 99-add-on is still pending when the next change syncs. Talos has downloaded its content "v2" by then.
 func TestPendingDownloadIsAppliedWithTheNextChangeOnceItsContentIsNew(t *testing.T) {
 	for name, test := range map[string]struct {
 		earlierDownloads map[string]string
@@ -247,7 +249,7 @@ func TestPendingDownloadIsAppliedWithTheNextChangeOnceItsContentIsNew(t *testing
 		o.State.Record.Work.ExtraManifests, o.State.Record.Before.Manifests = []string{test.nextChange}, o.Manifests
 		o.State.History.Sync = nodeops.ManifestSync{Since: now, ExtraManifests: []string{"99-add-on"}, Before: nodeops.ManifestState{Downloads: test.earlierDownloads}}
 
-		g.Expect(attemptsSync(o, steps.Result{})).To(Equal(test.syncsAtOnce), name)
+		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncsAtOnce), name)
 		g.Expect(o.State.History.Warning).To(BeEmpty(), name)
 	}
 }

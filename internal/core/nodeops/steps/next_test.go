@@ -19,11 +19,11 @@ func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.
 	runsTarget := func(o *steps.Operation) { o.Assessment.Current = target }
 
 	transitions{
-		"granted":                  {from: idle, to: "Pull"},
-		"granted for other work":   {from: idle, given: retargeted, to: idle},
-		"grant already used":       {from: idle, given: grantUsed, to: idle},
-		"rolled back later":        {from: idle, given: upgradedEarlier, to: idle, failed: true, message: "now runs v1.13.9"},
-		"upgraded and still there": {from: idle, given: all(upgradedEarlier, withoutLease, runsTarget), to: idle},
+		"granted":                {from: idle, to: "Pull"},
+		"granted for other work": {from: idle, given: targetChanged, to: idle},
+		"grant already used":     {from: idle, given: grantUsed, to: idle},
+		"rolled back later":      {from: idle, given: upgradedEarlier, to: idle, failed: true, message: "now runs v1.13.9"},
+		"still runs the target":  {from: idle, given: all(upgradedEarlier, withoutLease, runsTarget), to: idle},
 	}.check(t, upgradeAt)
 }
 
@@ -31,8 +31,8 @@ func TestUpgradeRestoresTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
 	failedEarlier := func(o *steps.Operation) { o.State = o.State.WithFailure("the first cause") }
 
 	transitions{
-		"target changes":             {from: "Drain", given: retargeted, to: "Restore"},
-		"withdrawn before reboot":    {from: "Recheck", given: retargeted, to: "Restore"},
+		"target changes":             {from: "Drain", given: targetChanged, to: "Restore"},
+		"withdrawn before reboot":    {from: "Recheck", given: targetChanged, to: "Restore"},
 		"lease lost":                 {from: "Drain", given: withoutLease, to: "Restore"},
 		"deleted":                    {from: "Install", given: func(o *steps.Operation) { o.Deleting = true }, to: "Restore"},
 		"aborted":                    {from: "Reboot", given: aborted, to: "Restore", failed: true, message: "aborted at step Reboot"},
@@ -45,26 +45,27 @@ func TestUpgradeRestoresTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
 
 func TestUpgradeIsInstalledOnlyAfterASafeAndCompleteDrain(t *testing.T) {
 	transitions{
-		"Longhorn unreadable":       {from: "Prepare", given: longhornUnreadable, to: idle, postponed: true, message: "forbidden"},
-		"container cannot reboot":   {from: "Prepare", given: func(o *steps.Operation) { o.Node.Platform = "container" }, to: idle, failed: true, message: "replace the Machine"},
-		"draining":                  {from: "Drain", given: undrained, to: "Drain", calls: steps.Drain{}, message: "pod x"},
-		"drain times out":           {from: "Drain", given: all(undrained, anHourLater), to: "Restore", postponed: true, message: "drain.timeoutSeconds"},
-		"unsafe keeps storage pods": {from: "StopStorage", given: all(undrained, longhornUnreadable), to: "StopStorage", message: "not safe"},
-		"timeout is no permission":  {from: "StopStorage", given: all(longhornUnreadable, anHourLater), to: "Restore", postponed: true, message: "drain was undone"},
-		"drained":                   {from: "StopStorage", to: "Install", calls: steps.Install{}},
-		"already installed":         {from: "StopStorage", given: installed, to: "Reboot", calls: steps.Reboot{}},
+		"Longhorn unreadable":         {from: "Prepare", given: longhornUnreadable, to: idle, postponed: true, message: "forbidden"},
+		"container cannot reboot":     {from: "Prepare", given: func(o *steps.Operation) { o.Node.Platform = "container" }, to: idle, failed: true, message: "replace the Machine"},
+		"draining":                    {from: "Drain", given: podXRemains, to: "Drain", calls: steps.Drain{}, message: "pod x"},
+		"drain times out":             {from: "Drain", given: all(podXRemains, pastDeadline), to: "Restore", postponed: true, message: "drain.timeoutSeconds"},
+		"storage pods stay if unsafe": {from: "StopStorage", given: all(podXRemains, longhornUnreadable), to: "StopStorage", message: "not safe"},
+		"timeout is no permission":    {from: "StopStorage", given: all(longhornUnreadable, pastDeadline), to: "Restore", postponed: true, message: "drain was undone"},
+		"drained":                     {from: "StopStorage", to: "Install", calls: steps.Install{}},
+		"already installed":           {from: "StopStorage", given: installed, to: "Reboot", calls: steps.Reboot{}},
 	}.check(t, upgradeAt)
 }
 
+// A call counts as lost if it has had no effect for 20 s. The deadline of each step is 20 minutes.
 func TestUpgradeWaitsWhileItsInstallOrRebootMayStillRun(t *testing.T) {
 	transitions{
 		"install may be in flight": {from: "Install", to: "Install"},
 		"installer still runs":     {from: "Install", given: all(twoMinutesLater, installing), to: "Install"},
-		"installer hangs":          {from: "Install", given: all(anHourLater, installing), to: "Install", stuck: true, message: "has not ended after 20m"},
-		"stream lost":              {from: "Install", given: twoMinutesLater, to: "Recheck"},
+		"installer hangs":          {from: "Install", given: all(pastDeadline, installing), to: "Install", stuck: true, message: "has not ended after 20m"},
+		"install call lost":        {from: "Install", given: twoMinutesLater, to: "Recheck"},
 		"reboot call lost":         {from: "Reboot", given: twoMinutesLater, to: "Recheck"},
-		"never returns":            {from: "Reboot", given: all(unreachable, anHourLater), to: "Reboot", stuck: true, message: "power-cycle it"},
-		"reboot hangs":             {from: "Reboot", given: all(anHourLater, func(o *steps.Operation) { o.Node.GoingDown = true }), to: "Reboot", stuck: true, message: "power-cycle"},
+		"never returns":            {from: "Reboot", given: all(unreachable, pastDeadline), to: "Reboot", stuck: true, message: "power-cycle it"},
+		"reboot hangs":             {from: "Reboot", given: all(pastDeadline, func(o *steps.Operation) { o.Node.GoingDown = true }), to: "Reboot", stuck: true, message: "power-cycle"},
 	}.check(t, upgradeAt)
 }
 
@@ -72,28 +73,30 @@ func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
 	unassessed := func(o *steps.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }
 
 	transitions{
-		"etcd healthy":             {from: "Recheck", given: etcdMembers(up, up, up), to: "Reboot", calls: steps.Reboot{}},
-		"own member down":          {from: "Recheck", given: etcdMembers(down, up, up), to: "Reboot", calls: steps.Reboot{}},
-		"other member down":        {from: "Recheck", given: all(installed, etcdMembers(up, up, up, up, down)), to: "Recheck", message: "the next boot starts Talos v1.14.1"},
-		"two members":              {from: "Recheck", given: all(etcdMembers(up, up), downtimeAllowed), to: "Recheck", message: "scale the control plane to 3"},
-		"one member":               {from: "Recheck", given: etcdMembers(up), to: "Recheck", message: "allowDowntime"},
-		"one member with downtime": {from: "Recheck", given: all(etcdMembers(up), downtimeAllowed), to: "Reboot", calls: steps.Reboot{}},
+		"etcd healthy":             {from: "Recheck", given: ownAndPeerEtcd(up, up, up), to: "Reboot", calls: steps.Reboot{}},
+		"own member down":          {from: "Recheck", given: ownAndPeerEtcd(down, up, up), to: "Reboot", calls: steps.Reboot{}},
+		"other member down":        {from: "Recheck", given: all(installed, ownAndPeerEtcd(up, up, up, up, down)), to: "Recheck", message: "the next boot starts Talos v1.14.1"},
+		"two members":              {from: "Recheck", given: all(ownAndPeerEtcd(up, up), downtimeAllowed), to: "Recheck", message: "scale the control plane to 3"},
+		"one member":               {from: "Recheck", given: ownAndPeerEtcd(up), to: "Recheck", message: "allowDowntime"},
+		"one member with downtime": {from: "Recheck", given: all(ownAndPeerEtcd(up), downtimeAllowed), to: "Reboot", calls: steps.Reboot{}},
 		"manager's only node":      {from: "Recheck", given: func(o *steps.Operation) { o.Disruption.SoleHost = true }, to: "Recheck", message: "allowDowntime"},
-		"yields to a deletion":     {from: "Recheck", given: all(etcdMembers(up, up, down), twoMinutesLater, deletionWaits), to: "Restore", postponed: true},
+		"yields to a deletion":     {from: "Recheck", given: all(ownAndPeerEtcd(up, up, down), twoMinutesLater, deletionWaits), to: "Restore", postponed: true},
 		"uncordoned meanwhile":     {from: "Recheck", given: func(o *steps.Operation) { o.Uncordoned = true }, to: "Drain"},
 		"desired state unreadable": {from: "Recheck", given: unassessed, to: "Recheck", message: "forbidden"},
 	}.check(t, upgradeAt)
 }
 
 func TestUpgradePassesOnlyIfTheNodeIsHealthyOnTheNewImageInTime(t *testing.T) {
+	readyTimeout := upgradeAt(idle).Settings.ReadyTimeout
+
 	transitions{
 		"verified":               {from: "Verify", given: upgraded, to: "Restore"},
-		"not ready yet":          {from: "Verify", given: all(upgraded, unhealthy, twoMinutesLater), to: "Verify", message: "waiting"},
-		"healthy just in time":   {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(20*time.Minute-time.Second)), to: "Verify", message: "stays healthy"},
-		"healthy too late":       {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(20*time.Minute+time.Second)), to: "Verify", stuck: true, message: "stays healthy"},
-		"rolled back":            {from: "Verify", given: rebooted, to: "Recover", failed: true, message: "rolled back"},
-		"install call lost":      {from: "Verify", given: all(rebooted, unconfirmed), to: "Recover"},
-		"down after the upgrade": {from: "Verify", given: all(unreachable, anHourLater), to: "Verify", stuck: true, message: "power-cycle it"},
+		"not ready yet":          {from: "Verify", given: all(upgraded, nodeNotReady, twoMinutesLater), to: "Verify", message: "waiting"},
+		"healthy just in time":   {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(readyTimeout-time.Second)), to: "Verify", message: "stays healthy"},
+		"healthy too late":       {from: "Verify", given: all(upgraded, onControlPlane, healthyAfter(readyTimeout+time.Second)), to: "Verify", stuck: true, message: "stays healthy"},
+		"booted the old image":   {from: "Verify", given: rebooted, to: "Recover", failed: true, message: "rolled back"},
+		"install call lost":      {from: "Verify", given: all(rebooted, installUnconfirmed), to: "Recover"},
+		"down after the upgrade": {from: "Verify", given: all(unreachable, pastDeadline), to: "Verify", stuck: true, message: "power-cycle it"},
 	}.check(t, upgradeAt)
 }
 
@@ -103,22 +106,22 @@ func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testi
 	sameEtcd := func(o *steps.Operation) { o.State.Record.Before.System = target }
 
 	transitions{
-		"never ready":              {from: "Verify", given: all(neverReady), to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
-		"withdrawn while unready":  {from: "Verify", given: all(upgraded, unhealthy, retargeted, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"same etcd release":        {from: "Verify", given: all(neverReady, etcdMembers(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"health unreadable":        {from: "Verify", given: all(upgraded, anHourLater, healthUnreadable), to: "Verify", stuck: true},
+		"never ready":              {from: "Verify", given: neverReady, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
+		"withdrawn while unready":  {from: "Verify", given: all(upgraded, nodeNotReady, targetChanged, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"same etcd release":        {from: "Verify", given: all(neverReady, ownAndPeerEtcd(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"health unreadable":        {from: "Verify", given: all(upgraded, pastDeadline, healthUnreadable), to: "Verify", stuck: true},
 		"wrong schematic":          {from: "Verify", given: all(neverReady, otherSchematic), to: "Verify", stuck: true},
-		"rollback is not repeated": {from: "Rollback", given: anHourLater, to: "Rollback", stuck: true, message: "run talosctl reboot, and talosctl rollback only if"},
+		"rollback is not repeated": {from: "Rollback", given: pastDeadline, to: "Rollback", stuck: true, message: "run talosctl reboot, and talosctl rollback only if"},
 	}.check(t, upgradeAt)
 }
 
 func TestUncordonedNodeWaitsForStorageToHealUnlessThatHoldsADeletionForLong(t *testing.T) {
 	transitions{
-		"uncordon before healing":  {from: "Restore", given: hasStorage, to: "Restore", calls: steps.Restore{}},
-		"storage may still heal":   {from: "Heal", given: all(hasStorage, longhornUnreadable, twoMinutesLater), to: "Heal", message: "waiting for storage"},
-		"storage never heals":      {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, anHourLater), to: "Heal", stuck: true, message: "abort the operation"},
-		"a deletion may heal it":   {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, anHourLater, deletionWaits), to: idle, failed: true, message: "did not recover"},
-		"but it waits for a while": {from: "Heal", given: all(hasStorage, upgraded, longhornUnreadable, twoMinutesLater, deletionWaits), to: "Heal", message: "waiting for storage"},
+		"uncordon before healing":     {from: "Restore", given: hadLonghorn, to: "Restore", calls: steps.Restore{}},
+		"storage may still heal":      {from: "Heal", given: all(hadLonghorn, longhornUnreadable, twoMinutesLater), to: "Heal", message: "waiting for storage"},
+		"storage never heals":         {from: "Heal", given: all(hadLonghorn, upgraded, longhornUnreadable, pastDeadline), to: "Heal", stuck: true, message: "abort the operation"},
+		"it yields to a deletion":     {from: "Heal", given: all(hadLonghorn, upgraded, longhornUnreadable, pastDeadline, deletionWaits), to: idle, failed: true, message: "did not recover"},
+		"but not before its deadline": {from: "Heal", given: all(hadLonghorn, upgraded, longhornUnreadable, twoMinutesLater, deletionWaits), to: "Heal", message: "waiting for storage"},
 	}.check(t, upgradeAt)
 }
 
@@ -126,26 +129,26 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
 	o.Disruption.Longhorn = longhorn.NotInstalled()
 
-	if record := steps.Next(*o).State.Record; record.Step != nodeops.StepDrain || record.Storage != nil {
-		t.Errorf("got %+v", record)
-	}
+	record := steps.Next(*o).State.Record
+	check.Equal(t, nodeops.StepDrain, record.Step)
+	check.EqualIn(t, "the baseline", nil, record.Storage)
 }
 
 func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
 	rejected := func(o *steps.Operation) { o.State.Record.Message = "PodDisruptionBudget web forbids it" }
 
 	transitions{
-		"in time": {from: "Drain", given: all(undrained, rejected), to: "Drain", calls: steps.Drain{}, message: "pod x"},
-		"overdue": {from: "Drain", given: all(undrained, rejected, anHourLater), to: "Restore", postponed: true, message: "PodDisruptionBudget web"},
+		"in time": {from: "Drain", given: all(podXRemains, rejected), to: "Drain", calls: steps.Drain{}, message: "pod x"},
+		"overdue": {from: "Drain", given: all(podXRemains, rejected, pastDeadline), to: "Restore", postponed: true, message: "PodDisruptionBudget web"},
 	}.check(t, upgradeAt)
 }
 
 func TestStepsSkipTheReadsThatTheyDoNotNeed(t *testing.T) {
 	withCanary := func(o *steps.Operation) { o.State.Record.Canary.Started = now }
 
-	check.EqualIn(t, "about to be undone", 0, changeAt(nodeops.StepTry, takeBackOrdered, rolloutFailed).Reads())
-	check.EqualIn(t, "retest of a probe", false, changeAt(nodeops.StepRetest).Reads().Has(steps.ReadsCanary))
-	check.EqualIn(t, "retest of the canary", true, changeAt(nodeops.StepRetest, withCanary).Reads().Has(steps.ReadsCanary))
+	check.EqualIn(t, "a change that is about to be undone reads nothing", 0, changeAt(nodeops.StepTry, takeBackOrdered, rolloutFailed).Reads())
+	check.EqualIn(t, "the retest of a probe reads the canary", false, changeAt(nodeops.StepRetest).Reads().Has(steps.ReadsCanary))
+	check.EqualIn(t, "the retest of the canary reads it", true, changeAt(nodeops.StepRetest, withCanary).Reads().Has(steps.ReadsCanary))
 }
 
 func TestPollSufficesOnlyForALightChangeOnAWorker(t *testing.T) {
@@ -154,19 +157,20 @@ func TestPollSufficesOnlyForALightChangeOnAWorker(t *testing.T) {
 	check.EqualIn(t, "the control plane", false, changeAt(idle, onControlPlane).NeedsOnlyPoll(sysctlChange))
 }
 
+// A change that has reached the node may close a gate, unless it is a live revert. The operation ends now, unless a workload is down.
 func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
-	sent := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
+	reachedNode := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
 	revert := purpose(nodeops.PurposeRevert)
 
 	for name, test := range map[string]struct {
 		events   []event
-		recorded time.Time
+		recorded time.Time // zero if it is not recorded
 	}{
-		"a change":               {events: []event{sent}, recorded: now},
+		"a change":               {events: []event{reachedNode}, recorded: now},
 		"it was never sent":      {},
-		"it has not ended":       {events: []event{sent, suffers(starting(web))}},
-		"a live revert":          {events: []event{sent, revert}},
-		"a revert with a reboot": {events: []event{sent, revert, impact(nodeops.ImpactReboot)}, recorded: now},
+		"it has not ended":       {events: []event{reachedNode, suffers(starting(webApp))}},
+		"a live revert":          {events: []event{reachedNode, revert}},
+		"a revert with a reboot": {events: []event{reachedNode, revert, impact(nodeops.ImpactReboot)}, recorded: now},
 	} {
 		check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
 	}
@@ -177,10 +181,10 @@ func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
 
 	for _, step := range []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepTry} {
 		for _, offline := range []event{func(o *steps.Operation) { o.NoRoute = true }, func(o *steps.Operation) { o.Verdict.Offline = true }} {
-			overdue := all(harmRecorded, unreachable, anHourLater, offline)
+			overdue := all(harmRecorded, unreachable, pastDeadline, offline)
 
 			transitions{"it keeps waiting": {from: step, given: overdue, to: step}}.check(t, upgradeAt)
-			check.Equal(t, nodeops.Harm{}, steps.Next(*upgradeAt(step, overdue)).State.Record.Harm)
+			check.EqualIn(t, "the harm is forgotten", nodeops.Harm{}, steps.Next(*upgradeAt(step, overdue)).State.Record.Harm)
 		}
 	}
 }
@@ -191,7 +195,7 @@ func TestFailureStopsGrantedWorkUntilItIsResolved(t *testing.T) {
 	transitions{
 		"the same change":             {from: idle, given: failed, to: idle, failed: true},
 		"the user insists":            {from: idle, given: all(failed, insisted), to: "Apply"},
-		"the user corrects it":        {from: idle, given: all(failed, corrected), to: "Apply"},
+		"the user corrects it":        {from: idle, given: all(failed, configCorrected), to: "Apply"},
 		"an ordinary revert":          {from: idle, given: all(failed, grantedFor(nodeops.PurposeRevert)), to: idle, failed: true},
 		"a revert that repairs nodes": {from: idle, given: all(failed, grantedFor(nodeops.PurposeRevert), repairing), to: "Apply"},
 		"an urgent revert":            {from: idle, given: all(failed, grantedFor(nodeops.PurposeUrgentRevert)), to: "Revert"},
@@ -211,17 +215,17 @@ func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
 		o.Node.NotReady, o.State.History.Upgraded = notReady, "earlier"
 
 		s := steps.Next(*o).State
-		check.Equal(t, nodeops.Before{System: before, BootID: "first", Ready: ready}, s.Record.Before)
-		check.Equal(t, "", s.History.Upgraded)
+		check.Equal(t, nodeops.Before{System: before, BootID: o.Node.BootID, Ready: ready}, s.Record.Before)
+		check.EqualIn(t, "the last upgrade", "", s.History.Upgraded)
 	}
 }
 
 func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsFinal(t *testing.T) {
 	for name, test := range map[string]struct {
 		events        []event
-		probed, final bool
+		probed, final bool // a final change is never taken back
 	}{
-		"a change":                    {probed: true},
+		"an ordinary change":          {probed: true},
 		"the user insists":            {events: []event{insisted}},
 		"a revert that repairs nodes": {events: []event{grantedFor(nodeops.PurposeRevert), repairing}, probed: true, final: true},
 		"an urgent revert":            {events: []event{grantedFor(nodeops.PurposeUrgentRevert)}, final: true},

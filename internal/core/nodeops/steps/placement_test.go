@@ -15,31 +15,31 @@ import (
 
 func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 	for name, test := range map[string]struct {
-		work                       nodeops.Work
-		contained, proven, inPool  bool
-		settles, canaryAndWorkload bool
+		work                                         nodeops.Work
+		contained, provenAnywhere, provenInPool      bool // a contained change cannot harm workloads
+		awaitsStableHealth, checksCanaryAndWorkloads bool
 	}{
-		"a label":                      {work: sysctlChange, contained: true},
-		"a taint restarts the kubelet": {work: kubeletChange, contained: true, settles: true},
-		"a sysctl":                     {work: sysctlChange, settles: true, canaryAndWorkload: true},
-		"a sysctl in the next pool":    {work: sysctlChange, proven: true, settles: true, canaryAndWorkload: true},
-		"a sysctl on the next node":    {work: sysctlChange, proven: true, inPool: true},
+		"a contained, light change": {work: sysctlChange, contained: true},
+		"a contained restart":       {work: kubeletChange, contained: true, awaitsStableHealth: true},
+		"a sysctl":                  {work: sysctlChange, awaitsStableHealth: true, checksCanaryAndWorkloads: true},
+		"a sysctl in the next pool": {work: sysctlChange, provenAnywhere: true, awaitsStableHealth: true, checksCanaryAndWorkloads: true},
+		"a sysctl on the next node": {work: sysctlChange, provenAnywhere: true, provenInPool: true},
 	} {
-		var settles, readsWorkloads bool
+		var awaitsStableHealth, readsWorkloads bool
 
 		test.work.Contained = test.contained
 
 		n := newCanaryNode(test.work, passes)
-		n.Proven, n.ProvenInPool = test.proven, test.inPool
-		n.before = func(n *canaryNode) {
-			settles = settles || n.State.Record.Healthy.Since != time.Time{}
+		n.Proven, n.ProvenInPool = test.provenAnywhere, test.provenInPool
+		n.eachDecision = func(n *canaryNode) {
+			awaitsStableHealth = awaitsStableHealth || n.State.Record.Healthy.Since != time.Time{}
 			readsWorkloads = readsWorkloads || n.Reads().Has(steps.ReadsWorkloads)
 		}
 		n.run(NewWithT(t))
 
-		check.EqualIn(t, name+": waits for stable health", test.settles, settles)
-		check.EqualIn(t, name+": runs the canary", test.canaryAndWorkload, n.started > 0)
-		check.EqualIn(t, name+": checks workloads", test.canaryAndWorkload, readsWorkloads)
+		check.EqualIn(t, name+": waits for stable health", test.awaitsStableHealth, awaitsStableHealth)
+		check.EqualIn(t, name+": runs the canary", test.checksCanaryAndWorkloads, n.canaryRuns > 0)
+		check.EqualIn(t, name+": checks workloads", test.checksCanaryAndWorkloads, readsWorkloads)
 		check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.Contained)
 	}
 }
@@ -53,14 +53,14 @@ func TestChangeThatStrandsAWorkloadStartsOnlyIfTheUserInsists(t *testing.T) {
 		insisted         bool
 		failure, warning string
 	}{
-		"all keep a Node":  {},
-		"one does not":     {stranded: []string{"ingress"}, failure: "failed to change it: " + stranded},
-		"the user insists": {stranded: []string{"ingress"}, insisted: true, warning: stranded},
-		"the API is down":  {unknown: "timeout", warning: "the new labels and taints are not checked: timeout"},
+		"every workload keeps a Node":    {},
+		"a workload loses its last Node": {stranded: []string{"ingress"}, failure: "failed to apply the change: " + stranded},
+		"the user insists":               {stranded: []string{"ingress"}, insisted: true, warning: stranded},
+		"the API is down":                {unknown: "timeout", warning: "the new labels and taints are not checked: timeout"},
 	} {
 		n := newCanaryNode(kubeletChange)
 		n.Stranded, n.PlacementUnknown, n.Verdict.Insisted = test.stranded, test.unknown, test.insisted
-		check.EqualIn(t, name, true, n.StartsChange())
+		check.EqualIn(t, name+": is about to start", true, n.StartsChange())
 
 		n.State = steps.Next(n.Operation).State
 		check.EqualIn(t, name, test.failure, n.State.Failure.Message)
@@ -69,5 +69,5 @@ func TestChangeThatStrandsAWorkloadStartsOnlyIfTheUserInsists(t *testing.T) {
 		check.EqualIn(t, name+": starts again", false, n.StartsChange())
 	}
 
-	check.EqualIn(t, "an upgrade", false, upgradeAt(idle).StartsChange())
+	check.EqualIn(t, "an upgrade counts as a change", false, upgradeAt(idle).StartsChange())
 }

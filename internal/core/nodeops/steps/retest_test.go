@@ -15,35 +15,38 @@ func TestFailedCheckIsRepeatedWhileItsResultMatters(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 
 	transitions{
-		"nothing has failed":           {from: "Recover", given: healthyAfter(0), to: idle},
-		"a failure without a check":    {from: "Recover", given: all(failedCheck(""), healthyAfter(0)), to: idle, failed: true},
-		"a failed check":               {from: "Recover", given: all(failed, healthyAfter(0)), to: "Retest", failed: true},
-		"an application is still down": {from: "Retest", given: all(failed, suffers(nodeops.Outage{Workload: web})), to: "Retest", failed: true, message: "shop/web"},
-		"the user retries":             {from: "Retest", given: unhealthy, to: idle},
-		"the user corrects the change": {from: "Retest", given: all(failed, unhealthy, corrected), to: idle, failed: true},
-		"the user insists":             {from: "Retest", given: all(failed, unhealthy, insisted), to: idle, failed: true},
+		"nothing has failed":              {from: "Recover", given: stayedHealthy, to: idle},
+		"a failure without a check":       {from: "Recover", given: all(failedCheck(""), stayedHealthy), to: idle, failed: true},
+		"a failed check":                  {from: "Recover", given: all(failed, stayedHealthy), to: "Retest", failed: true},
+		"an application is still down":    {from: "Retest", given: all(failed, suffers(unexplained(webApp))), to: "Retest", failed: true, message: "shop/web"},
+		"a retry has cleared the failure": {from: "Retest", given: nodeNotReady, to: idle},
+		"the user corrects the change":    {from: "Retest", given: all(failed, nodeNotReady, configCorrected), to: idle, failed: true},
+		"the user insists":                {from: "Retest", given: all(failed, nodeNotReady, insisted), to: idle, failed: true},
 	}.check(t, changeAt)
 }
 
 func TestFailureNamesAWorkloadOnlyIfThatIsItsCause(t *testing.T) {
-	o := changeAt(nodeops.StepTry, inTryMode, suffers(stalled(cni)), anHourLater)
-	check.Equal(t, cni, steps.Next(*o).State.Failure.Workload)
+	namedWorkload := func(problems ...event) nodeops.Workload {
+		return steps.Next(*changeAt(nodeops.StepTry, triesChange, all(problems...), pastDeadline)).State.Failure.Workload
+	}
 
-	crashing(o)
-	check.Equal(t, nodeops.Workload{}, steps.Next(*o).State.Failure.Workload)
+	check.EqualIn(t, "only the workload fails", nodeAgent, namedWorkload(suffers(stalled(nodeAgent))))
+	check.EqualIn(t, "none if the API server crashes too", nodeops.Workload{}, namedWorkload(suffers(stalled(nodeAgent)), apiServerCrashes))
 }
 
 func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {
-	for failed, want := range map[nodeops.Workload][]nodeops.Workload{{}: {web}, web: {web}, db: {web, db}} {
-		o := changeAt(nodeops.StepRecover, failedCheck(health.CheckWorkloads), healthyAfter(0))
-		o.State.Record.Workloads, o.State.Failure.Workload = []nodeops.Workload{web}, failed
+	var none nodeops.Workload
+
+	for failed, want := range map[nodeops.Workload][]nodeops.Workload{none: {webApp}, webApp: {webApp}, dbApp: {webApp, dbApp}} {
+		o := changeAt(nodeops.StepRecover, failedCheck(health.CheckWorkloads), stayedHealthy)
+		o.State.Record.Workloads, o.State.Failure.Workload = []nodeops.Workload{webApp}, failed
 
 		check.EqualIn(t, failed.Name, want, steps.Next(*o).State.Record.Workloads)
 	}
 }
 
 func TestRetestReportsACanaryThatDoesNotStart(t *testing.T) {
-	o := changeAt(nodeops.StepRetest, failedCheck(nodeops.CanaryDNS), anHourLater)
+	o := changeAt(nodeops.StepRetest, failedCheck(nodeops.CanaryDNS), pastDeadline)
 	o.Settings.Canary = defaultCanary
 	o.State.Record.Canary = nodeops.CanaryRecord{Started: now, Result: []nodeops.CanaryCheck{{Name: nodeops.CanaryStart, Problem: "no sandbox"}}}
 

@@ -19,7 +19,7 @@ func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) 
 		twoMinutesLater(o)
 		check.EqualIn(t, string(step)+" before its deadline", false, o.Interrupts(steps.Next(*o)))
 
-		anHourLater(o)
+		pastDeadline(o)
 		check.EqualIn(t, string(step)+" after its deadline", true, o.Interrupts(steps.Next(*o)))
 	}
 }
@@ -27,12 +27,12 @@ func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) 
 func TestChangeThatTalosUndidWhileTheManagerWasDownStopsNoRollout(t *testing.T) {
 	managerStops := func(l *liveChange) {
 		restartsThen(serves)(l)
-		l.managerDown = l.trying() >= 25*time.Second
+		l.managerDown = l.hasChange() && l.sinceTry() >= 25*time.Second // during the restart, until Talos has undone the change
 	}
 
 	failure := runLiveChange(t, nil, managerStops).State.Failure
 	check.Contains(t, failure.Message, "did not confirm")
-	check.EqualIn(t, "the failed rollout", "", failure.Rollout)
+	check.EqualIn(t, "no rollout is named for a take-back", "", failure.Rollout)
 
 	external := runLiveChange(t, func(o *steps.Operation) { o.ExternalManager = true }, managerStops).State
 	check.EqualIn(t, "an external manager records a failure", false, external.Failed())
@@ -57,9 +57,9 @@ func TestCAPhaseStartsNoTrial(t *testing.T) {
 		Granted: nodeops.OperationID(work, nodeops.History{}), Assessment: nodeops.Assessment{Work: work},
 	}).State
 
-	if got.Record.Step != nodeops.StepTry || got.Record.Trial != nil || got.History.Trial.Rollout != "earlier" {
-		t.Errorf("step %q, trial %+v", got.Record.Step, got.History.Trial)
-	}
+	check.Equal(t, nodeops.StepTry, got.Record.Step)
+	check.EqualIn(t, "its own trial", nil, got.Record.Trial)
+	check.EqualIn(t, "the node's last rollout", earlier.Rollout, got.History.Trial.Rollout)
 }
 
 func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
@@ -72,38 +72,39 @@ func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	}.check(t, changeAt)
 }
 
+// An operation yields by ending, or by going to step Revert if its node is drained. A revert makes it yield only if that is urgent.
 func TestOperationYieldsToWorkThatGoesBack(t *testing.T) {
-	takeBack, revert := needsNext(nodeops.PurposeTakeBack), needsNext(nodeops.PurposeRevert)
-	broken, drained := all(persisted, unhealthy), impact(nodeops.ImpactReboot)
-	goingBack := purpose(nodeops.PurposeUrgentTakeBack)
+	takeBackIsNext, revertIsNext := needsNext(nodeops.PurposeTakeBack), needsNext(nodeops.PurposeRevert)
+	broken, drained := all(keepsChange, nodeNotReady), impact(nodeops.ImpactReboot)
+	runsTakeBack := purpose(nodeops.PurposeUrgentTakeBack)
 	cordoned := func(o *steps.Operation) { o.State.Record.Cordoned = true }
-	sameWork := func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }
+	sameWorkIsNext := func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }
 
 	transitions{
-		"a live change ends":                {from: "Verify", given: all(broken, takeBack), to: idle},
-		"a drained node stays drained":      {from: "Verify", given: all(broken, drained, takeBack), to: "Revert"},
-		"an ordinary revert waits":          {from: "Verify", given: all(broken, drained, revert), to: "Verify"},
-		"an urgent revert does not":         {from: "Verify", given: all(broken, drained, revert, urgently), to: "Revert"},
-		"urgent work gets time to recover":  {from: "Recover", given: all(broken, goingBack, takeBack), to: "Recover"},
-		"the uncordon precedes other work":  {from: "Restore", given: all(drained, takeBack), to: "Restore", calls: steps.Restore{}},
-		"the next urgent stage precedes it": {from: "Restore", given: all(goingBack, cordoned, takeBack, urgently), to: "Revert"},
-		"the same stage is not repeated":    {from: "Restore", given: all(goingBack, cordoned, sameWork, urgently), to: "Restore", calls: steps.Restore{}},
-		"it is after the retry delay":       {from: "Restore", given: all(goingBack, cordoned, sameWork, urgently, anHourLater), to: "Revert"},
-		"workloads delay no urgent revert":  {from: "AwaitWorkloads", given: all(suffers(starting(web)), revert, urgently), to: idle},
+		"a live change ends":               {from: "Verify", given: all(broken, takeBackIsNext), to: idle},
+		"a drained node stays drained":     {from: "Verify", given: all(broken, drained, takeBackIsNext), to: "Revert"},
+		"an ordinary revert waits":         {from: "Verify", given: all(broken, drained, revertIsNext), to: "Verify"},
+		"an urgent revert does not wait":   {from: "Verify", given: all(broken, drained, revertIsNext, urgently), to: "Revert"},
+		"urgent work gets time to recover": {from: "Recover", given: all(broken, runsTakeBack, takeBackIsNext), to: "Recover"},
+		"the uncordon precedes other work": {from: "Restore", given: all(drained, takeBackIsNext), to: "Restore", calls: steps.Restore{}},
+		"an urgent stage goes before that": {from: "Restore", given: all(runsTakeBack, cordoned, takeBackIsNext, urgently), to: "Revert"},
+		"the same stage is not repeated":   {from: "Restore", given: all(runsTakeBack, cordoned, sameWorkIsNext, urgently), to: "Restore", calls: steps.Restore{}},
+		"it is repeated after the backoff": {from: "Restore", given: all(runsTakeBack, cordoned, sameWorkIsNext, urgently, pastDeadline), to: "Revert"},
+		"workloads delay no urgent revert": {from: "AwaitWorkloads", given: all(suffers(starting(webApp)), revertIsNext, urgently), to: idle},
 	}.check(t, changeAt)
 }
 
 func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	for name, test := range map[string]struct {
 		events   []event
-		symptom  string
+		symptom  string // from before the revert; the node is healthy now
 		repaired bool
 	}{
-		"the node was failing":            {events: []event{persisted}, symptom: "node", repaired: true},
-		"another member was failing":      {events: []event{persisted}, symptom: "etcd member of cp2", repaired: false},
+		"the node was failing":            {events: []event{keepsChange}, symptom: "node", repaired: true},
+		"another member was failing":      {events: []event{keepsChange}, symptom: "etcd member of cp2", repaired: false},
 		"it recovered without the revert": {symptom: "node", repaired: false},
 	} {
-		o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), healthyAfter(0))
+		o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), stayedHealthy)
 		o.State.History.Trial.Failing = []string{test.symptom}
 
 		check.EqualIn(t, name, test.repaired, steps.Next(*o).State.History.Trial.Repaired)
@@ -111,12 +112,12 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 }
 
 func TestLastGoodConfigIsKeptBeforeTheFirstStageIsApplied(t *testing.T) {
-	for action, want := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
+	for action, keepsConfig := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
 		o := changeAt(nodeops.StepApply)
 		d := steps.Decision{State: o.State, Action: action}
-		check.EqualIn(t, nameOf(action), want, o.Keeps(d))
+		check.EqualIn(t, nameOf(action), keepsConfig, o.Keeps(d))
 
-		persisted(o)
+		keepsChange(o) // the node no longer runs its last good config
 		check.EqualIn(t, nameOf(action)+" in a later stage", false, o.Keeps(d))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// The previous Talos has etcd 3.6, which cannot read 3.7 data. etcd converts the data once all members run 3.7.
 func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 	var (
 		oldServer = steps.EtcdVersions{Server: "3.6.12", Storage: "3.6.0"}
@@ -22,7 +23,7 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 		stopped   steps.EtcdVersions
 	)
 
-	etcdRuns := func(own steps.EtcdVersions, peers ...steps.EtcdVersions) event {
+	ownAndPeers := func(own steps.EtcdVersions, peers ...steps.EtcdVersions) event {
 		stateOf := map[steps.EtcdVersions]nodeopstest.Health{oldServer: up, newServer: up, newData: up, stopped: down}
 		states := []nodeopstest.Health{stateOf[own]}
 
@@ -30,29 +31,30 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 			states = append(states, stateOf[peer])
 		}
 
-		return all(downtimeAllowed, etcdMembers(states...), func(o *steps.Operation) { o.Etcd, o.EtcdPeers = own, peers })
+		return all(downtimeAllowed, ownAndPeerEtcd(states...), func(o *steps.Operation) { o.Etcd, o.EtcdPeers = own, peers })
 	}
-	unwritten := func(o *steps.Operation) { o.EtcdWrites = etcd.Unwritten }
+	unwritten := func(o *steps.Operation) { o.EtcdWrites = etcd.Unwritten } // since the last boot
 	writtenEarlier := func(o *steps.Operation) { o.State.Record.EtcdWritten = true }
 
 	transitions{
-		"the first of three is down":       {from: "Verify", given: all(neverReady, etcdRuns(stopped, oldServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the second of three runs":         {from: "Verify", given: all(neverReady, etcdRuns(newServer, newServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the last of three is down":        {from: "Verify", given: all(neverReady, etcdRuns(stopped, newServer, newServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the last has just started":        {from: "Verify", given: all(neverReady, etcdRuns(newServer, newServer, newServer)), to: "Verify", stuck: true, message: "storage version"},
-		"the last has run":                 {from: "Verify", given: all(neverReady, etcdRuns(stopped, newData, newData), unwritten), to: "Verify", stuck: true, message: "storage version"},
-		"quorum depends on it":             {from: "Verify", given: all(neverReady, etcdRuns(newServer, oldServer, stopped)), to: "Verify", stuck: true, message: "must be healthy"},
-		"the only one has a pinned image":  {from: "Verify", given: all(neverReady, etcdRuns(oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the only one has never run":       {from: "Verify", given: all(neverReady, etcdRuns(stopped), unwritten), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the only one may have run":        {from: "Verify", given: all(neverReady, etcdRuns(stopped)), to: "Verify", stuck: true, message: "storage version"},
-		"the only one ran before a reboot": {from: "Verify", given: all(neverReady, etcdRuns(stopped), unwritten, writtenEarlier), to: "Verify", stuck: true, message: "ichor reboot cp0"},
+		"the first of three is down":       {from: "Verify", given: all(neverReady, ownAndPeers(stopped, oldServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the second of three runs":         {from: "Verify", given: all(neverReady, ownAndPeers(newServer, newServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the last of three is down":        {from: "Verify", given: all(neverReady, ownAndPeers(stopped, newServer, newServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the last has just started":        {from: "Verify", given: all(neverReady, ownAndPeers(newServer, newServer, newServer)), to: "Verify", stuck: true, message: "storage version"},
+		"the last has run":                 {from: "Verify", given: all(neverReady, ownAndPeers(stopped, newData, newData), unwritten), to: "Verify", stuck: true, message: "storage version"},
+		"quorum depends on it":             {from: "Verify", given: all(neverReady, ownAndPeers(newServer, oldServer, stopped)), to: "Verify", stuck: true, message: "must be healthy"},
+		"the only one has a pinned image":  {from: "Verify", given: all(neverReady, ownAndPeers(oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the only one has never run":       {from: "Verify", given: all(neverReady, ownAndPeers(stopped), unwritten), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the only one may have run":        {from: "Verify", given: all(neverReady, ownAndPeers(stopped)), to: "Verify", stuck: true, message: "storage version"},
+		"the only one ran before a reboot": {from: "Verify", given: all(neverReady, ownAndPeers(stopped), unwritten, writtenEarlier), to: "Verify", stuck: true, message: "ichor reboot cp0"},
 	}.check(t, upgradeAt)
 }
 
+// The ready timeout is 20 minutes. It shrinks to one minute while etcd keeps exiting, and to five if the API is down for lack of a time sync.
 func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 	givenUp := reports(health.Check{Name: health.CheckKubelet, Problem: "it has failed", GivenUp: true})
-	noTime := all(reports(health.Check{Name: health.CheckTime, Problem: "no time"}), etcdMembers(down), downtimeAllowed, after(6*time.Minute))
-	outage := func(o *steps.Operation) { o.Verdict.EndpointFails, o.EtcdWrites = true, etcd.Unwritten }
+	noTimeSyncFor6m := all(reports(health.Check{Name: health.CheckTime, Problem: "no time"}), ownAndPeerEtcd(down), downtimeAllowed, after(6*time.Minute))
+	endpointDown := func(o *steps.Operation) { o.Verdict.EndpointFails, o.EtcdWrites = true, etcd.Unwritten }
 	exits := func(service string) event {
 		return reports(health.Check{Name: service, Problem: "it exits", Severity: health.Crashing})
 	}
@@ -60,16 +62,16 @@ func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 	transitions{
 		"Talos has given up":              {from: "Verify", given: all(upgraded, givenUp), to: "Rollback", calls: steps.Rollback{}, failed: true, message: "it has failed"},
 		"etcd exits during the boot":      {from: "Verify", given: all(upgraded, exits(health.CheckEtcd)), to: "Verify"},
-		"the time is late":                {from: "Verify", given: all(upgraded, noTime), to: "Verify"},
-		"the API waits for the time":      {from: "Verify", given: all(upgraded, noTime, outage), to: "Rollback", calls: steps.Rollback{}, failed: true, message: "no time"},
+		"the time is late":                {from: "Verify", given: all(upgraded, noTimeSyncFor6m), to: "Verify"},
+		"the API waits for the time":      {from: "Verify", given: all(upgraded, noTimeSyncFor6m, endpointDown), to: "Rollback", calls: steps.Rollback{}, failed: true, message: "no time"},
 		"etcd keeps exiting":              {from: "Verify", given: all(upgraded, exits(health.CheckEtcd), twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
 		"the kubelet may wait for an API": {from: "Verify", given: all(upgraded, exits(health.CheckKubelet), twoMinutesLater), to: "Verify"},
 	}.check(t, upgradeAt)
 }
 
 func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
-	stuck := all(neverReady, etcdMembers(down, up, up))
-	requested := func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindReboot] = "request" }
+	stuck := all(neverReady, ownAndPeerEtcd(down, up, up))
+	rebootRequested := func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindReboot] = "request" }
 	served := func(o *steps.Operation) { o.State.History.Rebooted = "request" }
 	locked := func(o *steps.Operation) { o.Settings.Hold = nodeops.Blocked("Locked", "it is locked") }
 	newInstaller := func(o *steps.Operation) {
@@ -77,10 +79,10 @@ func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 	}
 
 	transitions{
-		"requested":                       {from: "Verify", given: all(stuck, requested), to: "RebootAgain", calls: steps.RebootAgain{}},
-		"already served":                  {from: "Verify", given: all(stuck, requested, served), to: "Verify", stuck: true},
-		"locked":                          {from: "Verify", given: all(stuck, requested, locked), to: "Verify", stuck: true, message: "it is locked"},
-		"quorum depends on it":            {from: "Verify", given: all(stuck, requested, etcdMembers(up, up, down)), to: "Verify", stuck: true, message: "must be healthy"},
+		"requested":                       {from: "Verify", given: all(stuck, rebootRequested), to: "RebootAgain", calls: steps.RebootAgain{}},
+		"already served":                  {from: "Verify", given: all(stuck, rebootRequested, served), to: "Verify", stuck: true},
+		"locked":                          {from: "Verify", given: all(stuck, rebootRequested, locked), to: "Verify", stuck: true, message: "it is locked"},
+		"quorum depends on it":            {from: "Verify", given: all(stuck, rebootRequested, ownAndPeerEtcd(up, up, down)), to: "Verify", stuck: true, message: "must be healthy"},
 		"an installer image is no repair": {from: "Verify", given: all(stuck, newInstaller), to: "Verify", stuck: true},
 	}.check(t, upgradeAt)
 }
@@ -89,5 +91,5 @@ func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 	o := upgradeAt(nodeops.StepReboot, installed, rebooted)
 	o.State.History.Armed.Failed, o.Assessment.Goals[nodeops.KindReboot] = true, "request"
 
-	check.Equal(t, "request", steps.Next(*o).State.History.Rebooted)
+	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.Rebooted)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Each case is a decision to go from one step to another with an action, made from a cached or a fresh state of Longhorn.
 func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 	cached, fresh := longhorn.NewState(&longhorn.Objects{Cached: true}), longhorn.NewState(&longhorn.Objects{})
 
@@ -50,9 +51,10 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 
 func TestRebootAwaitsThePodsOfOperatorsButNoBarePod(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
-	o.Workloads = []nodeops.Workload{{Kind: nodeops.KindPod, Name: "pg-1", Operator: "pg"}, {Kind: nodeops.KindPod, Name: "bare"}}
+	operated := nodeops.Workload{Kind: nodeops.KindPod, Name: "pg-1", Operator: "pg"}
+	o.Workloads = []nodeops.Workload{operated, {Kind: nodeops.KindPod, Name: "bare"}}
 
-	check.Equal(t, o.Workloads[:1], steps.Next(*o).State.Record.Workloads)
+	check.Equal(t, []nodeops.Workload{operated}, steps.Next(*o).State.Record.Workloads)
 }
 
 // rebuilding makes the node the only one of Longhorn, with a replica that is copied to some percentage.
@@ -79,19 +81,19 @@ engines:
 }
 
 func TestOperationWaitsForLonghornWhileThatCanHelp(t *testing.T) {
-	halfCopied := all(hasStorage, rebuilding(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
-	notStarted := all(hasStorage, func(o *steps.Operation) { o.Disruption.Longhorn = longhorn.NewState(&longhorn.Objects{}) })
-	evicts := func(o *steps.Operation) {
+	halfCopied := all(hadLonghorn, rebuilding(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
+	notStarted := all(hadLonghorn, func(o *steps.Operation) { o.Disruption.Longhorn = longhorn.NewState(&longhorn.Objects{}) })
+	evictsReplicas := func(o *steps.Operation) {
 		o.Disruption.Request.Policy.Reboot.Strategy = bootstrapv1.StorageStrategyEvict
 	}
 
 	transitions{
-		"a rebuild advances":            {from: "Heal", given: all(halfCopied, anHourLater, rebuilding(60)), to: "Heal", message: "60% copied"},
-		"it can no longer be read":      {from: "Heal", given: all(halfCopied, anHourLater, longhornUnreadable), to: "Heal", stuck: true, message: "no progress"},
-		"it stalls":                     {from: "Heal", given: all(halfCopied, anHourLater), to: "Heal", stuck: true, message: "no progress"},
-		"it starts over":                {from: "Heal", given: all(halfCopied, anHourLater, rebuilding(10)), to: "Heal", stuck: true, message: "no progress"},
-		"Longhorn may still start":      {from: "Heal", given: all(notStarted, twoMinutesLater), to: "Heal", message: "waiting for storage"},
-		"it may need the pending work":  {from: "Heal", given: all(notStarted, anHourLater), to: idle, failed: true, message: "did not recover"},
-		"no node can take the replicas": {from: "EvictReplicas", given: all(evicts, rebuilding(50)), to: "Restore", postponed: true, message: "data"},
+		"a rebuild advances":                     {from: "Heal", given: all(halfCopied, pastDeadline, rebuilding(60)), to: "Heal", message: "60% copied"},
+		"it can no longer be read":               {from: "Heal", given: all(halfCopied, pastDeadline, longhornUnreadable), to: "Heal", stuck: true, message: "no progress"},
+		"it stalls":                              {from: "Heal", given: all(halfCopied, pastDeadline), to: "Heal", stuck: true, message: "no progress"},
+		"it starts over":                         {from: "Heal", given: all(halfCopied, pastDeadline, rebuilding(10)), to: "Heal", stuck: true, message: "no progress"},
+		"Longhorn may still start":               {from: "Heal", given: all(notStarted, twoMinutesLater), to: "Heal", message: "waiting for storage"},
+		"it never starts, so other work goes on": {from: "Heal", given: all(notStarted, pastDeadline), to: idle, failed: true, message: "did not recover"},
+		"no node can take the replicas":          {from: "EvictReplicas", given: all(evictsReplicas, rebuilding(50)), to: "Restore", postponed: true, message: "data"}, // the volume's name
 	}.check(t, upgradeAt)
 }

@@ -12,20 +12,21 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Try mode lasts 5 minutes. A revert is excused crashes for the first minute, and a change that the user insists on is confirmed halfway.
 func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	outdated := reports(health.Check{Name: "kube-apiserver pod", Problem: "it has its previous config", Severity: health.Outdated})
 	revert := purpose(nodeops.PurposeRevert)
 
 	transitions{
-		"a crash":                          {from: "Try", given: all(inTryMode, crashing), to: "Undo", failed: true, message: "it keeps exiting"},
-		"a crash with the old config":      {from: "Try", given: all(inTryMode, crashing, outdated), to: "Try"},
-		"a crash just after a revert":      {from: "Try", given: all(inTryMode, crashing, revert), to: "Try"},
-		"a crash long after a revert":      {from: "Try", given: all(inTryMode, crashing, revert, twoMinutesLater), to: "Undo", failed: true},
-		"insisting leaves time to restart": {from: "Try", given: all(inTryMode, crashing, insisted, twoMinutesLater), to: "Try"},
-		"insisting confirms after that":    {from: "Try", given: all(inTryMode, crashing, insisted, after(3*time.Minute)), to: "Try", calls: steps.Confirm{}},
-		"unhealthy past the timeout":       {from: "Try", given: all(inTryMode, unhealthy, anHourLater), to: "Undo", failed: true, message: "its Node is not ready"},
-		"it has failed on another node":    {from: "Try", given: all(inTryMode, takeBackOrdered, rolloutFailed), to: "Undo"},
-		"orders for an earlier rollout":    {from: "Try", given: all(inTryMode, takeBackOrdered), to: "Try"},
+		"a crash":                          {from: "Try", given: all(triesChange, apiServerCrashes), to: "Undo", failed: true, message: "it keeps exiting"},
+		"a crash with the old config":      {from: "Try", given: all(triesChange, apiServerCrashes, outdated), to: "Try"},
+		"a crash just after a revert":      {from: "Try", given: all(triesChange, apiServerCrashes, revert), to: "Try"},
+		"a crash long after a revert":      {from: "Try", given: all(triesChange, apiServerCrashes, revert, twoMinutesLater), to: "Undo", failed: true},
+		"insisting leaves time to restart": {from: "Try", given: all(triesChange, apiServerCrashes, insisted, twoMinutesLater), to: "Try"},
+		"insisting confirms after that":    {from: "Try", given: all(triesChange, apiServerCrashes, insisted, after(3*time.Minute)), to: "Try", calls: steps.Confirm{}},
+		"unhealthy past the timeout":       {from: "Try", given: all(triesChange, nodeNotReady, pastDeadline), to: "Undo", failed: true, message: "its Node is not ready"},
+		"it has failed on another node":    {from: "Try", given: all(triesChange, takeBackOrdered, rolloutFailed), to: "Undo"},
+		"orders for an earlier rollout":    {from: "Try", given: all(triesChange, takeBackOrdered), to: "Try"},
 	}.check(t, changeAt)
 }
 
@@ -36,38 +37,39 @@ func TestFailingProbeCountsUnlessAnotherProblemExplainsIt(t *testing.T) {
 			o.State.Record.ProbeFailed = now.Add(-o.Timing.Tolerance)
 		}
 	}
-	resolver, writes := keepsFailing(health.ProbeResolver), keepsFailing(health.ProbeWrites)
+	resolverFails, writesFail := keepsFailing(health.ProbeResolver), keepsFailing(health.ProbeWrites)
 	acceptsWrites := reports(health.Check{Name: health.ProbeWrites, Probe: true})
 	notServing := func(o *steps.Operation) { o.Disruption.APIServers[0].NotReady = "it is starting" }
 
 	transitions{
-		"the only problem":                  {from: "Try", given: all(inTryMode, resolver), to: "Undo", failed: true, message: "no response"},
-		"the Node is not ready":             {from: "Try", given: all(inTryMode, onControlPlane, unhealthy, acceptsWrites, resolver), to: "Try"},
-		"a ready API server rejects writes": {from: "Try", given: all(inTryMode, onControlPlane, unhealthy, writes), to: "Undo", failed: true},
-		"a starting one rejects writes":     {from: "Try", given: all(inTryMode, onControlPlane, notServing, writes), to: "Try"},
+		"the only problem":                  {from: "Try", given: all(triesChange, resolverFails), to: "Undo", failed: true, message: "no response"},
+		"the Node is not ready":             {from: "Try", given: all(triesChange, onControlPlane, nodeNotReady, acceptsWrites, resolverFails), to: "Try"},
+		"a ready API server rejects writes": {from: "Try", given: all(triesChange, onControlPlane, nodeNotReady, writesFail), to: "Undo", failed: true},
+		"a starting one rejects writes":     {from: "Try", given: all(triesChange, onControlPlane, notServing, writesFail), to: "Try"},
 	}.check(t, changeAt)
 }
 
+// The node runs its old config unless a case specifies another. A call may take 20 s to arrive.
 func TestLiveChangeFollowsTheConfigThatTheNodeReports(t *testing.T) {
 	bootedFromDisk := func(o *steps.Operation) { o.Node.Persistent = nil }
 
 	transitions{
 		"canceled before the call":       {from: "Apply", given: withoutLease, to: idle},
-		"canceled, but already applied":  {from: "Apply", given: all(withoutLease, persisted), to: "Verify"},
+		"canceled, but already applied":  {from: "Apply", given: all(withoutLease, keepsChange), to: "Verify"},
 		"the call may be in flight":      {from: "Try", to: "Try"},
 		"the call was lost":              {from: "Try", given: after(30 * time.Second), to: idle, postponed: true, message: "did not reach the node"},
-		"Talos has undone a change":      {from: "Try", given: all(onControlPlane, anHourLater), to: "Undo", failed: true, message: "did not confirm"},
-		"Talos has undone a revert":      {from: "Try", given: all(onControlPlane, anHourLater, purpose(nodeops.PurposeRevert)), to: "Undo"},
-		"the previous config is known":   {from: "Undo", given: inTryMode, to: "Undo", calls: steps.Undo{}},
-		"the previous config is unknown": {from: "Undo", given: all(inTryMode, bootedFromDisk), to: "Undo", message: "waiting for Talos"},
-		"a confirmation has arrived":     {from: "Undo", given: persisted, to: "Recover"},
+		"Talos has undone a change":      {from: "Try", given: all(onControlPlane, pastDeadline), to: "Undo", failed: true, message: "did not confirm"},
+		"Talos has undone a revert":      {from: "Try", given: all(onControlPlane, pastDeadline, purpose(nodeops.PurposeRevert)), to: "Undo"},
+		"the previous config is known":   {from: "Undo", given: triesChange, to: "Undo", calls: steps.Undo{}},
+		"the previous config is unknown": {from: "Undo", given: all(triesChange, bootedFromDisk), to: "Undo", message: "waiting for Talos"},
+		"a confirmation has arrived":     {from: "Undo", given: keepsChange, to: "Recover"},
 	}.check(t, changeAt)
 }
 
 func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 	o := changeAt(nodeops.StepMoveVIP, onControlPlane, holdsVIP)
 
-	for _, want := range []steps.Action{steps.MoveVIP{}, steps.MoveVIP{WithLeadership: true}, nil} {
+	for _, want := range []steps.Action{steps.MoveVIP{}, steps.MoveVIP{WithLeadership: true}, nil} { // the address stays, so the third decision gives up
 		d := steps.Next(*o)
 		check.Equal(t, want, d.Action)
 
@@ -79,8 +81,8 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 
 func TestPassWithSeveralComponentsBlamesTheOneThatFails(t *testing.T) {
 	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
-	o := changeAt(nodeops.StepTry, onControlPlane, inTryMode, reports(inUse))
-	o.State.Record.Work.Component, o.State.Record.Work.Along = health.CheckAPIServer, []string{"kube-scheduler", health.CheckKubelet}
+	o := changeAt(nodeops.StepTry, onControlPlane, triesChange, reports(inUse))
+	o.State.Record.Work.Component, o.State.Record.Work.Along = health.CheckAPIServer, []string{"kube-scheduler", health.CheckKubelet} // all three restart
 
 	o.State = steps.Next(*o).State
 	check.EqualIn(t, "the previous API server may hold the port", nodeops.StepTry, o.State.Record.Step)
@@ -88,6 +90,6 @@ func TestPassWithSeveralComponentsBlamesTheOneThatFails(t *testing.T) {
 	o.Health = health.Checks{{Name: health.CheckAPIServer, Problem: "unknown flag", Severity: health.Crashing}}
 	check.EqualIn(t, "any other crash is undone at once", nodeops.StepUndo, steps.Next(*o).State.Record.Step)
 
-	o.Health, o.Now = health.Checks{{Name: "kube-scheduler", Problem: "it is not ready"}}, now.Add(290*time.Second)
+	o.Health, o.Now = health.Checks{{Name: "kube-scheduler", Problem: "it is not ready"}}, now.Add(o.Timing.RestartTimeout-10*time.Second) // past the deadline
 	check.EqualIn(t, "the excused crash is not blamed later", "kube-scheduler", steps.Next(*o).State.Failure.Check)
 }

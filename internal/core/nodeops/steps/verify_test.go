@@ -16,24 +16,24 @@ func TestNodeMustStayHealthyForLongerIfStaticPodsRestart(t *testing.T) {
 	staticPod := func(o *steps.Operation) { o.State.Record.Workloads = []nodeops.Workload{{Kind: nodeops.KindStaticPod}} }
 
 	transitions{
-		"a worker":                   {from: "Try", given: inTryMode, to: "Try", message: "healthy for 10s"},
-		"a worker with a static pod": {from: "Try", given: all(inTryMode, staticPod), to: "Try", message: "healthy for 30s"},
-		"a control-plane node":       {from: "Try", given: all(inTryMode, onControlPlane), to: "Try", message: "healthy for 30s"},
-		"an urgent revert on it":     {from: "Try", given: all(inTryMode, onControlPlane, purpose(nodeops.PurposeUrgentRevert)), to: "Try", message: "healthy for 10s"},
+		"a worker":                   {from: "Try", given: triesChange, to: "Try", message: "healthy for 10s"},
+		"a worker with a static pod": {from: "Try", given: all(triesChange, staticPod), to: "Try", message: "healthy for 30s"},
+		"a control-plane node":       {from: "Try", given: all(triesChange, onControlPlane), to: "Try", message: "healthy for 30s"},
+		"an urgent revert on it":     {from: "Try", given: all(triesChange, onControlPlane, purpose(nodeops.PurposeUrgentRevert)), to: "Try", message: "healthy for 10s"},
 	}.check(t, changeAt)
 }
 
 func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
-	notReady := all(persisted, unhealthy, after(6*time.Minute)) // between the restart timeout and the ready timeout
+	notReady := all(keepsChange, nodeNotReady, after(6*time.Minute)) // between the restart timeout (5m) and the ready timeout (20m)
 	noEndpoint := func(o *steps.Operation) { o.Verdict.EndpointFails = true }
 
 	transitions{
 		"a slow node":                       {from: "Verify", given: notReady, to: "Verify"},
-		"a crash":                           {from: "Verify", given: all(notReady, crashing), to: "Verify", stuck: true, failed: true, message: "it keeps exiting"},
-		"a crash, but the user insists":     {from: "Verify", given: all(notReady, crashing, insisted), to: "Verify"},
+		"a crash":                           {from: "Verify", given: all(notReady, apiServerCrashes), to: "Verify", stuck: true, failed: true, message: "it keeps exiting"},
+		"a crash, but the user insists":     {from: "Verify", given: all(notReady, apiServerCrashes, insisted), to: "Verify"},
 		"no endpoint, on the control plane": {from: "Verify", given: all(notReady, noEndpoint, onControlPlane), to: "Verify", stuck: true, failed: true},
 		"no endpoint, on a worker":          {from: "Verify", given: all(notReady, noEndpoint), to: "Verify"},
-		"the change is corrected":           {from: "Verify", given: all(notReady, corrected), to: idle, failed: true, message: "did not become ready"},
+		"the change is corrected":           {from: "Verify", given: all(notReady, configCorrected), to: idle, failed: true, message: "did not become ready"},
 	}.check(t, changeAt)
 }
 
@@ -45,13 +45,13 @@ func TestOperationSyncsManifestsOnlyIfTheAPIIsReachable(t *testing.T) {
 	}
 
 	transitions{
-		"reachable":   {from: "Try", given: all(persisted, manifest, reports(health.Check{Name: "Node"})), to: "SyncManifests"},
-		"unreachable": {from: "Try", given: all(persisted, manifest, neverReachable), to: idle},
+		"reachable":   {from: "Try", given: all(keepsChange, manifest, reports(health.Check{Name: "Node"})), to: "SyncManifests"},
+		"unreachable": {from: "Try", given: all(keepsChange, manifest, neverReachable), to: idle},
 	}.check(t, changeAt)
 }
 
 func TestKubeletIsRestartedAFewTimesIfAStaticPodStaysEndedAfterAnUndo(t *testing.T) {
-	for _, result := range []steps.Result{{}, {Error: "timeout"}} {
+	for _, result := range []steps.Result{{}, {Error: "timeout"}} { // whether the restart succeeds or fails
 		o := changeAt(nodeops.StepRecover, onControlPlane, reports(health.Check{Name: health.CheckAPIServer, Problem: "it was rejected", Ended: true}))
 
 		var restarts []time.Duration
@@ -62,6 +62,6 @@ func TestKubeletIsRestartedAFewTimesIfAStaticPodStaysEndedAfterAnUndo(t *testing
 			}
 		}
 
-		check.Equal(t, []time.Duration{30 * time.Second, time.Minute, 90 * time.Second}, restarts)
+		check.EqualIn(t, "three restarts, one per stability period", []time.Duration{30 * time.Second, time.Minute, 90 * time.Second}, restarts)
 	}
 }

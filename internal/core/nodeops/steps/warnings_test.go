@@ -14,7 +14,7 @@ import (
 
 func TestWarningEndsWithItsCause(t *testing.T) {
 	g, o := NewWithT(t), changeAt(idle, withoutLease)
-	o.State = o.State.Awaiting(nodeops.Outages{stalled(web)})
+	o.State = o.State.Awaiting(nodeops.Outages{stalled(webApp)})
 	o.State.History.Warning, o.State.History.Warned = "no canary", now
 
 	warnings := func() string {
@@ -23,7 +23,7 @@ func TestWarningEndsWithItsCause(t *testing.T) {
 		return o.State.History.Warnings()
 	}
 
-	o.Outages = nodeops.Outages{nodeops.UnreadOutage(web)}
+	o.Outages = nodeops.Outages{nodeops.UnreadOutage(webApp)}
 	g.Expect(warnings()).To(Equal("no canary; Deployment shop/web is not available: it is stalled"), "the workload cannot be read")
 
 	o.Outages = nil
@@ -39,9 +39,9 @@ func TestRevertThatIsProbablyARepairSkipsTheCanary(t *testing.T) {
 		unhealthy  bool
 		firstStep  nodeops.Step
 	}{
-		"a recent change":   {changedAgo: 10 * time.Minute, firstStep: nodeops.StepApply},
-		"an unhealthy node": {changedAgo: 48 * time.Hour, unhealthy: true, firstStep: nodeops.StepApply},
-		"neither":           {changedAgo: 48 * time.Hour, firstStep: nodeops.StepCanaryBefore},
+		"a change of the last hour":     {changedAgo: 10 * time.Minute, firstStep: nodeops.StepApply},
+		"an unhealthy node":             {changedAgo: 48 * time.Hour, unhealthy: true, firstStep: nodeops.StepApply},
+		"an old change, a healthy node": {changedAgo: 48 * time.Hour, firstStep: nodeops.StepCanaryBefore},
 	} {
 		o := &newCanaryNode(kubeletChange).Operation
 		o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), Previous: kubeletChange.ConfigHash}

@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// Talos 1.12 supports Kubernetes 1.30 to 1.35, 1.13 supports 1.31 to 1.36, and 1.14 supports 1.32 to 1.37. A hop is the built-in release of its minor.
 func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 	recent, old := nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.12.11", "v1.30.4")
 	newest, modest := nodeopstest.Versions("v1.14.1", "v1.37.0"), nodeopstest.Versions("v1.14.1", "v1.33.1")
@@ -64,15 +65,16 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 
 func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.34.3"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
-	path := j.Path()
+	path := j.Path() // its first hop is Talos v1.13.9
 
 	g.Expect(path.ControlPlaneSpec(&j.Spec, "v1.34.3").Version).To(Equal("v1.34.3"))
 	g.Expect(path.ControlPlaneSpec(&j.Spec, "").Version).To(Equal("v1.34.3"), "a new Machine")
 	g.Expect(path.KubeletFor(j.Worker.Runs, "v1.37.0")).To(Equal("v1.34.3"))
 	g.Expect(path.Waiting("w")).To(And(HaveField("Reason", controlplanev1.OperationQueuedReason), HaveField("Message", ContainSubstring("Talos v1.13.9"))))
-	g.Expect(j.Spec.Version).To(Equal("v1.37.0"))
+	g.Expect(j.Spec.Version).To(Equal("v1.37.0"), "the spec itself is unchanged")
 }
 
+// The etcd of Talos v1.13.0 is too old to run beside that of v1.14.1, so the path has a hop at v1.13.9.
 func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
 
