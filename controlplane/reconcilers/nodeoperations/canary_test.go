@@ -21,6 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+const noBrokenTalos = "" // for RunCanaries: volumes attach on every Talos version
+
 func noCanaryIsLeft(c *bubble.Cluster) {
 	c.T.Helper()
 	c.RunFor(5 * bubble.Tick)
@@ -36,7 +38,7 @@ const otherSchedulerName = "{kind: KubeSchedulerConfig, kubeSchedulerConfig: {co
 func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-			placed := c.RunCanaries(bubble.TalosNext)
+			placed := c.RunCanaries(bubble.TalosNext) // no volume attaches on this version
 			bubble.Must(c.Kubernetes.Create(c.Ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Provisioner: longhornapi.CSIDriver}))
 
 			for _, name := range []string{"w1", "w2"} {
@@ -58,28 +60,28 @@ func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 			c.SetTalos("w", bubble.TalosLast)
 			c.Converge()
 			noCanaryIsLeft(c)
-			c.Expect(*placed).To(HaveLen(1))
+			c.Expect(*placed).To(HaveLen(1), "only the pool's first node runs the canary")
 		}),
 		"canary-cannot-resolve-names": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-			c.Patch("first", "", `{kind: SysctlConfig, sysctlConfig: {params: {fs.aio-max-nr: "65537"}}}`)
+			c.Patch("first", "", `{kind: SysctlConfig, sysctlConfig: {params: {fs.aio-max-nr: "65537"}}}`) // no canary can run yet
 			c.Converge()
 			c.Expect(c.Plan().Warnings).To(ContainElement(ContainSubstring("the canary pod could not run: the cluster has not elected a kube-scheduler")))
 
-			placed := c.RunCanaries("")
+			placed := c.RunCanaries(noBrokenTalos)
 			c.Patch("second", "", bubble.Sysctl)
 			c.Converge()
 			c.Expect(*placed).To(HaveExactElements("cp1", "w1"), "a harmless change is tested once in each pool")
 
-			c.TakesBack(func() { c.Patch("dns", "w", "{kind: KubeletConfig, kubeletConfig: {clusterDNS: [10.96.0.53]}}") }, "a new pod cannot resolve")
+			c.TakesBack(func() { c.Patch("dns", "w", "{kind: KubeletConfig, kubeletConfig: {clusterDNS: [10.96.0.53]}}") }, "a new pod cannot resolve") // no DNS server has that address
 			c.DeletePatch("dns")
 			noCanaryIsLeft(c)
 		}),
 		"changed-scheduler-leads-only-on-the-last-node": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
-			placed := c.RunCanaries("")
+			placed := c.RunCanaries(noBrokenTalos)
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
 
 			c.TakesBack(func() { c.Patch("harm", "cp", otherSchedulerName) }, "kube-scheduler has not scheduled it")
-			c.Expect(*placed).To(HaveExactElements("cp2", "cp3", "cp1"))
+			c.Expect(*placed).To(HaveExactElements("cp2", "cp3", "cp1"), "the scheduler of cp1 leads")
 			c.DeletePatch("harm")
 			c.Converge()
 
@@ -89,14 +91,10 @@ func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 			noCanaryIsLeft(c)
 		}),
 		"changed-api-server-serves-no-jobs": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
-			c.RunCanaries("")
+			c.RunCanaries(noBrokenTalos)
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.CanaryPod.TimeoutSeconds = 10 })
-			c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
-				if strings.HasPrefix(r.URL.Path, "/apis/batch/") && bubble.Runs("batch/v1=false")(node) {
-					return http.StatusNotFound
-				}
-
-				return 0
+			rejectIf(c, http.StatusNotFound, func(node *talossim.Node, r *http.Request) bool {
+				return strings.HasPrefix(r.URL.Path, "/apis/batch/") && bubble.Runs("batch/v1=false")(node)
 			})
 
 			c.TakesBack(func() {

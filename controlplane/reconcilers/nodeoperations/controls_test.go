@@ -51,7 +51,7 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 			c.SetTalos("w", bubble.TalosNext)
 			c.RunTo("w1", nodeops.StepInstall)
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-				spec.Windows = []controlplanev1.MaintenanceWindow{{Name: "later", Cron: "0 12 * * *", DurationMinutes: 60}}
+				spec.Windows = []controlplanev1.MaintenanceWindow{{Name: "later", Cron: "0 12 * * *", DurationMinutes: 60}} // the story starts at midnight
 			})
 			c.Reports(controlplanev1.OutsideWindowReason, "Machine w2", "maintenance window later opens at")
 			c.Expect(c.Events()).To(ContainElement(HavePrefix("Normal OutsideWindow")))
@@ -63,10 +63,10 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 				spec.Pools = []controlplanev1.NodeOperationsPool{{Name: "pool", MachineSelector: c.Selector("w"), RebootMode: controlplanev1.PowerCycleReboot}}
 			})
 			c.RequestReboot("w1")
-			c.Reports(gateClosed, "unreadable")
+			c.Reports(gateClosed, "unreadable") // its ConfigMap does not exist yet
 
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-				spec.Gates[0].Object.Name, spec.Gates[0].Object.Selector = "", &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels}
+				spec.Gates[0].Object.Name, spec.Gates[0].Object.Selector = "", &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels} // by label, not by name
 			})
 			setOpen(false)
 			c.Reports(gateClosed, "Ceph is degraded")
@@ -120,7 +120,7 @@ func TestRolloutSurvivesTheDrainOrTheNetworkOutageOfItsManager(t *testing.T) {
 			})
 			c.RequestReboot("w")
 			c.Converge()
-			c.Expect(c.Order()).To(HaveExactElements("w2", "w1"))
+			c.Expect(c.Order()).To(HaveExactElements("w2", "w1"), "the manager's node goes last")
 			c.Expect(c.HasPod("manager")).To(BeFalse())
 		}),
 		"manager-outside-loses-its-network": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
@@ -129,7 +129,7 @@ func TestRolloutSurvivesTheDrainOrTheNetworkOutageOfItsManager(t *testing.T) {
 			c.Converge()
 			c.Network.Offline.Store(true)
 			c.RestartManagerAfter(bubble.Tick)
-			c.RunFor(5 * bubble.Timing.Tolerance)
+			c.RunFor(5 * bubble.Timing.Tolerance) // long enough to blame the change, which must not happen
 			c.Network.Offline.Store(false)
 		}),
 	})
@@ -169,7 +169,7 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
 			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
 			tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
-			tcp.Spec.NodeOperations.EtcdSnapshot = controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Directory: "/elsewhere"}
+			tcp.Spec.NodeOperations.EtcdSnapshot = controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Directory: "/elsewhere"} // outside SnapshotRoot
 		})
 		c.EditMachines("w1", func(m *clusterv1.Machine) { m.Spec.Version = bubble.KubernetesNext })
 		c.Reports(controlplanev1.WaitingForSnapshotReason, "failed to take an etcd snapshot; retrying")
@@ -182,7 +182,7 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 				checksOfRemovedAPIs.Add(1)
 			}
 
-			return 0
+			return 0 // rejects nothing
 		})
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.EtcdSnapshot.Directory = directory })
 		c.RunTo("cp1", nodeops.StepTry)
@@ -191,7 +191,7 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 		c.Expect(c.Metric("ichor_etcd_snapshot_last_success_timestamp_seconds")).To(ConsistOf(BeNumerically(">", 0)))
 
 		c.Converge()
-		c.Expect(c.Order()).To(HaveExactElements("cp1", "cp1", "w1"))
+		c.Expect(c.Order()).To(HaveExactElements("cp1", "cp1", "w1"), "the control-plane components, then the kubelets")
 		c.Expect(checksOfRemovedAPIs.Load()).To(BeEquivalentTo(1))
 		c.Expect(c.Events()).NotTo(ContainElement(ContainSubstring("RemovedAPIsInUse")))
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Runs("kubelet:"+bubble.KubernetesNext))).To(Equal(2))
@@ -206,11 +206,11 @@ func TestScheduledSnapshotsAreTakenWhenTheyAreDue(t *testing.T) {
 		c.Expect(c.Metric("ichor_etcd_snapshot_last_success_timestamp_seconds")).To(BeEmpty())
 
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.EtcdSnapshot = controlplanev1.EtcdSnapshotSpec{Schedule: "2 * * * *", Directory: directory}
+			spec.EtcdSnapshot = controlplanev1.EtcdSnapshotSpec{Schedule: "2 * * * *", Directory: directory} // at minute 2 of each hour; it is now minute 0
 		})
 		c.RunFor(3 * time.Minute)
-		c.Expect(c.Events()).To(HaveExactElements(HavePrefix("Normal EtcdSnapshotSaved"), HavePrefix("Normal EtcdSnapshotSaved")))
-		c.Expect(c.Metric("ichor_etcd_snapshot_due_timestamp_seconds")).To(ConsistOf(float64(bubble.CertificateTime.Add(62 * time.Minute).Unix())))
+		c.Expect(c.Events()).To(HaveExactElements(HavePrefix("Normal EtcdSnapshotSaved"), HavePrefix("Normal EtcdSnapshotSaved")), "one at once, and one at 00:02")
+		c.Expect(c.Metric("ichor_etcd_snapshot_due_timestamp_seconds")).To(ConsistOf(float64(bubble.CertificateTime.Add(62*time.Minute).Unix())), "01:02")
 	})
 }
 
@@ -225,7 +225,7 @@ func TestTalosCAIsRotatedInThreePhases(t *testing.T) {
 		c.RunUntil("the CA is rotated", func() bool {
 			return bubble.Get(c, secrets.BundleName(bubble.ClusterName), &corev1.Secret{}).Annotations[controlplanev1.RotatedTalosCAAnnotation] == "first"
 		})
-		c.Expect(c.Order()).To(HaveLen(3 * 2))
+		c.Expect(c.Order()).To(HaveLen(3*2), "three phases on two nodes")
 		c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(oldCA))).To(BeZero())
 	})
 }

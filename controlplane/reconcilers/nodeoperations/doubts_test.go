@@ -36,7 +36,7 @@ func makeInterruptible(c *bubble.Cluster, node string) {
 func TestLabelIsAppliedAtOnceUnlessItLeavesAWorkloadNoNode(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"label-waits-for-nothing": bubble.Shape{ControlPlanes: 3, Workers: 2}.Story(func(c *bubble.Cluster) {
-			c.RunDaemonSet("w1", bubble.Runs("edge: public"))
+			c.RunDaemonSet("w1", bubble.Runs("edge: public")) // its pod fails with the label, but no check waits for it
 
 			began := time.Now()
 
@@ -49,11 +49,11 @@ func TestLabelIsAppliedAtOnceUnlessItLeavesAWorkloadNoNode(t *testing.T) {
 
 			c.Patch("label", "w", edgeLabel("public"))
 			c.Converge()
-			c.RunDaemonSet("w1", func(*talossim.Node) bool { return false })
+			c.RunDaemonSet("w1", func(*talossim.Node) bool { return false }) // its pod never fails
 			mergeInto(c, &appsv1.DaemonSet{ObjectMeta: bubble.InDefault("agent")}, `{"spec": {"template": {"spec": {"nodeSelector": {"edge": "public"}}}}}`)
 
 			bubble.Edit(c, "label", &bootstrapv1.TalosConfigPatch{}, func(patch *bootstrapv1.TalosConfigPatch) {
-				patch.Spec = c.NewPatch("label", "w", edgeLabel("publik")).Spec
+				patch.Spec = c.NewPatch("label", "w", edgeLabel("publik")).Spec // a typo
 			})
 			c.Stops(stranded, "insist")
 			c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs("edge: public"))).To(Equal(2))
@@ -79,19 +79,19 @@ func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItsFailureFollowsTheCha
 			fails = false
 		}),
 		"application-follows-a-change-with-a-reboot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-			reconcile := c.RunDaemonSet("w1", bubble.Stores(bubble.EnvironmentMark))
+			reconcile := c.RunDaemonSet("w1", bubble.Stores(bubble.EnvironmentMark)) // its pod fails while w1 has the change
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
 			c.TakesBack(func() {
 				c.Patch("harm", "w", bubble.Environment)
 
-				// Each reboot and the rest of its operation can fit between two ticks.
+				// The change, the comparison and the second attempt. Each reboot and the rest of its operation can fit between two ticks.
 				for range 3 {
 					c.RunTo("w1", nodeops.StepReboot)
 					c.RunTo("w1", nodeops.StepRestore)
 					reconcile()
 				}
 			}, agentIsDown)
-			c.Expect(c.Node("w2").Boots()).To(Equal(1))
+			c.Expect(c.Node("w2").Boots()).To(Equal(1), "w2 never reboots")
 			c.DeletePatch("harm")
 		}),
 		"interruptible-worker-is-reclaimed": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {

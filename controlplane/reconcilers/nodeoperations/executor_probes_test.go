@@ -26,22 +26,22 @@ import (
 )
 
 func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
-	current := &nodeops.Record{ID: "current"}
+	current := &nodeops.Record{ID: runningID}
 	ranBefore := func(o *operation) { o.shared.baseline("w1", current).ran[health.ProbeAPIPort] = true }
 	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
 
-	const skipped, fails = "no status", "the API server port probe can no longer run: no status"
+	const notRun, skipped, fails = "", "no status", "the API server port probe can no longer run: no status"
 
 	variants[string]{
-		"Apply":                {given: all(step(nodeops.StepApply), ranBefore, failedBefore), want: skipped},
-		"Prepare":              {given: all(step(nodeops.StepPrepare), ranBefore), want: skipped},
-		"Try":                  {given: ranBefore, want: fails},
-		"Verify":               {given: all(step(nodeops.StepVerify), ranBefore), want: fails},
-		"Retest":               {given: all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), want: fails},
-		"Undo":                 {given: step(nodeops.StepUndo), want: ""},
-		"could not run before": {want: skipped},
-		"failed before":        {given: failedBefore, want: "it already failed before the change"},
+		"Apply precedes the change": {given: all(step(nodeops.StepApply), ranBefore, failedBefore), want: skipped},
+		"Prepare precedes it too":   {given: all(step(nodeops.StepPrepare), ranBefore), want: skipped},
+		"Try":                       {given: ranBefore, want: fails},
+		"Verify":                    {given: all(step(nodeops.StepVerify), ranBefore), want: fails},
+		"Retest":                    {given: all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), want: fails},
+		"Undo":                      {given: step(nodeops.StepUndo), want: notRun},
+		"could not run before":      {want: skipped},
+		"failed before":             {given: failedBefore, want: "it already failed before the change"},
 	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (result string) {
 		for _, check := range o.runProbes(t.Context(), talos.Node{Err: errors.New("no status")}) {
 			result += check.Problem + check.Skipped
@@ -55,7 +55,7 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 	probe := func(name string) func(*operation) {
 		return func(o *operation) { o.State.Record.Work.Probes = []string{name} }
 	}
-	later := func(o *operation) { o.Now = testTime.Add(time.Minute) }
+	later := func(o *operation) { o.Now = testTime.Add(time.Minute) } // the config is in effect by then
 
 	variants[bool]{
 		"image pull":        {given: all(probe(health.ProbeImagePull), later), want: true},
@@ -63,8 +63,8 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 		"resolver":          {given: all(probe(health.ProbeResolver), later), want: false},
 		"not yet in effect": {given: probe(health.ProbeImagePull), want: false},
 		"before the change": {given: all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), want: true},
-	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) (keepsPass bool) {
-		passed, run := o.shared.baseline("w1", &nodeops.Record{ID: "current"}).passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
+	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) (skipsNextTime bool) {
+		passed, run := o.shared.baseline("w1", &nodeops.Record{ID: runningID}).passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
 		passed[run] = true
 
 		o.runProbes(t.Context(), talos.Node{})
@@ -98,6 +98,7 @@ func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
 }
 
 func TestUnreachableAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
+	const ownPort, otherPort = 7443, 6443
 	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]}`
 
 	peerAt := func(port int) func(*operation) {
@@ -106,21 +107,21 @@ func TestUnreachableAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing
 
 	variants[bool]{
 		"only node":            {want: false},
-		"port of a peer":       {given: peerAt(7443), want: false},
-		"port of the endpoint": {given: all(peerAt(6443), func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 7443 }), want: false},
-		"other port":           {given: peerAt(6443), want: true},
+		"port of a peer":       {given: peerAt(ownPort), want: false},
+		"port of the endpoint": {given: all(peerAt(otherPort), func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Port = ownPort }), want: false},
+		"other port":           {given: peerAt(otherPort), want: true},
 	}.check(t, idleWorker, func(o *operation) (probeFails bool) {
 		ctx := workload.WithDialer(t.Context(), func(context.Context, string, string) (net.Conn, error) { return nil, errRefused })
 		must(o.Client.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "c-kubeconfig"}, Data: map[string][]byte{"value": []byte(kubeconfig)}}))
 
-		check, _ := (&prober{operation: o, node: talos.Node{Host: "127.0.0.1", APIServerPort: 7443}}).endpoint(ctx)
+		check, _ := (&prober{operation: o, node: talos.Node{Host: "127.0.0.1", APIServerPort: ownPort}}).endpoint(ctx) // it refuses connections
 
 		return check.Problem != ""
 	})
 }
 
 func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
-	known := func(names ...string) func(*operation) {
+	nodesWithAddresses := func(names ...string) func(*operation) {
 		var nodes []client.Object
 
 		for _, name := range names {
@@ -131,15 +132,15 @@ func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
 	}
 
 	variants[string]{
-		"all known":  {given: known("w1", "w2", "other"), want: "w2"},
-		"none known": {given: known(), want: ""},
+		"all known":  {given: nodesWithAddresses("w1", "w2", "filtered-out"), want: "w2"}, // w1 is the probed node
+		"none known": {given: nodesWithAddresses(), want: ""},
 		"unreadable": {given: disconnected, want: "fails"},
 	}.check(t, idleWorker, func(o *operation) (peerNames string) {
-		for _, name := range []string{"w1", "w2", "other"} {
+		for _, name := range []string{"w1", "w2", "filtered-out"} {
 			must(o.Client.Create(t.Context(), newMachine(name)))
 		}
 
-		peers, err := (&prober{operation: o}).peerAddresses(t.Context(), func(m *clusterv1.Machine) bool { return m.Name != "other" })
+		peers, err := (&prober{operation: o}).peerAddresses(t.Context(), func(m *clusterv1.Machine) bool { return m.Name != "filtered-out" })
 		if err != nil {
 			return "fails"
 		}

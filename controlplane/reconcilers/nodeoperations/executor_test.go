@@ -35,36 +35,38 @@ import (
 )
 
 func TestNodeIsPolledMoreOftenWhileAStepIsNewOrOnTrial(t *testing.T) {
-	old := func(o *operation) { o.Now = testTime.Add(time.Hour) }
+	anHourOld := func(o *operation) { o.Now = testTime.Add(time.Hour) }
+	r := newOperation().Reconciler
+	onTrial := r.OperationTiming.Settle / 4
 
 	variants[time.Duration]{
-		"healthy":        {given: func(o *operation) { o.result.ready = true }, want: time.Minute},
-		"not ready":      {want: 8 * time.Second},
+		"healthy":        {given: func(o *operation) { o.result.ready = true }, want: r.HealthInterval},
+		"not ready":      {want: r.PollInterval},
 		"new step":       {given: at(nodeops.StepDrain, restartWork), want: shortestInterval},
-		"old step":       {given: all(at(nodeops.StepDrain, restartWork), old), want: 8 * time.Second},
-		"trying":         {given: all(at(nodeops.StepTry, restartWork), old), want: 2500 * time.Millisecond},
-		"healthy so far": {given: all(at(nodeops.StepVerify, restartWork), old, func(o *operation) { o.State.Record.Healthy.Since = testTime }), want: 2500 * time.Millisecond},
+		"old step":       {given: all(at(nodeops.StepDrain, restartWork), anHourOld), want: r.PollInterval},
+		"trying":         {given: all(at(nodeops.StepTry, restartWork), anHourOld), want: onTrial},
+		"healthy so far": {given: all(at(nodeops.StepVerify, restartWork), anHourOld, func(o *operation) { o.State.Record.Healthy.Since = testTime }), want: onTrial},
 	}.check(t, idleWorker, (*operation).interval)
 }
 
 func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
-	hasWork := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
+	needsLightWork := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
 
 	variants[bool]{
-		"running":       {given: at(nodeops.StepTry, lightWork), want: true},
-		"granted":       {given: all(hasWork, granted("next")), want: true},
-		"not granted":   {given: hasWork, want: false},
-		"granted other": {given: granted("next"), want: false},
+		"running":                    {given: at(nodeops.StepTry, lightWork), want: true},
+		"granted":                    {given: all(needsLightWork, leaseIsFor(nextID)), want: true},
+		"not granted":                {given: needsLightWork, want: false},
+		"granted, but no light work": {given: leaseIsFor(nextID), want: false},
 	}.check(t, idleWorker, (*operation).hasLightWork)
 }
 
 func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 	variants[bool]{
-		"idle":            {want: true},
-		"light":           {given: all(at(nodeops.StepTry, lightWork), granted("current")), want: true},
-		"not granted":     {given: all(at(nodeops.StepTry, lightWork), granted("other")), want: false},
-		"not light":       {given: all(at(nodeops.StepTry, restartWork), granted("current")), want: false},
-		"runs the canary": {given: all(at(nodeops.StepCanaryAfter, lightWork), granted("current")), want: false},
+		"idle":                 {want: true},
+		"light":                {given: all(at(nodeops.StepTry, lightWork), leaseIsFor(runningID)), want: true},
+		"lease for other work": {given: all(at(nodeops.StepTry, lightWork), leaseIsFor(nextID)), want: false},
+		"not light":            {given: all(at(nodeops.StepTry, restartWork), leaseIsFor(runningID)), want: false},
+		"runs the canary":      {given: all(at(nodeops.StepCanaryAfter, lightWork), leaseIsFor(runningID)), want: false},
 	}.check(t, idleWorker, func(o *operation) (usesCache bool) {
 		must(o.State.Store(o.machine.Annotations))
 		must(errors.Join(o.Client.Create(t.Context(), o.machine), o.Client.Create(t.Context(), o.cluster), o.Client.Create(t.Context(), o.tcp)))
@@ -72,28 +74,28 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 		lease := nodeopstest.Must(disruption.Read(t.Context(), o.Client, o.cluster))
 		must(lease.Replace(t.Context(), o.Client, nil, map[string]disruption.Entry{"w1": {Operation: o.Granted}}))
 
-		o.APIReader = newOperation().Client
-		_, err := o.operationOf(t.Context(), client.ObjectKeyFromObject(o.machine))
+		o.APIReader = newOperation().Client // It is empty, so a live read of the Machine fails.
+		_, liveReadErr := o.operationOf(t.Context(), client.ObjectKeyFromObject(o.machine))
 
-		return err == nil
+		return liveReadErr == nil
 	})
 }
 
 func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	variants[bool]{
-		"idle":                {want: true},
-		"entry not released":  {given: granted("last"), want: true},
-		"next one is granted": {given: granted("next"), want: false},
-		"running":             {given: at(nodeops.StepTry, lightWork), want: false},
-		"unreachable":         {given: unreachable, want: false},
-		"deleted":             {given: deleted, want: false},
-		"old":                 {given: func(o *operation) { o.polled = testTime.Add(-finalPollLifetime) }, want: false},
-	}.check(t, func(o *operation) { o.State.History.Last, o.polled = "last", testTime }, func(o *operation) (reused bool) {
-		connect(t, o)
+		"idle":                    {want: true},
+		"last lease not released": {given: leaseIsFor(lastID), want: true},
+		"next one is granted":     {given: leaseIsFor(nextID), want: false},
+		"running":                 {given: at(nodeops.StepTry, lightWork), want: false},
+		"unreachable":             {given: unreachable, want: false},
+		"deleted":                 {given: deleted, want: false},
+		"the poll has expired":    {given: func(o *operation) { o.polled = testTime.Add(-finalPollLifetime) }, want: false},
+	}.check(t, func(o *operation) { o.State.History.Last, o.polled = lastID, testTime }, func(o *operation) (reused bool) {
+		connectToRefusingNodes(t, o)
 		o.keepFinalPoll(t.Context())
-		_, err := o.readNode(t.Context())
+		_, newPollErr := o.readNode(t.Context()) // No node responds, so a new poll fails.
 
-		return err == nil
+		return newPollErr == nil
 	})
 }
 
@@ -105,19 +107,21 @@ func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 		"other active config": {given: func(o *operation) { o.Node.Active = []byte("other") }, want: "other"},
 		"other stored config": {given: func(o *operation) { o.Node.Persistent = []byte("other") }, want: "new"},
 	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) {
-		o.Node.Active, o.Node.Persistent = []byte("new"), []byte("old")
+		o.Node.Active, o.Node.Persistent = []byte("new"), []byte("old") // the change from "old" to "new" is in try mode
 		o.State.Record.Work.ConfigHash, o.State.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active), nodeops.Hash(o.Node.Persistent)
 	}), func(o *operation) (assessedConfig string) { return string(o.assessedNode().Active) })
 }
 
-// outdated makes the Machine one that the TalosControlPlane updates in place.
-func outdated(o *operation) {
+// awaitsInPlaceUpdate makes the Machine one that the TalosControlPlane updates in place, from Kubernetes v1.35.4 to v1.36.1.
+func awaitsInPlaceUpdate(o *operation) {
 	o.tcp.Spec.Version, o.tcp.Spec.Rollout.Strategy.Type = "v1.36.1", controlplanev1.InPlaceRollout
 	o.machine.Spec.Version = "v1.35.4"
 	must(ctrl.SetControllerReference(o.tcp, o.machine, testScheme))
 }
 
 func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
+	const noInputs = "[]"
+
 	takenBack := func(o *operation) { o.State.History.Trial = nodeops.Trial{TakenBack: true, Inputs: "previous"} }
 	drifted := func(o *operation) { o.Assessment.Drifted = true }
 
@@ -125,17 +129,17 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 		"outdated":           {want: unchanged},
 		"in sync":            {given: inSync, want: `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
 		"running":            {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
-		"drifted":            {given: drifted, want: "[]"},
+		"drifted":            {given: drifted, want: noInputs},
 		"not activated":      {given: all(drifted, func(o *operation) { o.tcp.Annotations = nil }), want: unchanged},
 		"taken back":         {given: takenBack, want: "previous"},
-		"taken back earlier": {given: all(takenBack, annotated("earlier")), want: unchanged},
-		"taken back in sync": {given: all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), want: "[]"},
+		"taken back earlier": {given: all(takenBack, annotated("taken-back-before")), want: unchanged},
+		"taken back in sync": {given: all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), want: noInputs},
 	}.check(t, all(annotated(bootstrapv1.RunningInputsAnnotation), func(o *operation) {
 		o.Assessment.Inputs = []machineconfig.Source{{Kind: "Cluster", Name: "c"}, {Kind: "TalosConfigPatch", Name: "p"}, {Kind: "Secret", Name: "s"}}
-		o.result.generations = map[machineconfig.ObjectKey]int64{{Kind: "Cluster", Name: "c"}: 1, {Kind: "TalosConfigPatch", Name: "p"}: 2}
+		o.result.generations = map[machineconfig.ObjectKey]int64{{Kind: "Cluster", Name: "c"}: 1, {Kind: "TalosConfigPatch", Name: "p"}: 2} // a Cluster's is never recorded
 	}), func(o *operation) (annotation string) {
 		next := o.State
-		o.State.History.Trial.TakenBack = metav1.HasAnnotation(o.machine.ObjectMeta, "earlier")
+		o.State.History.Trial.TakenBack = metav1.HasAnnotation(o.machine.ObjectMeta, "taken-back-before") // in the stored state
 		must(o.describeConfig(o.machine.Annotations, next))
 
 		return o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
@@ -144,16 +148,16 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 
 func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	onPath := func(o *operation) { o.tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath }
-	upgrading := all(outdated, at(nodeops.StepPull, nodeops.Work{Component: "kubelet"}))
+	upgrading := all(awaitsInPlaceUpdate, at(nodeops.StepPull, nodeops.Work{Component: "kubelet"})) // to v1.36.1
 
 	variants[string]{
 		"begins":           {given: all(onPath, onControlPlane, upgrading), want: "v1.36.1"},
 		"without a path":   {given: all(onControlPlane, upgrading), want: unchanged},
 		"worker":           {given: all(onPath, upgrading), want: unchanged},
 		"not in sync":      {given: all(onPath, onControlPlane), want: unchanged},
-		"spec not updated": {given: all(inSync, outdated), want: unchanged},
+		"spec not updated": {given: all(inSync, awaitsInPlaceUpdate), want: unchanged},
 		"other work":       {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
-		"ends":             {given: inSync, want: ""},
+		"ends":             {given: inSync, want: ""}, // the annotation is removed
 	}.check(t, annotated(controlplanev1.KubernetesHopAnnotation), func(o *operation) (annotation string) {
 		o.recordHop(o.machine.Annotations, o.State)
 
@@ -163,7 +167,7 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 
 func TestOnlyAWorkerStopsAtAKubernetesVersionOnTheWay(t *testing.T) {
 	onPath := func(o *operation) {
-		o.path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path()
+		o.path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path() // its nodes still run v1.35.4
 	}
 
 	variants[string]{
@@ -186,14 +190,14 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 	}
 
 	variants[bool]{
-		"label":    {given: meanwhile(func(m *clusterv1.Machine) { m.Labels["other"] = "" }), want: true},
-		"spec":     {given: meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), want: false},
-		"replaced": {given: all(meanwhile(func(*clusterv1.Machine) {}), func(o *operation) { o.machine.UID = "earlier" }), want: false},
-		"abort": {given: meanwhile(func(m *clusterv1.Machine) {
+		"a label is added":        {given: meanwhile(func(m *clusterv1.Machine) { m.Labels["other"] = "" }), want: true},
+		"the spec changes":        {given: meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), want: false},
+		"the Machine is replaced": {given: all(meanwhile(func(*clusterv1.Machine) {}), func(o *operation) { o.machine.UID = "earlier" }), want: false},
+		"the user aborts": {given: meanwhile(func(m *clusterv1.Machine) {
 			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
 		}), want: false},
 	}.check(t, func(o *operation) { must(o.Client.Create(t.Context(), o.machine)) }, func(o *operation) (saved bool) {
-		return o.save(t.Context(), nodeops.State{History: nodeops.History{Last: "last"}}) == nil
+		return o.save(t.Context(), nodeops.State{History: nodeops.History{Last: lastID}}) == nil
 	})
 }
 
@@ -206,8 +210,10 @@ func TestEarlierConfigsAreKeptWhileTheyFit(t *testing.T) {
 		must(o.keep(t.Context()))
 	}
 
-	g.Expect(configsIn(nodeopstest.Must(o.readKept(t.Context())))).To(HaveExactElements([]byte("b"), HaveLen(len(large))))
+	g.Expect(configsIn(nodeopstest.Must(o.readKept(t.Context())))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
 }
+
+const noReads = 0
 
 func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 	type seen struct {
@@ -215,21 +221,21 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 		deletionWaits bool
 	}
 
-	leased := func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "current", Node: "w1"} }
+	leased := func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: runningID, Node: "w1"} }
 	disrupted := seen{disrupted: []string{"w1"}}
 
 	variants[seen]{
-		"idle":               {want: seen{}},
-		"about to start":     {given: leased, want: disrupted},
-		"reboots":            {given: all(leased, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: disrupted},
-		"live change":        {given: all(leased, at(nodeops.StepTry, restartWork)), want: seen{}},
-		"ended":              {given: all(leased, func(o *operation) { o.State.History.Last = "current" }), want: seen{}},
-		"deleted":            {given: deleted, want: seen{deletionWaits: true}},
-		"deleted and leased": {given: all(deleted, leased, at(nodeops.StepTry, restartWork)), want: disrupted},
-		"to be remediated":   {given: hasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), want: seen{deletionWaits: true}},
+		"idle":                    {want: seen{}},
+		"about to start":          {given: leased, want: disrupted},
+		"reboots":                 {given: all(leased, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: disrupted},
+		"live change":             {given: all(leased, at(nodeops.StepTry, restartWork)), want: seen{}},
+		"ended, but still leased": {given: all(leased, func(o *operation) { o.State.History.Last = runningID }), want: seen{}},
+		"deleted":                 {given: deleted, want: seen{deletionWaits: true}},
+		"deleted and leased":      {given: all(deleted, leased, at(nodeops.StepTry, restartWork)), want: disrupted},
+		"to be remediated":        {given: hasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), want: seen{deletionWaits: true}},
 	}.check(t, idleWorker, func(o *operation) seen {
 		must(o.State.Store(o.machine.Annotations))
-		must(o.observeDisruption(t.Context(), 0))
+		must(o.observeDisruption(t.Context(), noReads))
 
 		return seen{disrupted: o.Disruption.Request.Disrupted, deletionWaits: o.DeletionWaits}
 	})
@@ -241,7 +247,7 @@ func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 		"StopStorage": {given: at(nodeops.StepStopStorage, nodeopstest.Upgrade), want: true},
 		"Recheck":     {given: at(nodeops.StepRecheck, nodeopstest.Upgrade), want: true},
 	}.check(t, idleWorker, func(o *operation) bool {
-		must(o.observeDisruption(t.Context(), 0))
+		must(o.observeDisruption(t.Context(), noReads))
 
 		return o.Disruption.Request.Drained
 	})
@@ -250,18 +256,18 @@ func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 	const leavesCordon = ""
 
-	held := annotated(controlplanev1.GatesHookAnnotation)
+	heldByGates := annotated(controlplanev1.GatesHookAnnotation)
 
 	variants[string]{
 		"not deleted":         {want: "uncordons"},
 		"deleted":             {given: deleted, want: leavesCordon},
-		"deletion is held":    {given: all(deleted, held, func(o *operation) { o.State.Record.Evicting = true }), want: "uncordons"},
-		"held without a Node": {given: all(deleted, held, withoutNode), want: leavesCordon},
+		"deletion is held":    {given: all(deleted, heldByGates, func(o *operation) { o.State.Record.Evicting = true }), want: "uncordons"},
+		"held without a Node": {given: all(deleted, heldByGates, withoutNode), want: leavesCordon},
 		"unknown Node":        {given: withoutNode, want: "fails"},
 	}.check(t, idleWorker, func(o *operation) (outcome string) {
 		live := interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
 			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
-				outcome += "uncordons"
+				outcome += "uncordons" // an uncordon begins by reading the Node
 
 				return api.Get(ctx, key, object)
 			},
@@ -277,9 +283,9 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 
 func TestManagerIsTheSoleHostOnlyOnItsOwnNode(t *testing.T) {
 	variants[bool]{
-		"cannot move": {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1", soleHost: true} }, want: true},
-		"can move":    {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1"} }, want: false},
-		"other node":  {given: func(o *operation) { o.safety = safetyReading{managerNode: "w2", soleHost: true} }, want: false},
+		"on w1, and cannot move": {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1", soleHost: true} }, want: true},
+		"on w1, but can move":    {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1"} }, want: false},
+		"on another node":        {given: func(o *operation) { o.safety = safetyReading{managerNode: "w2", soleHost: true} }, want: false},
 	}.check(t, idleWorker, func(o *operation) (soleHost bool) {
 		return o.disruptionOf(&o.safety, o.machine, &restartWork, nil).SoleHost
 	})
@@ -292,7 +298,7 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 		"leaves Apply":    {given: at(nodeops.StepApply, restartWork), want: false},
 		"nothing skipped": {given: all(at(nodeops.StepTry, restartWork), func(o *operation) { o.Health = nil }), want: false},
 	}.check(t, func(o *operation) { o.Health = health.Checks{health.Skips("no route")} }, func(o *operation) (announcedOnce bool) {
-		o.announce(t.Context(), o.State)
+		o.announce(t.Context(), o.State) // the step stays, and then it ends
 		o.announce(t.Context(), o.State.At(nodeops.StepRestore, testTime))
 
 		return len(o.Recorder.(*events.FakeRecorder).Events) == 1
@@ -300,11 +306,13 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 }
 
 func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
+	const ofMachine, ofControlPlane = "v1.35.4", "v1.36.1"
+
 	variants[string]{
-		"in sync":     {given: inSync, want: "v1.36.1"},
-		"not in sync": {want: "v1.35.4"},
-		"other owner": {given: all(inSync, func(o *operation) { o.machine.OwnerReferences = nil }), want: "v1.35.4"},
-	}.check(t, outdated, func(o *operation) string {
+		"in sync":     {given: inSync, want: ofControlPlane},
+		"not in sync": {want: ofMachine},
+		"other owner": {given: all(inSync, func(o *operation) { o.machine.OwnerReferences = nil }), want: ofMachine},
+	}.check(t, awaitsInPlaceUpdate, func(o *operation) (machineVersion string) {
 		o.config.Name = "w1"
 		must(errors.Join(o.Client.Create(t.Context(), o.machine), o.Client.Create(t.Context(), o.config), o.completeUpdate(t.Context())))
 		must(o.Client.Get(t.Context(), client.ObjectKeyFromObject(o.machine), o.machine))
@@ -314,16 +322,16 @@ func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
 }
 
 func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
-	takenBack := func(o *operation) {
+	takeBackOrdered := func(o *operation) {
 		o.Verdict.FailedRollouts, o.Orders.TakeBack = map[string]bool{"rollout": true}, true
 	}
 
 	variants[bool]{
-		"no config work": {want: false},
-		"taken back":     {given: takenBack, want: true},
-		"never changed":  {given: all(takenBack, func(o *operation) { o.State.History.Trial.Rollout = "" }), want: false},
+		"no config work":                       {want: false},
+		"a take-back is ordered":               {given: takeBackOrdered, want: true},
+		"ordered, but it never had the change": {given: all(takeBackOrdered, func(o *operation) { o.State.History.Trial.Rollout = "" }), want: false},
 	}.check(t, func(o *operation) {
-		connect(t, o)
+		connectToRefusingNodes(t, o)
 
 		o.inputs = inputs.NewReader(o.Client, o.Client, o.Client)
 		o.Node.Version, o.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
@@ -333,7 +341,7 @@ func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 
 		o.State.History.Trial.Rollout = "rollout"
 	}, func(o *operation) (readsKeptConfigs bool) {
-		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // it can read nothing
+		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // It can read nothing, so an error shows an attempt.
 
 		return o.assess(t.Context()) != nil
 	})
@@ -355,7 +363,7 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 	}.check(t, func(o *operation) {
 		at(nodeops.StepTry, lightWork)(o)
 
-		cached, o.cluster.Spec.Paused = o.cluster.DeepCopy(), new(true)
+		cached, o.cluster.Spec.Paused = o.cluster.DeepCopy(), new(true) // only the live Cluster is paused
 		must(errors.Join(o.Client.Create(t.Context(), o.cluster), o.Client.Create(t.Context(), o.tcp), o.Client.Create(t.Context(), o.machine)))
 
 		o.Client = interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
@@ -369,18 +377,18 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 				return api.Get(ctx, key, object)
 			},
 		})
-	}, func(o *operation) (recordsCall bool) {
+	}, func(o *operation) (missesPause bool) {
 		grant := schedule.Admission{Granted: true, Machine: &nodeops.Machine{State: o.State}}
 		NewWithT(t).Expect(o.mustYield(t.Context(), []schedule.Admission{grant})).To(BeTrue(), "no further work is granted")
 
-		return o.claim(t.Context(), o.State) == nil
+		return o.claim(t.Context(), o.State) == nil // a claim permits the call to the node
 	})
 }
 
 func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
 	all(disconnected, at(nodeops.StepTry, restartWork))(o)
-	connect(t, o, o.machine)
+	connectToRefusingNodes(t, o, o.machine)
 	must(o.Client.Create(t.Context(), o.machine))
 
 	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
@@ -411,7 +419,7 @@ func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *test
 		"lost readiness": {given: all(wasReady, notReady), want: true},
 		"unreachable":    {given: all(wasReady, notReady, unreachable), want: false},
 	}.check(t, all(at(nodeops.StepTry, lightWork), func(o *operation) { o.Proven = true }), func(o *operation) (inspected bool) {
-		dialed := connect(t, o, o.machine)
+		dialed := connectToRefusingNodes(t, o, o.machine)
 		o.observeHealth(t.Context())
 
 		return len(dialed()) > 0
@@ -420,12 +428,12 @@ func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *test
 
 func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T) {
 	variants[bool]{
-		"control plane": {given: onControlPlane, want: true},
-		"worker":        {want: false},
-		"light":         {given: all(onControlPlane, at(nodeops.StepApply, lightWork)), want: false},
-		"unreachable":   {given: all(onControlPlane, unreachable), want: false},
-	}.check(t, idleWorker, func(o *operation) bool {
-		connect(t, o, o.machine)
+		"control plane":                {given: onControlPlane, want: true},
+		"worker":                       {want: false},
+		"no query for light work":      {given: all(onControlPlane, at(nodeops.StepApply, lightWork)), want: false},
+		"no query if known to be down": {given: all(onControlPlane, unreachable), want: false},
+	}.check(t, idleWorker, func(o *operation) (holdsVIP bool) {
+		connectToRefusingNodes(t, o, o.machine)
 
 		return o.holdsVIP(t.Context())
 	})
@@ -434,7 +442,7 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
 	o.RunsOutside = true
-	connect(t, o, o.machine)
+	connectToRefusingNodes(t, o, o.machine)
 
 	g.Expect(o.observe(t.Context())).To(Succeed())
 	g.Expect(o.Operation).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
@@ -443,24 +451,24 @@ func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
 
-	// Any request to the workload cluster would panic.
+	// There is no ClusterCache, so any request to the workload cluster would panic.
 	o.Settings.Canary.Image = "image"
-	o.observeStep(t.Context(), 0)
+	o.observeStep(t.Context(), noReads)
 
-	o.Settings.Canary.Image, o.Disruption.Unused = "", true
+	o.Settings.Canary.Image, o.Disruption.Unused = "", true // no canary, and a cluster that has never served
 	o.observeStep(t.Context(), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
 
 	g.Expect(o.Operation).To(And(HaveField("Undrained", ""), HaveField("Canary", BeZero())))
 }
 
 func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.T) {
-	missing := func(o *operation) { o.ClusterCache = workloadAPI{status: http.StatusNotFound} }
+	nodeNotFound := func(o *operation) { o.ClusterCache = workloadAPI{status: http.StatusNotFound} }
 
 	variants[string]{
-		"one of several": {want: "all pods"},
-		"only node":      {given: func(o *operation) { o.safety.singleNode = true }, want: "pods with volumes"},
-		"missing":        {given: missing, want: "fails"},
-		"never joined":   {given: all(missing, withoutNode), want: "nothing"},
+		"one of several":      {want: "all pods"},
+		"only node":           {given: func(o *operation) { o.safety.singleNode = true }, want: "pods with volumes"},
+		"its Node is missing": {given: nodeNotFound, want: "fails"},
+		"never joined":        {given: all(nodeNotFound, withoutNode), want: "nothing"},
 	}.check(t, func(o *operation) {
 		o.ClusterCache = workloadAPI{status: http.StatusOK}
 		o.shared.rememberUnjoined("w1", unjoinedNode{name: "w1"})

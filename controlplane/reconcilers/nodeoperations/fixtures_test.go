@@ -74,8 +74,8 @@ var testBundle = sync.OnceValue(func() *secrets.Bundle {
 
 var errRefused = errors.New("refused")
 
-// connect gives the operation a Talos client for Machines whose nodes all refuse connections. It returns those that were dialed.
-func connect(t *testing.T, o *operation, machines ...*clusterv1.Machine) (dialed func() []string) {
+// connectToRefusingNodes gives the operation a Talos client for some Machines. It returns those that were dialed.
+func connectToRefusingNodes(t *testing.T, o *operation, machines ...*clusterv1.Machine) (dialed func() []string) {
 	t.Helper()
 
 	var (
@@ -197,14 +197,16 @@ func all(changes ...func(*operation)) func(*operation) {
 
 func at(step nodeops.Step, work nodeops.Work) func(*operation) {
 	return func(o *operation) {
-		o.State.Record = nodeops.Record{ID: "current", Step: step, Work: work, Since: testTime}
+		o.State.Record = nodeops.Record{ID: runningID, Step: step, Work: work, Since: testTime}
 	}
 }
 
-func granted(id string) func(*operation) { return func(o *operation) { o.Granted = id } }
+func leaseIsFor(id string) func(*operation) { return func(o *operation) { o.Granted = id } }
 
-// unchanged is the value that annotated sets.
-const unchanged = "old"
+const (
+	lastID, runningID, nextID = "last", "current", "next" // of operations
+	unchanged                 = "old"                     // the value that annotated sets
+)
 
 func annotated(key string) func(*operation) {
 	return func(o *operation) { o.machine.Annotations[key] = unchanged }
@@ -232,7 +234,7 @@ func disconnected(o *operation) { o.ClusterCache = workloadAPI{} }
 
 func withoutNode(o *operation) { o.machine.Status.NodeRef.Name = "" }
 
-func uncovered(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.Kind = "Other" }
+func notTalosConfig(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.Kind = "Other" }
 
 func inSync(o *operation) { o.Assessment.InSync = true }
 

@@ -36,7 +36,7 @@ func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 		"sysctl": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 			c.Patch("sysctl", "", bubble.Sysctl)
 			c.Converge()
-			c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(bubble.SysctlMark))).To(Equal(3))
+			c.Expect(bubble.Count(c.Nodes(""), bubble.Stores(bubble.SysctlMark))).To(Equal(3), "cp1 and both workers")
 			c.Expect(c.Metric("ichor_control_plane_endpoint_up")).To(ConsistOf(1.0))
 			c.Expect(c.Metric("ichor_nodes")).To(ConsistOf(3.0))
 			c.Expect(c.Machine("w1").Annotations).To(And(
@@ -47,7 +47,7 @@ func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 			holder := c.World.VIPHolder().Name()
 			c.Patch("flag", "cp", bubble.APIServerFlag)
 			c.Converge()
-			c.Expect(c.Order()).To(HaveExactElements(Not(Equal(holder)), Not(Equal(holder)), holder))
+			c.Expect(c.Order()).To(HaveExactElements(Not(Equal(holder)), Not(Equal(holder)), holder), "the holder of the virtual IP goes last")
 		}),
 	})
 }
@@ -66,7 +66,7 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 			c.SetTalos("w1", bubble.TalosNext)
 			c.RunTo("w1", nodeops.StepInstall)
 			c.RunFor(bubble.Tick)
-			c.RestartManagerAfter(bubble.Tick)
+			c.RestartManagerAfter(bubble.Tick) // this ends the stream of the install call
 			c.Upgraded("w1")
 		}),
 		"install-is-aborted": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -82,12 +82,8 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 			c.Retry()
 		}),
 		"manifests-are-rejected": bubble.Shape{}.Story(func(c *bubble.Cluster) {
-			c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
-				if r.Method == http.MethodPatch && strings.Contains(r.URL.Path, "/daemonsets/") {
-					return http.StatusForbidden
-				}
-
-				return 0
+			rejectIf(c, http.StatusForbidden, func(_ *talossim.Node, r *http.Request) bool {
+				return r.Method == http.MethodPatch && strings.Contains(r.URL.Path, "/daemonsets/")
 			})
 			c.Patch("proxy", "cp", `{kind: KubeProxyConfig, kubeProxyConfig: {extraArgs: {v: ["2"]}}}`)
 			c.Reports(bubble.Stuck, "step SyncManifests", "the request was denied", "Resolve that, correct the change, or abort the operation")
@@ -106,7 +102,7 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 			c.Converge()
 
 			c.Node("w2").SetFaults(bubble.NotReady)
-			c.Reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2")
+			c.Reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2") // after insisting, nothing is taken back
 			c.Repair()
 		}),
 	})

@@ -28,21 +28,21 @@ type harm struct {
 	faults    talossim.Faults
 
 	// denies is the path of the requests that the API servers reject while a node has the change.
-	denies string
+	deniedPath string
 
 	// cause is part of the message that reports the failure.
 	cause string
 }
 
-// undoes requires that a harmful patch is never confirmed, and reaches only one node.
-func undoes(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
+// expectUndone requires that a harmful patch is never confirmed, and reaches only one node.
+func expectUndone(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
 	c.T.Helper()
 
 	changed := func(n *talossim.Node) bool { return !bytes.Equal(n.ActiveConfig(), n.Config()) }
 	operations := len(c.Order())
 
 	c.Network.Reject(func(_ *talossim.Node, r *http.Request) int {
-		if h.denies != "" && strings.Contains(r.URL.Path, h.denies) && slices.ContainsFunc(c.Nodes(""), changed) {
+		if h.deniedPath != "" && strings.Contains(r.URL.Path, h.deniedPath) && slices.ContainsFunc(c.Nodes(""), changed) {
 			return http.StatusServiceUnavailable
 		} else if strings.Contains(r.URL.Path, "/proxy") {
 			return http.StatusOK
@@ -61,6 +61,11 @@ func undoes(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
 	c.Expect(c.Order()).To(HaveLen(operations + 1))
 }
 
+// rejectIf makes the API servers respond to some requests with an error status.
+func rejectIf(c *bubble.Cluster, status int, matches func(*talossim.Node, *http.Request) bool) {
+	c.Network.Reject(func(node *talossim.Node, r *http.Request) int { return map[bool]int{true: status}[matches(node, r)] })
+}
+
 // addWebPod creates a pod with an HTTP health check, which the probe of pod traffic requests.
 func addWebPod(c *bubble.Cluster, node string) {
 	container := corev1.Container{Name: "web", Image: "registry.k8s.io/web:v1", ReadinessProbe: &corev1.Probe{}}
@@ -74,12 +79,15 @@ func addWebPod(c *bubble.Cluster, node string) {
 
 func TestProbesUndoHarmToAWorker(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		allowTalosAPI, allowKubeletAndTalosAPI := bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("tcp", "10250, 50000")
+		allowFlannel := bubble.AllowPorts("udp", "4789")
+
 		addWebPod(c, "w1")
 
 		for i, h := range []harm{
-			{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds to traffic between this node and another"},
-			{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("udp", "4789")}, cause: "from Machine cp1 to the kubelet at TCP port 10250"},
-			{documents: []string{bubble.BlockAll, bubble.AllowPorts("tcp", "10250, 50000")}, cause: "to Flannel at UDP port 4789"},
+			{documents: []string{bubble.Firewall}, deniedPath: "/proxy", cause: "Pod kube-system/web no longer responds to traffic between this node and another"},
+			{documents: []string{bubble.BlockAll, allowTalosAPI, allowFlannel}, cause: "from Machine cp1 to the kubelet at TCP port 10250"},
+			{documents: []string{bubble.BlockAll, allowKubeletAndTalosAPI}, cause: "to Flannel at UDP port 4789"},
 			{documents: []string{"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp.typo.invalid]}}}"}, cause: "no time server responds"},
 			{documents: []string{"{kind: KubeletConfig, kubeletConfig: {config: {evictionHard: {nodefs.available: 85%}}}}"}, cause: "its Node reports DiskPressure"},
 			{
@@ -87,12 +95,12 @@ func TestProbesUndoHarmToAWorker(t *testing.T) {
 				faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "connection refused)",
 			},
 		} {
-			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
+			expectUndone(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
 		}
 
 		patch := c.NewPatch("kubeprism", "w")
 		bubble.Must(yaml.Unmarshal([]byte("[{kind: KubePrismConfig}]"), &patch.Spec.Deletions))
-		undoes(c, patch, harm{cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"})
+		expectUndone(c, patch, harm{cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"})
 	})
 }
 
@@ -102,17 +110,17 @@ func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
 
 		for i, h := range []harm{
 			{documents: []string{bubble.BlockEtcd}, cause: "from Machine cp1 to etcd at TCP port 2380"},
-			{documents: []string{bubble.Firewall}, denies: "/proxy", cause: "Pod kube-system/web no longer responds"},
+			{documents: []string{bubble.Firewall}, deniedPath: "/proxy", cause: "Pod kube-system/web no longer responds"},
 			{documents: []string{"{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}"}, cause: "listens on port 7443"},
-			{documents: []string{bubble.APIServerFlag}, denies: "tokenreviews", cause: "the service account token probe can no longer run"},
+			{documents: []string{bubble.APIServerFlag}, deniedPath: "tokenreviews", cause: "the service account token probe can no longer run"},
 		} {
-			undoes(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
+			expectUndone(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
 		}
 
 		patch := c.NewPatch("no-vip", "cp2")
 		patch.Spec.Priority = new(int32(10))
 		bubble.Must(yaml.Unmarshal([]byte("[{kind: Layer2VIPConfig, name: "+bubble.EndpointHost+"}]"), &patch.Spec.Deletions))
-		undoes(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
+		expectUndone(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
 	})
 }
 
@@ -121,19 +129,15 @@ func TestAPIServerThatDeniesWritesIsUndoneAtOnce(t *testing.T) {
 		const plugin = "AlwaysDeny"
 
 		// Admission sees no read, so the server stays ready. It also denies the writes of its node's kubelet.
-		c.Network.Reject(func(node *talossim.Node, r *http.Request) int {
-			if r.Method != http.MethodGet && bubble.Runs(plugin)(node) {
-				return http.StatusForbidden
-			}
-
-			return 0
+		rejectIf(c, http.StatusForbidden, func(node *talossim.Node, r *http.Request) bool {
+			return r.Method != http.MethodGet && bubble.Runs(plugin)(node)
 		})
 
 		c.TakesBack(func() {
 			c.Patch("harm", "cp", "{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {enable-admission-plugins: ["+plugin+"]}}}")
 			c.RunTo("cp2", nodeops.StepTry)
 			c.RunFor(bubble.Timing.Settle)
-			c.Expect(bubble.Count(c.Nodes(""), bubble.Runs(plugin))).To(BeZero())
+			c.Expect(bubble.Count(c.Nodes(""), bubble.Runs(plugin))).To(BeZero(), "it is undone long before try mode ends")
 		}, "its API server rejects writes with status 403")
 		c.DeletePatch("harm")
 	})

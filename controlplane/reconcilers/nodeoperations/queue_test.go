@@ -166,12 +166,12 @@ func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 
 		for _, test := range []struct {
 			name, reason string
-			stop, resume func()
+			stop, resume func() // stop runs once all slots are filled; w9 must then get no try, and the plan has the reason
 		}{
 			{name: "gate", reason: gateClosed, stop: func() { setOpen(false) }, resume: func() { setOpen(true) }},
 			{name: "lock", reason: controlplanev1.MachineLockedReason, stop: func() { c.Lock("w9") }, resume: func() { c.Unlock("w9") }},
 			{name: "mode", reason: controlplanev1.PlanOnlyReason, stop: func() { setMode(controlplanev1.PlanOnlyMode) }, resume: func() { setMode("") }},
-			{name: "input", reason: controlplanev1.ConfigInvalidReason, stop: func() { c.Patch("invalid", "w9", invalidSysctl) }, resume: func() { c.DeletePatch("invalid") }},
+			{name: "input", reason: controlplanev1.ConfigInvalidReason, stop: func() { c.Patch("invalid", "w9", invalidHostname) }, resume: func() { c.DeletePatch("invalid") }},
 			{name: "node", reason: controlplanev1.OperationFailedReason, stop: func() { c.Node("w1").SetFaults(talossim.Faults{NodeNotReady: true}) }, resume: undo("node")},
 			{name: "endpoint", reason: controlplanev1.OperationFailedReason, stop: beginOutage, resume: undo("endpoint")},
 		} {
@@ -186,8 +186,8 @@ func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 			c.Converge()
 		}
 
-		c.Expect(listsInOutage).To(Receive(BeNumerically(">", 0)), "the next reading of the vitals ends the kept pass")
+		c.Expect(listsInOutage).To(Receive(BeNumerically(">", 0)), "an endpoint outage makes the scheduler list all Machines again")
 	})
 }
 
-const invalidSysctl = `{kind: HostnameConfig, hostnameConfig: {hostname: "not a name"}}`
+const invalidHostname = `{kind: HostnameConfig, hostnameConfig: {hostname: "not a name"}}`

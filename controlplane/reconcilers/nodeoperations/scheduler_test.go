@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,14 +30,14 @@ import (
 
 func TestOnlyChangesThatConcernOperationsWakeAMachine(t *testing.T) {
 	variants[bool]{
-		"other status": {given: func(o *operation) { o.machine.Status.Phase = "Running" }, want: false},
-		"spec":         {given: func(o *operation) { o.machine.Generation++ }, want: true},
-		"label":        {given: onControlPlane, want: true},
-		"annotation":   {given: annotated("other"), want: true},
-		"Node":         {given: withoutNode, want: true},
-		"address":      {given: func(o *operation) { o.machine.Status.Addresses = clusterv1.MachineAddresses{{}} }, want: true},
-		"boot":         {given: func(o *operation) { o.machine.Status.NodeInfo = &corev1.NodeSystemInfo{BootID: "next"} }, want: true},
-		"readiness":    {given: hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""), want: true},
+		"other status":       {given: func(o *operation) { o.machine.Status.Phase = "Running" }, want: false},
+		"spec":               {given: func(o *operation) { o.machine.Generation++ }, want: true},
+		"a label":            {given: onControlPlane, want: true},
+		"annotation":         {given: annotated("other"), want: true},
+		"its Node reference": {given: withoutNode, want: true},
+		"address":            {given: func(o *operation) { o.machine.Status.Addresses = clusterv1.MachineAddresses{{}} }, want: true},
+		"boot":               {given: func(o *operation) { o.machine.Status.NodeInfo = &corev1.NodeSystemInfo{BootID: "next"} }, want: true},
+		"readiness":          {given: hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""), want: true},
 	}.check(t, idleWorker, func(o *operation) (wakes bool) {
 		return machineChanged(event.UpdateEvent{ObjectOld: newMachine("w1"), ObjectNew: o.machine})
 	})
@@ -46,19 +45,19 @@ func TestOnlyChangesThatConcernOperationsWakeAMachine(t *testing.T) {
 
 func TestOnlyANewAssessmentOrHealthWakesTheScheduler(t *testing.T) {
 	variants[bool]{
-		"same":          {want: false},
-		"key":           {given: func(o *operation) { o.result.key = "new" }, want: true},
-		"revision":      {given: func(o *operation) { o.result.revision = "new" }, want: true},
-		"operation":     {given: func(o *operation) { o.result.last = "new" }, want: true},
-		"readiness":     {given: func(o *operation) { o.result.ready = true }, want: true},
-		"problem":       {given: func(o *operation) { o.result.problem = "new" }, want: true},
-		"service error": {given: func(o *operation) { o.result.serviceError = "new" }, want: true},
+		"nothing is new": {want: false},
+		"key":            {given: func(o *operation) { o.result.key = "new" }, want: true},
+		"revision":       {given: func(o *operation) { o.result.revision = "new" }, want: true},
+		"operation":      {given: func(o *operation) { o.result.last = "new" }, want: true},
+		"readiness":      {given: func(o *operation) { o.result.ready = true }, want: true},
+		"problem":        {given: func(o *operation) { o.result.problem = "new" }, want: true},
+		"service error":  {given: func(o *operation) { o.result.serviceError = "new" }, want: true},
 	}.check(t, idleWorker, func(o *operation) (wakes bool) { return o.shared.remember("w1", o.result) })
 }
 
-func TestOnlyTalosKindsAreServed(t *testing.T) {
+func TestOnlyMachinesWithTalosKindsAreServedWhileTheirClusterIsNotDeleted(t *testing.T) {
 	variants[bool]{
-		"Talos":                        {want: true},
+		"Talos kinds":                  {want: true},
 		"other control plane group":    {given: func(o *operation) { o.cluster.Spec.ControlPlaneRef.APIGroup = "other" }, want: false},
 		"other control plane kind":     {given: func(o *operation) { o.cluster.Spec.ControlPlaneRef.Kind = "Other" }, want: false},
 		"other bootstrap config group": {given: func(o *operation) { o.machine.Spec.Bootstrap.ConfigRef.APIGroup = "other" }, want: false},
@@ -68,7 +67,7 @@ func TestOnlyTalosKindsAreServed(t *testing.T) {
 		for _, object := range []client.Object{o.cluster, o.tcp, o.machine} {
 			must(o.Client.Create(t.Context(), object))
 
-			if len(object.GetFinalizers()) > 0 {
+			if len(object.GetFinalizers()) > 0 { // the cases mark what is to be deleted
 				must(o.Client.Delete(t.Context(), object))
 			}
 		}
@@ -78,41 +77,45 @@ func TestOnlyTalosKindsAreServed(t *testing.T) {
 }
 
 func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
-	held := all(annotated(controlplanev1.GatesHookAnnotation), hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""))
+	hasHookAndIsReady := all(annotated(controlplanev1.GatesHookAnnotation), hasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""))
 
 	variants[bool]{
-		"not deleted":        {want: true},
-		"deleted":            {given: all(held, deleted), want: true},
-		"never provisioned":  {given: all(held, deleted, func(o *operation) { o.machine.Spec.ProviderID = "" }), want: false},
-		"gate holds nothing": {given: all(held, func(o *operation) { o.tcp.Spec.NodeOperations.Gates[0].Deletions = "" }), want: false},
-		"Cluster is deleted": {given: all(held, deleted, func(o *operation) { o.cluster.DeletionTimestamp = o.machine.DeletionTimestamp }), want: false},
+		"the hook is added in advance": {want: true},
+		"deleted while w2 reboots":     {given: all(hasHookAndIsReady, deleted), want: true},
+		"never provisioned":            {given: all(hasHookAndIsReady, deleted, func(o *operation) { o.machine.Spec.ProviderID = "" }), want: false},
+		"no gate holds deletions":      {given: all(hasHookAndIsReady, func(o *operation) { o.tcp.Spec.NodeOperations.Gates[0].Deletions = "" }), want: false},
+		"Cluster is deleted":           {given: all(hasHookAndIsReady, deleted, func(o *operation) { o.cluster.DeletionTimestamp = o.machine.DeletionTimestamp }), want: false},
 	}.check(t, func(o *operation) {
 		o.tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{{Deletions: controlplanev1.HoldDeletions}}
 	}, func(o *operation) (hasHook bool) {
 		hasHook = metav1.HasAnnotation(o.machine.ObjectMeta, controlplanev1.GatesHookAnnotation)
 		o.Client = interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
 			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
-				hasHook = !hasHook
+				hasHook = !hasHook // each patch adds or removes it
 
 				return nil
 			},
 		})
 
-		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}}
+		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}} // unlike w3 and w4
 		v := &clusterView{all: []clusterv1.Machine{*o.machine}, lease: o.lease}
 		v.Spec, v.Machines = o.tcp.Spec.NodeOperations, []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
 		must(o.holdDeletions(t.Context(), v))
 
-		return hasHook && (!o.Deleting || strings.Contains(v.heldDeletion.Message, "Machine w2 must finish first"))
+		if hasHook && o.Deleting {
+			check.Contains(t, v.heldDeletion.Message, "Machine w2 must finish first")
+		}
+
+		return hasHook
 	})
 }
 
 func TestDeletionNeedsTheLeaseForEtcdOrStorage(t *testing.T) {
 	variants[schedule.Deletion]{
-		"worker":        {want: schedule.Deletion{}},
-		"control plane": {given: onControlPlane, want: schedule.Deletion{NeedsLease: true}},
-		"storage":       {given: annotated(controlplanev1.StoragePreDrainHookAnnotation), want: schedule.Deletion{NeedsLease: true}},
-		"leased":        {given: func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: disruption.Deletion} }, want: schedule.Deletion{Leased: true}},
+		"worker":             {want: schedule.Deletion{}},
+		"control plane":      {given: onControlPlane, want: schedule.Deletion{NeedsLease: true}},
+		"has a storage hook": {given: annotated(controlplanev1.StoragePreDrainHookAnnotation), want: schedule.Deletion{NeedsLease: true}},
+		"leased":             {given: func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: disruption.Deletion} }, want: schedule.Deletion{Leased: true}},
 	}.check(t, idleWorker, func(o *operation) schedule.Deletion {
 		deletion := deletionOf(o.machine, o.lease)
 
@@ -124,13 +127,13 @@ func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) 
 	notUpToDate := hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, "")
 
 	variants[bool]{
-		"stable":           {want: false},
-		"deleted":          {given: deleted, want: true},
-		"to be replaced":   {given: notUpToDate, want: true},
-		"updated in place": {given: all(notUpToDate, outdated), want: false},
-		"waits for a hop":  {given: hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, controlplanev1.MachineWaitingForUpgradePathReason), want: false},
-		"scaling":          {given: func(o *operation) { o.tcp.Spec.Replicas = new(int32(3)) }, want: true},
-		"not observed":     {given: func(o *operation) { o.tcp.Generation++ }, want: true},
+		"stable":                       {want: false},
+		"deleted":                      {given: deleted, want: true},
+		"to be replaced":               {given: notUpToDate, want: true},
+		"updated in place":             {given: all(notUpToDate, awaitsInPlaceUpdate), want: false},
+		"waits for a hop":              {given: hasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, controlplanev1.MachineWaitingForUpgradePathReason), want: false},
+		"scaling from one to three":    {given: func(o *operation) { o.tcp.Spec.Replicas = new(int32(3)) }, want: true},
+		"its spec is not observed yet": {given: func(o *operation) { o.tcp.Generation++ }, want: true},
 	}.check(t, onControlPlane, func(o *operation) bool { return o.controlPlaneChanging([]clusterv1.Machine{*o.machine}) })
 }
 
@@ -141,11 +144,11 @@ func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
 		node                                            *corev1.Node
 		talosReady, deleting, disconnected, unavailable bool
 	}{
-		"both are ready":                 {talosReady: true, node: ready},
-		"Talos is not ready":             {node: ready, unavailable: true},
-		"Talos is stopped by a deletion": {node: ready, deleting: true},
-		"the Node is missing":            {talosReady: true, unavailable: true},
-		"the Node cannot be read":        {talosReady: true, disconnected: true},
+		"both are ready":                 {talosReady: true, node: ready, unavailable: false},
+		"Talos is not ready":             {talosReady: false, node: ready, unavailable: true},
+		"Talos is stopped by a deletion": {talosReady: false, node: ready, deleting: true, unavailable: false},
+		"the Node is missing":            {talosReady: true, node: nil, unavailable: true},
+		"the Node cannot be read":        {talosReady: true, disconnected: true, unavailable: false},
 	} {
 		v, m := &clusterView{}, nodeops.Machine{Deleting: test.deleting}
 		v.Disconnected = test.disconnected
@@ -159,22 +162,22 @@ func TestSchedulerSeesTheWorkOfACoveredMachineAndWhatMayDelayIt(t *testing.T) {
 
 	ready := func(o *operation) { o.result.ready = true }
 	newInputs := func(o *operation) { o.revision = "new" }
-	newOperation := func(o *operation) { o.State.History.Last = "last" }
+	operationEnded := func(o *operation) { o.State.History.Last = "last" }
 
 	variants[seen]{
 		"assessed":                   {want: seen{hasWork: true}},
-		"new inputs":                 {given: newInputs, want: seen{hasWork: true, stale: true}},
-		"new operation":              {given: newOperation, want: seen{hasWork: true, stale: true}},
-		"running":                    {given: all(newOperation, at(nodeops.StepTry, lightWork)), want: seen{hasWork: true, leased: true}},
+		"inputs have changed since":  {given: newInputs, want: seen{hasWork: true, stale: true}},
+		"an operation has ended":     {given: operationEnded, want: seen{hasWork: true, stale: true}},
+		"running":                    {given: all(operationEnded, at(nodeops.StepTry, lightWork)), want: seen{hasWork: true, leased: true}},
 		"no Node":                    {given: withoutNode, want: seen{hasWork: true, unjoined: true}},
 		"no Node, but ready":         {given: all(withoutNode, ready), want: seen{hasWork: true}},
 		"no Node, and new inputs":    {given: all(withoutNode, newInputs), want: seen{unjoined: true}},
-		"no Node, and new operation": {given: all(withoutNode, newOperation), want: seen{unjoined: true}},
-		"endpoint":                   {given: func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, want: seen{hasWork: true, isEndpoint: true}},
-		"manager":                    {given: func(o *operation) { o.shared.managerNode = new("w1") }, want: seen{hasWork: true, runsManager: true}},
-		"skew":                       {given: func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, want: seen{hasWork: true, skewBlocks: true}},
-		"not covered":                {given: uncovered, want: seen{}},
-		"not covered, but leased":    {given: all(uncovered, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), want: seen{hasWork: true, leased: true}},
+		"no Node, and new operation": {given: all(withoutNode, operationEnded), want: seen{unjoined: true}},
+		"it is the endpoint":         {given: func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, want: seen{hasWork: true, isEndpoint: true}},
+		"it runs the manager":        {given: func(o *operation) { o.shared.managerNode = new("w1") }, want: seen{hasWork: true, runsManager: true}},
+		"its kubelet is too new":     {given: func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, want: seen{hasWork: true, skewBlocks: true}},
+		"not covered":                {given: notTalosConfig, want: seen{}},
+		"not covered, but leased":    {given: all(notTalosConfig, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), want: seen{hasWork: true, leased: true}},
 	}.check(t, func(o *operation) {
 		o.ClusterCache, o.result.Work, o.tcp.Status.Version = workloadAPI{}, lightWork, "v1.35.4"
 		o.machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
@@ -195,21 +198,21 @@ func TestSchedulerSeesTheWorkOfACoveredMachineAndWhatMayDelayIt(t *testing.T) {
 	})
 }
 
-func TestMachineWithoutANodeReportsOnlyProblemsOfItsConfig(t *testing.T) {
-	const isCurrent = true
+func TestMachineWithoutANodeReportsItsAssessedProblemUnlessItIsInSyncOrUnreachable(t *testing.T) {
+	const isCurrent, assessedProblem, noNodeYet = true, "the assessed problem", "the Machine has no Node yet"
 
 	problem := func(reason string) func(*operation) {
-		return func(o *operation) { o.result.Problem = nodeops.Blocked(reason, "own") }
+		return func(o *operation) { o.result.Problem = nodeops.Blocked(reason, assessedProblem) }
 	}
+	unsupportedUpgrade := problem(controlplanev1.UpgradeUnsupportedReason)
 
-	variants[bool]{
-		"none":           {want: false},
-		"invalid config": {given: problem(controlplanev1.ConfigInvalidReason), want: true},
-		"in sync":        {given: all(problem(controlplanev1.UpgradeUnsupportedReason), func(o *operation) { o.result.InSync = true }), want: false},
-		"unreachable":    {given: problem(controlplanev1.NodesUnknownReason), want: false},
-	}.check(t, idleWorker, func(o *operation) (reportsProblem bool) {
-		return assessmentWithoutNode(o.result, isCurrent).Problem.Message != "the Machine has no Node yet"
-	})
+	variants[string]{
+		"no problem":            {want: noNodeYet},
+		"invalid config":        {given: problem(controlplanev1.ConfigInvalidReason), want: assessedProblem},
+		"unsupported upgrade":   {given: unsupportedUpgrade, want: assessedProblem},
+		"the same, but in sync": {given: all(unsupportedUpgrade, func(o *operation) { o.result.InSync = true }), want: noNodeYet},
+		"unreachable":           {given: problem(controlplanev1.NodesUnknownReason), want: noNodeYet},
+	}.check(t, idleWorker, func(o *operation) string { return assessmentWithoutNode(o.result, isCurrent).Problem.Message })
 }
 
 func TestClusterHasNeverServedUnlessAnythingShowsIt(t *testing.T) {
@@ -223,14 +226,16 @@ func TestClusterHasNeverServedUnlessAnythingShowsIt(t *testing.T) {
 		"served elsewhere": {given: marked(controlplanev1.ServedElsewhereAnnotation, ""), want: false},
 		"initialized":      {given: func(o *operation) { o.tcp.Status.Initialization.ControlPlaneInitialized = new(true) }, want: false},
 		"has a Node":       {given: func(o *operation) { o.machine.Status.NodeRef.Name = "w1" }, want: false},
-	}.check(t, withoutNode, func(o *operation) bool { return o.neverServed([]clusterv1.Machine{*o.machine}) })
+	}.check(t, withoutNode, func(o *operation) (neverServed bool) { return o.neverServed([]clusterv1.Machine{*o.machine}) })
 }
 
 func TestVitalsAreSampledMoreOftenWhileARolloutIsWatched(t *testing.T) {
+	pollInterval, often := newOperation().PollInterval, nodeops.DefaultTiming().Tolerance/samplesPerTolerance
+
 	variants[time.Duration]{
-		"at rest":   {want: 8 * time.Second},
-		"watching":  {given: func(o *operation) { o.Verdict.Watching = true }, want: 2500 * time.Millisecond},
-		"undecided": {given: func(o *operation) { o.Verdict.Symptoms = rolloutwatch.Symptoms{{}: {}} }, want: 2500 * time.Millisecond},
+		"at rest":                {want: pollInterval},
+		"watching":               {given: func(o *operation) { o.Verdict.Watching = true }, want: often},
+		"a symptom is undecided": {given: func(o *operation) { o.Verdict.Symptoms = rolloutwatch.Symptoms{{}: {}} }, want: often},
 	}.check(t, idleWorker, func(o *operation) time.Duration {
 		o.shared.lastVerdict.Store(&o.Verdict)
 
@@ -242,12 +247,12 @@ func TestPlanNamesWhatIsNotActivatedOrNotCovered(t *testing.T) {
 	notActivated := func(o *operation) { o.tcp.Annotations = nil }
 
 	variants[string]{
-		"nothing":        {want: ""},
-		"not activated":  {given: notActivated, want: "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
-		"already stated": {given: all(notActivated, func(o *operation) { o.result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), want: ""},
-		"other Machine":  {given: uncovered, want: ". Node operations do not cover Machine w1"},
-		"pool Machine":   {given: all(uncovered, func(o *operation) { o.machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), want: ""},
-	}.check(t, disconnected, func(o *operation) string {
+		"nothing to add":               {want: ""},
+		"not activated":                {given: notActivated, want: "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
+		"the reason states it already": {given: all(notActivated, func(o *operation) { o.result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), want: ""},
+		"another bootstrap provider":   {given: notTalosConfig, want: ". Node operations do not cover Machine w1"},
+		"a MachinePool's Machine":      {given: all(notTalosConfig, func(o *operation) { o.machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), want: ""},
+	}.check(t, disconnected, func(o *operation) (addedToMessage string) {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: o.result.Problem.Reason}}
 		must(o.report(t.Context(), &clusterView{all: []clusterv1.Machine{*o.machine}}, plan))
 
@@ -268,16 +273,16 @@ func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	oneRow := HaveField("Nodes", HaveLen(1))
 
 	g.Expect(publish("first")).To(And(HaveField("Message", "first"), oneRow))
-	g.Expect(announced).To(BeEmpty())
+	g.Expect(announced).To(BeEmpty(), "a routine reason gets no Event")
 
 	plan.Reason = controlplanev1.GateClosedReason
 	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), oneRow))
 	g.Expect(announced).To(HaveLen(1))
 	g.Expect(publish("too soon")).To(And(HaveField("Message", "new reason"), oneRow))
 
-	o.Clock, plan.Nodes = clocktesting.NewFakePassiveClock(testTime.Add(time.Second)), make([]schedule.Row, 2)
+	o.Clock, plan.Nodes = clocktesting.NewFakePassiveClock(testTime.Add(publishInterval)), make([]schedule.Row, 2)
 	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), HaveField("Nodes", HaveLen(2))))
-	g.Expect(announced).To(HaveLen(1))
+	g.Expect(announced).To(HaveLen(1), "the same message gets no second Event")
 }
 
 func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
@@ -286,15 +291,15 @@ func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
 		"not joined": {given: all(onControlPlane, withoutNode), want: 0},
 		"deleted":    {given: all(onControlPlane, deleted), want: 0},
 		"worker":     {want: 0},
-	}.check(t, idleWorker, func(o *operation) int {
-		connect(t, o, o.machine)
+	}.check(t, idleWorker, func(o *operation) (apiServers int) {
+		connectToRefusingNodes(t, o, o.machine)
 		o.readControlPlane(t.Context(), &o.safety, []clusterv1.Machine{*o.machine})
 
 		return len(o.safety.apiServers)
 	})
 }
 
-func assessed(work nodeops.Work) func(*operation) {
+func needs(work nodeops.Work) func(*operation) {
 	return func(o *operation) { o.Assessment.Work, o.Assessment.Current = work, nodeopstest.Before }
 }
 
@@ -308,18 +313,18 @@ func view(o *operation) *clusterView {
 }
 
 func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
-	variants[[]string]{
-		"disruptive": {given: all(onControlPlane, assessed(restartWork)), want: []string{"cp2", "w1"}},
-		"light":      {given: all(onControlPlane, assessed(lightWork)), want: nil},
-		"worker":     {given: assessed(restartWork), want: nil},
+	variants[[]string]{ // w1 is the Machine with the work
+		"disruptive": {given: all(onControlPlane, needs(restartWork)), want: []string{"cp2", "w1"}},
+		"light":      {given: all(onControlPlane, needs(lightWork)), want: nil},
+		"worker":     {given: needs(restartWork), want: nil},
 	}.check(t, idleWorker, func(o *operation) (queried []string) {
 		other := newOperation()
 		other.machine.Name = "cp2"
 		onControlPlane(other)
 
-		// None of this work needs a snapshot, which would panic.
+		// Snapshots are on, but none of this work needs one. Taking one would panic.
 		o.tcp.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
-		dialed, v := connect(t, o, o.machine, other.machine), view(o)
+		dialed, v := connectToRefusingNodes(t, o, o.machine, other.machine), view(o)
 		nodeopstest.Must(o.admit(t.Context(), v))
 
 		return dialed()
@@ -328,14 +333,14 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 
 func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
 	variants[bool]{
-		"live":        {given: all(onControlPlane, assessed(restartWork)), want: true},
+		"live":        {given: all(onControlPlane, needs(restartWork)), want: true},
 		"no work":     {given: onControlPlane, want: false},
-		"light":       {given: all(onControlPlane, assessed(lightWork)), want: false},
-		"reboot":      {given: all(onControlPlane, assessed(nodeopstest.Upgrade)), want: false},
-		"unavailable": {given: all(onControlPlane, assessed(restartWork), unreachable), want: false},
-		"worker":      {given: assessed(restartWork), want: false},
+		"light":       {given: all(onControlPlane, needs(lightWork)), want: false},
+		"reboot":      {given: all(onControlPlane, needs(nodeopstest.Upgrade)), want: false},
+		"unavailable": {given: all(onControlPlane, needs(restartWork), unreachable), want: false},
+		"worker":      {given: needs(restartWork), want: false},
 	}.check(t, idleWorker, func(o *operation) (lookedUp bool) {
-		dialed := connect(t, o, o.machine)
+		dialed := connectToRefusingNodes(t, o, o.machine)
 		o.markVIPHolders(t.Context(), view(o))
 
 		return len(dialed()) > 0
@@ -355,11 +360,11 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 	}
 
 	variants[time.Time]{
-		"no gates": {want: time.Time{}},
-		"open":     {given: gate("true"), want: testTime},
-		"closed":   {given: gate("false"), want: time.Time{}},
-		"recorded": {given: all(gate("true"), recorded), want: earlier},
-	}.check(t, idleWorker, func(o *operation) time.Time {
+		"no gates":         {want: time.Time{}},
+		"open":             {given: gate("true"), want: testTime},
+		"closed":           {given: gate("false"), want: time.Time{}},
+		"recorded earlier": {given: all(gate("true"), recorded), want: earlier},
+	}.check(t, idleWorker, func(o *operation) (recordedOpenAt time.Time) {
 		o.ClusterCache = workloadWith(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
 		must(o.Client.Create(t.Context(), o.tcp))
 
@@ -379,10 +384,10 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	}
 
 	variants[bool]{
-		"insisted":   {given: insisted, want: false},
-		"failed":     {given: failed, want: false},
-		"overruled":  {given: all(insisted, failed), want: true},
-		"new orders": {given: hadOrders, want: true},
+		"insisted, without a failure": {given: insisted, want: false},
+		"failed, not insisted":        {given: failed, want: false},
+		"overruled":                   {given: all(insisted, failed), want: true},
+		"its orders are withdrawn":    {given: hadOrders, want: true},
 	}.check(t, idleWorker, func(o *operation) (woken bool) {
 		v := view(o)
 		v.Unused = true
@@ -394,17 +399,17 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 
 func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	watched := func(o *operation) { o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: testTime} }
-	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{}
+	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{} // a new reading finds no problem
 
 	variants[nodeops.Vitals]{
-		"recent":              {want: reused},
-		"old":                 {given: func(o *operation) { o.shared.vitals.time = time.Time{} }, want: readAgain},
-		"with control plane":  {given: all(onControlPlane, watched, func(o *operation) { o.shared.vitals.controlPlane = true }), want: reused},
-		"lacks control plane": {given: all(onControlPlane, watched), want: readAgain},
-		"manager is inside":   {given: func(o *operation) { o.shared.vitals.time, o.shared.lastNoResponse = time.Time{}, testTime }, want: readAgain},
-		"endpoint responds":   {given: func(o *operation) { o.shared.vitals.time, o.RunsOutside = time.Time{}, true }, want: readAgain},
+		"recent":                                  {want: reused},
+		"old":                                     {given: func(o *operation) { o.shared.vitals.time = time.Time{} }, want: readAgain},
+		"they cover the watched control plane":    {given: all(onControlPlane, watched, func(o *operation) { o.shared.vitals.controlPlane = true }), want: reused},
+		"they lack the watched control plane":     {given: all(onControlPlane, watched), want: readAgain},
+		"old, and the manager is inside":          {given: func(o *operation) { o.shared.vitals.time, o.shared.lastNoResponse = time.Time{}, testTime }, want: readAgain},
+		"old, outside, and the endpoint responds": {given: func(o *operation) { o.shared.vitals.time, o.RunsOutside = time.Time{}, true }, want: readAgain},
 	}.check(t, func(o *operation) { o.shared.vitals = timedVitals{Vitals: reused, time: testTime} }, func(o *operation) nodeops.Vitals {
-		connect(t, o)
+		connectToRefusingNodes(t, o)
 
 		v := view(o)
 		v.Timing = o.Timing
@@ -418,7 +423,7 @@ func TestManagerDialsTheControlPlaneAndTwoWorkersToConcludeThatNothingResponds(t
 	const endpointFails = true
 
 	g, o, v := NewWithT(t), newOperation(), &clusterView{}
-	dialed := connect(t, o, newMachine("w1"), newMachine("w2"), newMachine("w3"), newMachine("cp1"))
+	dialed := connectToRefusingNodes(t, o, newMachine("w1"), newMachine("w2"), newMachine("w3"), newMachine("cp1"))
 	v.Machines = []nodeops.Machine{{Name: "w1"}, {Name: "w2"}, {Name: "w3"}, {Name: "cp1", ControlPlane: true}}
 
 	g.Expect(o.nothingResponds(t.Context(), v, endpointFails)).To(BeTrue())
@@ -431,5 +436,5 @@ func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 	o.tcp.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
 	o.tcp.Annotations[controlplanev1.EtcdSnapshotAnnotation] = string(nodeopstest.Must(json.Marshal(record)))
 
-	g.Expect(o.checkSnapshot(t.Context(), &nodeops.Machine{Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}})).To(BeZero())
+	g.Expect(o.checkSnapshot(t.Context(), &nodeops.Machine{Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}})).To(BeZero(), "nothing blocks the upgrade")
 }

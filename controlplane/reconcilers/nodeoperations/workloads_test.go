@@ -23,19 +23,19 @@ func TestRolloutDoesNotContinueUntilANodeAndItsWorkloadsAreBack(t *testing.T) {
 			const reserved = "{kind: KubeletConfig, kubeletConfig: {config: {kubeReserved: {cpu: 1900m}}}}"
 
 			staysFull := false
-			c.RunDaemonSet("w1", func(node *talossim.Node) bool { return staysFull || bubble.Runs("1900m")(node) })
+			c.RunDaemonSet("w1", func(node *talossim.Node) bool { return staysFull || bubble.Runs("1900m")(node) }) // when its pod does not fit
 			c.TakesBack(func() { c.Patch("harm", "w", reserved) }, agentIsDown)
 
 			c.Retry()
 			c.RunTo("w1", nodeops.StepCompare)
 			c.RunTo("w1", nodeops.StepUndo)
-			staysFull = true
+			staysFull = true // the undo of the second attempt does not help
 			c.Stops("The previous config is back, but at the last check " + agentIsDown)
 			c.Expect(c.Plan().Message).NotTo(ContainSubstring(bubble.Reverted))
 			c.DeletePatch("harm")
 		}),
 		"daemonset-does-not-return-from-an-upgrade": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
-			reconcile := c.RunDaemonSet("w1", func(node *talossim.Node) bool { return node.Version() == bubble.TalosNext })
+			reconcile := c.RunDaemonSet("w1", func(node *talossim.Node) bool { return node.Version() == bubble.TalosNext }) // when its pod does not fit
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.WorkloadsTimeoutSeconds = new(int32(20)) })
 			c.SetTalos("w", bubble.TalosNext)
 			c.RunTo("w1", nodeops.StepRestore)
