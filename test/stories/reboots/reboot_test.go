@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-const drainTimedOut = "the drain timed out after 1m0s and was undone"
+const drainTimedOut = "the drain timed out after 1m0s and was canceled"
 
 var rebootStories = map[string]bubble.Story{
 	"drain-times-out": bubble.OneWorker.Story(func(c *bubble.Cluster) {

@@ -101,7 +101,7 @@ var upgradeFailures = map[string]upgradeFailure{
 	"Pull, no time server responds":   {faults: talossim.Faults{DeadServer: "time.cloudflare.com"}, reports: "no time server responds", undisturbed: true},
 	"BeforeDrainHook":                 {fail: hookFailsAt(nodeops.StepBeforeHook), reports: deleteTheJob, undisturbed: true},
 	"Prepare":                         {fail: longhornUnreadableAt(nodeops.StepPrepare), reports: "Cannot read Longhorn", undisturbed: true},
-	"StopStorage":                     {fail: longhornUnreadableAt(nodeops.StepStopStorage), reports: "the drain was undone"},
+	"StopStorage":                     {fail: longhornUnreadableAt(nodeops.StepStopStorage), reports: "the drain was canceled"},
 	"Install, before it writes":       {faults: talossim.Faults{InstallExitCode: 1}, reports: "failed to install"},
 	"Install, after the boot default": {faults: talossim.Faults{BootEntryFails: true}, reports: "failed to install"},
 	"Recheck":                         {fail: longhornUnreadableAt(nodeops.StepRecheck), reports: "the next boot starts Talos"},

@@ -41,7 +41,7 @@ var storageStories = map[string]bubble.Story{
 		c.RunTo("w1", nodeops.StepDrain)
 		sim.StallRebuilds(true)
 		bubble.Must(sim.FailReplica(c.Ctx, "data-0", "cp1"))
-		c.Reports(bubble.Postponed, "the drain was undone: the reboot is not safe: 1 volume blocks node w1")
+		c.Reports(bubble.Postponed, "the drain was canceled: the reboot is not safe: 1 volume blocks node w1")
 		sim.StallRebuilds(false)
 	}),
 	"longhorn-becomes-unreadable": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -54,7 +54,7 @@ var storageStories = map[string]bubble.Story{
 		sim.Forbid(false)
 		c.RunTo("w1", nodeops.StepDrain)
 		sim.Forbid(true)
-		c.Reports(bubble.Postponed, "the drain was undone", "Cannot read Longhorn")
+		c.Reports(bubble.Postponed, "the drain was canceled", "Cannot read Longhorn")
 		c.Expect(c.Installs("w1")).To(BeZero())
 
 		sim.Forbid(false)

@@ -136,7 +136,7 @@ var upgradeStories = map[string]bubble.Story{
 		c.RunTo("cp1", nodeops.StepRecheck)
 		c.Node("cp2").PowerOff()
 		c.RunTo("cp1", nodeops.StepEnd)
-		c.Reports(bubble.Postponed, "the drain was undone: the reboot is not safe: all other etcd members must be healthy")
+		c.Reports(bubble.Postponed, "the drain was canceled: the reboot is not safe: all other etcd members must be healthy")
 		c.Repair()
 		c.Upgraded("cp1")
 	}),

@@ -35,7 +35,7 @@ var preconditions = []precondition{
 	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
 	{"A config change waits while it may have caused a failure.", (*scheduler).notSuspected},
 	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
-	{"No node is drained while another drain has yet to be undone.", (*scheduler).cleanedUp},
+	{"No node is drained while another drain has yet to be canceled.", (*scheduler).cleanedUp},
 	{"An operation that was postponed is not retried at once.", (*scheduler).notPostponed},
 	{"Operations on a node that is in service start only in a maintenance window.", (*scheduler).inWindow},
 	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},

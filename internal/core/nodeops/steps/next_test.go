@@ -50,7 +50,7 @@ func TestUpgradeIsInstalledOnlyAfterASafeAndCompleteDrain(t *testing.T) {
 		"draining":                    {from: "Drain", given: podXRemains, to: "Drain", calls: steps.Drain{}, message: "pod x"},
 		"drain times out":             {from: "Drain", given: all(podXRemains, pastDeadline), to: "Restore", postponed: true, message: "drain.timeoutSeconds"},
 		"storage pods stay if unsafe": {from: "StopStorage", given: all(podXRemains, longhornUnreadable), to: "StopStorage", message: "not safe"},
-		"timeout is no permission":    {from: "StopStorage", given: all(longhornUnreadable, pastDeadline), to: "Restore", postponed: true, message: "drain was undone"},
+		"timeout is no permission":    {from: "StopStorage", given: all(longhornUnreadable, pastDeadline), to: "Restore", postponed: true, message: "drain was canceled"},
 		"drained":                     {from: "StopStorage", to: "Install", calls: steps.Install{}},
 		"already installed":           {from: "StopStorage", given: installed, to: "Reboot", calls: steps.Reboot{}},
 	}.check(t, upgradeAt)

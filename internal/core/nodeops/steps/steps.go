@@ -347,10 +347,10 @@ var (
 
 	drainUndone = Consequence{"The drain is canceled, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
 		if o.unsafe() != "" {
-			return o.postpone("the drain was undone: %s", cause)
+			return o.postpone("the drain was canceled: %s", cause)
 		}
 
-		return o.backOff("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+		return o.backOff("the drain timed out after %s and was canceled: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
 			o.Settings.DrainTimeout, cause)
 	}}
 
