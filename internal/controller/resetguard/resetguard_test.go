@@ -28,7 +28,7 @@ func parse[T any](t *testing.T, text string) *T {
 	return parsed
 }
 
-func TestStorageCheckBeforeAResetIsWaivedOnlyByAnExplicitChoice(t *testing.T) {
+func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMachine(t *testing.T) {
 	const (
 		member = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
 		off    = `spec: {nodeOperations: {storageSafety: "Off"}}`
@@ -57,6 +57,7 @@ func TestStorageCheckBeforeAResetIsWaivedOnlyByAnExplicitChoice(t *testing.T) {
 	}
 }
 
+// A Machine is protected if it has had storage hooks, which leave the condition StorageEvacuated, or if a TalosStorage governs it.
 func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 	const (
 		protected   = "status: {conditions: [{type: " + controlplanev1.MachineStorageEvacuatedCondition + `, status: "True"}]}`
@@ -103,7 +104,7 @@ func TestEnforcedLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 		machine.Annotations = map[string]string{bootstrapv1.AcceptDataLossAnnotation: test.accepted}
 
 		r := reset{
-			machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"),
+			machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"), // waives only Longhorn
 			controlPlane: *parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
 		}
 

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
+func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	g := NewWithT(t)
 	earlier, later := time.Unix(1, 0), time.Unix(2, 0)
 	syncOf := func(since time.Time, names ...string) nodeops.ManifestSync {
@@ -34,7 +34,7 @@ func TestSyncIncludesWhatAnEarlierOneHasLeft(t *testing.T) {
 	g.Expect(nodeops.ManifestSync{}.Pending()).To(BeFalse())
 }
 
-func TestManifestsExplainOnlyNewSymptoms(t *testing.T) {
+func TestManifestChangeIsBlamedOnlyForMachinesThatWereHealthyBeforeIt(t *testing.T) {
 	g, trial := NewWithT(t), nodeops.ManifestTrial{Since: time.Unix(1, 0), Unhealthy: []string{"w1"}}
 
 	g.Expect(trial.Explains("w2")).To(BeTrue(), "it was healthy before the change")

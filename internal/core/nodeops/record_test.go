@@ -60,7 +60,7 @@ func TestRevertedFlagOfEarlierReleasesTurnsVerifyIntoRecover(t *testing.T) {
 	}
 }
 
-func TestOnlyAnOrdinaryRebootCordonsTheNode(t *testing.T) {
+func TestNodeIsCordonedForARebootThatIsNotUrgentOrIfItInheritsACordon(t *testing.T) {
 	urgent := nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: nodeops.PurposeUrgentRevert}
 
 	for name, test := range map[string]struct {

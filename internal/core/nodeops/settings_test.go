@@ -103,7 +103,7 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 	}
 }
 
-func TestLockDelaysConfigChangesAndReportingPreventsThem(t *testing.T) {
+func TestLockOnlyDelaysConfigChangesWhilePlanOnlyAndReportNeverApplyThem(t *testing.T) {
 	for name, test := range map[string]struct {
 		spec          controlplanev1.NodeOperationsSpec
 		labels        map[string]string

@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// A trial is the record of one config change on a node. The change can be taken back until its watch period ends.
 func TestOnlyWorkOfTheTrialRestartsItsWatchPeriod(t *testing.T) {
 	state := nodeops.State{History: nodeops.History{Trial: nodeops.Trial{Goal: "goal"}}}
 	watchedFrom := func(work nodeops.Work) time.Time { return state.WatchedFrom(nodeopstest.Now, work).History.Trial.Time }
@@ -28,7 +29,7 @@ func TestRetriesStartOverWithOtherWork(t *testing.T) {
 	check.Equal(t, nodeops.Retries{Key: "b", Count: 1}, state.WithRetry(b).History.Retries)
 }
 
-func TestFirstFailureOfAGoalStays(t *testing.T) {
+func TestFirstFailureIsKeptUntilWorkOfAnotherGoalOrKindFails(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{Work: nodeopstest.Upgrade}}.WithFailure("first")
 	check.EqualIn(t, "the same goal", state.Failure, state.WithFailure("second").Failure)
 

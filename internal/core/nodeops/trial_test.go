@@ -10,15 +10,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestTrialIsReversibleUntilItIsFinalOrTakenBack(t *testing.T) {
+func TestChangeCanBeTakenBackOnlyOnceAndNeverIfItIsFinal(t *testing.T) {
 	check.EqualIn(t, "a change", true, nodeops.Trial{Rollout: "r"}.Reversible())
 	check.EqualIn(t, "no change", false, nodeops.Trial{}.Reversible())
-	check.EqualIn(t, "final", false, nodeops.Trial{Rollout: "r", Final: true}.Reversible())
+	check.EqualIn(t, "final, as a repair is", false, nodeops.Trial{Rollout: "r", Final: true}.Reversible())
 	check.EqualIn(t, "taken back", false, nodeops.Trial{Rollout: "r", TakenBack: true}.Reversible())
 }
 
-func TestContainedChangeIsWatchedOnlyOnRequest(t *testing.T) {
-	timing, contained := nodeops.Timing{Watch: time.Minute}, &nodeops.Trial{Contained: true}
+func TestChangeThatCannotHarmWorkloadsIsWatchedOnlyIfTheUserSetsThePeriod(t *testing.T) {
+	timing, contained := nodeops.Timing{Watch: time.Minute}, &nodeops.Trial{Contained: true} // a watched change can still be taken back
 	check.EqualIn(t, "a contained change", 0, timing.WatchPeriod(contained))
 	check.EqualIn(t, "any other change", time.Minute, timing.WatchPeriod(&nodeops.Trial{}))
 
@@ -26,6 +26,7 @@ func TestContainedChangeIsWatchedOnlyOnRequest(t *testing.T) {
 	check.Equal(t, time.Minute, timing.WatchPeriod(contained))
 }
 
+// A doubt is a symptom that a change may have caused. It is tested by undoing the change, and then by applying it again (phase Repeated).
 func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
 	for phase, want := range map[nodeops.DoubtPhase]struct{ raised, untested, repeats bool }{
 		"":                      {},
@@ -47,7 +48,8 @@ func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *te
 	}
 }
 
-func TestOnlyAnInterruptibleNodeThatHasNotFailedWithTheChangeBeforeMayBeReclaimed(t *testing.T) {
+// A provider may reclaim an interruptible node at any time. Phase Repeated is the second attempt at a change, after the node or a workload failed.
+func TestLostNodeIsExcusedAsReclaimedOnlyIfItIsInterruptibleAndWasNotLostWithTheChangeBefore(t *testing.T) {
 	for phase, afterNodeFailure := range map[nodeops.DoubtPhase]bool{
 		"": true, nodeops.DoubtUndoing: true, nodeops.DoubtTakingBack: true, nodeops.DoubtUndone: true, nodeops.DoubtRepeated: false,
 	} {
@@ -59,13 +61,13 @@ func TestOnlyAnInterruptibleNodeThatHasNotFailedWithTheChangeBeforeMayBeReclaime
 	}
 }
 
-func TestSuspectIsRecognizedWhateverItsAvailability(t *testing.T) {
+func TestSuspectWorkloadIsRecognizedByNameWhateverItsAvailability(t *testing.T) {
 	d := nodeops.Doubt{Suspects: []nodeops.Workload{{Name: "web", Available: 2}}}
 	check.Equal(t, true, d.IsSuspect(nodeops.Workload{Name: "web"}))
 	check.Equal(t, false, d.IsSuspect(nodeops.Workload{Name: "db"}))
 }
 
-// A conclusive outage fails a change without a comparison.
+// A conclusive outage fails a change at once, without a test of whether an undo ends it. Stalled means that no pod is starting.
 func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *testing.T) {
 	for name, test := range map[string]struct {
 		workload            nodeops.Workload

@@ -53,7 +53,7 @@ func TestWorkIsStoredWithTheFlagsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-func TestOnlyARevertOrATakeBackCanBeUrgent(t *testing.T) {
+func TestSetUrgentAffectsOnlyARevertOrATakeBack(t *testing.T) {
 	for purpose := nodeops.PurposeUpdate; purpose <= nodeops.PurposeUrgentTakeBack; purpose++ {
 		for _, urgent := range []bool{false, true} {
 			original := nodeops.Work{Purpose: purpose}

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-func TestOnlyAKnownOtherGoalSupersedesWork(t *testing.T) {
+func TestWorkIsSupersededOnlyIfTheDesiredStateOfItsKindIsKnownAndDiffers(t *testing.T) {
 	a := nodeops.Assessment{Goals: map[nodeops.Kind]string{nodeops.KindConfig: "new"}}
 
 	check.EqualIn(t, "another goal", true, a.Supersedes(nodeops.KindConfig, "old"))

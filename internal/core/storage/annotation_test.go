@@ -12,7 +12,7 @@ import (
 func TestDisksAnnotationIsValidated(t *testing.T) {
 	t.Parallel()
 
-	tests := map[string]struct{ value, wantErr string }{
+	for name, tc := range map[string]struct{ value, wantErr string }{
 		"Longhorn's own example": {
 			value: `[{"path":"/mnt/disk1","allowScheduling":false}, {"name":"fast-ssd-disk","path":"/mnt/disk2","allowScheduling":false,"storageReserved":10485760,"tags":["ssd","fast"]}]`,
 		},
@@ -36,9 +36,7 @@ func TestDisksAnnotationIsValidated(t *testing.T) {
 		"unknown type":          {value: `[{"path":"/a","diskType":"zfs"}]`, wantErr: `disk 0: diskType: "zfs"`},
 		"unknown driver":        {value: `[{"path":"/a","diskDriver":"spdk"}]`, wantErr: `disk 0: diskDriver: "spdk"`},
 		"evicted and scheduled": {value: `[{"path":"/a","allowScheduling":true,"evictionRequested":true}]`, wantErr: "disk 0: evictionRequested"},
-	}
-
-	for name, tc := range tests {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
@@ -50,7 +48,7 @@ func TestDisksAnnotationIsValidated(t *testing.T) {
 func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 	t.Parallel()
 
-	tests := map[string]struct{ value, wantErr string }{
+	for name, tc := range map[string]struct{ value, wantErr string }{
 		"tags":        {value: `["storage","example.com/fast"]`},
 		"none":        {value: `[]`},
 		"a word":      {value: `storage`, wantErr: "not a JSON list"},
@@ -58,9 +56,7 @@ func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 		"numbers":     {value: `[1]`, wantErr: "not a JSON list"},
 		"invalid tag": {value: `["a","b c"]`, wantErr: `tags[1]: "b c"`},
 		"twice":       {value: `["a","a"]`, wantErr: `tags[1]: "a" is given twice`},
-	}
-
-	for name, tc := range tests {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
@@ -72,7 +68,7 @@ func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 func TestUnknownDiskFieldsAreListed(t *testing.T) {
 	t.Parallel()
 
-	tests := map[string]struct {
+	for name, test := range map[string]struct {
 		value string
 		want  []string
 	}{
@@ -86,9 +82,7 @@ func TestUnknownDiskFieldsAreListed(t *testing.T) {
 				`disk 1: Longhorn has no field "size" and would ignore it`,
 			},
 		},
-	}
-
-	for name, test := range tests {
+	} {
 		check.EqualIn(t, name, test.want, storage.UnknownDiskFields(test.value))
 	}
 }

@@ -84,9 +84,7 @@ func TestGeneratedStorageConfigMatchesGoldenFiles(t *testing.T) {
 			t.Run(name+"/"+contract.String(), func(t *testing.T) {
 				t.Parallel()
 
-				preparation := mustPrepare(t, spec, contract)
-				got := describe(t, preparation)
-
+				got := describe(t, mustPrepare(t, spec, contract))
 				golden.Compare(t, filepath.Join("testdata", name+"."+contract.String()+".yaml"), got)
 			})
 		}
@@ -145,8 +143,7 @@ func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 				}
 
 				for _, document := range preparation.Documents {
-					kind := document.Kind()
-					check.NoError(t, version.CheckDocument(contract.Talos(), kind))
+					check.NoError(t, version.CheckDocument(contract.Talos(), document.Kind()))
 				}
 			})
 		}
@@ -260,7 +257,7 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 	nodeID := bootstrapv1.StorageEncryptionKeyNodeID
 
 	// In each case, want lists substrings of the expected error: the field path and the reason.
-	tests := map[string]struct {
+	for name, tc := range map[string]struct {
 		spec bootstrapv1.TalosStorageSpec
 		want []string
 	}{
@@ -282,9 +279,9 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 		"negative size":           {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "-10GiB" }), want: []string{`spec.volume.maxSize: "-10GiB"`}},
 		"share of zero":           {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "0%" }), want: []string{`spec.volume.maxSize: "0%"`}},
 		"share below one percent": {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "0.5%" }), want: []string{`spec.volume.maxSize: "0.5%"`}},
-		"share above all":         {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "101%" }), want: []string{`spec.volume.maxSize: "101%"`}},
-		"share as least size":     {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MinSize = "10%" }), want: []string{`spec.volume.minSize: "10%"`}},
-		"least above greatest": {
+		"share above 100%":        {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "101%" }), want: []string{`spec.volume.maxSize: "101%"`}},
+		"share as minSize":        {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MinSize = "10%" }), want: []string{`spec.volume.minSize: "10%"`}},
+		"minSize above maxSize": {
 			spec: partition(func(v *bootstrapv1.StorageVolume) { v.MinSize, v.MaxSize = "20GiB", "10GiB" }),
 			want: []string{"spec.volume.minSize: 20GiB is more than maxSize 10GiB"},
 		},
@@ -322,13 +319,13 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 		}), want: []string{"spec.volume.encryption: must not be set with preset longhorn-v2"}},
 		"v2 with a bad selector":  {spec: v2(func(v *bootstrapv1.StorageVolume) { v.DiskSelector = "true &&" }), want: []string{"spec.volume.diskSelector"}},
 		"node tag with a space":   {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", NodeTags: []string{"ok", "not ok"}}, want: []string{`spec.nodeTags[1]: "not ok"`}},
-		"disk tag in two":         {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", DiskTags: []string{"ssd", "ssd"}}, want: []string{`spec.diskTags[1]: "ssd" is given twice`}},
+		"disk tag twice":          {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", DiskTags: []string{"ssd", "ssd"}}, want: []string{`spec.diskTags[1]: "ssd" is given twice`}},
 		"empty tag":               {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", DiskTags: []string{""}}, want: []string{"spec.diskTags[0]"}},
 		"bad namespace":           {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", Namespace: "Longhorn"}, want: []string{`spec.namespace: "Longhorn"`}},
-		"less than nothing stays": {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", StorageReserved: quantity("-1Gi")}, want: []string{"spec.storageReserved: -1Gi"}},
+		"negative reservation":    {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", StorageReserved: quantity("-1Gi")}, want: []string{"spec.storageReserved: -1Gi"}},
 		"a fraction of a byte":    {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", StorageReserved: quantity("100m")}, want: []string{"spec.storageReserved: 100m"}},
 		"more than a disk can be": {spec: bootstrapv1.TalosStorageSpec{Preset: "longhorn-v1", StorageReserved: quantity("1e30")}, want: []string{"spec.storageReserved: 1e30"}},
-		"everything stays free": {spec: func() bootstrapv1.TalosStorageSpec {
+		"all of it is reserved": {spec: func() bootstrapv1.TalosStorageSpec {
 			s := partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "10GiB" })
 			s.StorageReserved = quantity("10Gi")
 			return s
@@ -338,9 +335,7 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 			s.DiskTags = []string{"a b"}
 			return s
 		}(), want: []string{"spec.volume.diskSelector", "spec.volume.minSize", "spec.diskTags[0]"}},
-	}
-
-	for name, tc := range tests {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 

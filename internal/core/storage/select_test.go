@@ -29,7 +29,7 @@ func (x target) object() bootstrapv1.TalosStorage {
 	}
 }
 
-func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
+func TestFirstMatchingTalosStorageByNameIsSelected(t *testing.T) {
 	t.Parallel()
 
 	pool := func(name string) *metav1.LabelSelector {
@@ -37,7 +37,7 @@ func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 	}
 	broken := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "pool", Operator: "Equals", Values: []string{"a"}}}}
 
-	tests := map[string]struct {
+	for name, tc := range map[string]struct {
 		targets []target
 		want    string // for Cluster ns/c with env=x, and a Machine with pool=a; empty if none is selected
 		wantErr string
@@ -58,9 +58,7 @@ func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 		"broken selector in another namespace":   {targets: []target{{namespace: "other", name: "a", clusters: broken}, {namespace: "ns", name: "b", cluster: "c"}}, want: "b"},
 		"cluster by name and by selector":        {targets: []target{{namespace: "ns", name: "a", cluster: "c", clusters: pool("a")}}, wantErr: `TalosStorage a: spec: clusterName and clusterSelector are both set: remove one of them`},
 		"broken cluster selector":                {targets: []target{{namespace: "ns", name: "a", clusters: broken}}, wantErr: `TalosStorage a: spec.clusterSelector: "Equals" is not a valid label selector operator`},
-	}
-
-	for name, tc := range tests {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 

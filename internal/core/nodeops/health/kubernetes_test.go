@@ -92,7 +92,7 @@ func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
 	}
 }
 
-func TestOnlyAnOutdatedPodCannotBeExcludedWhileTheKubeletRuns(t *testing.T) {
+func TestOutdatedPodCannotBeExcludedFromTheChecksWhileTheKubeletRuns(t *testing.T) {
 	kubelet, node := health.Check{Name: health.CheckKubelet}, health.Check{Name: "Node", Problem: "not ready"}
 	pod := health.Check{Name: "kube-apiserver pod", Problem: "old config", Severity: health.Outdated}
 	checks, excluded := health.Checks{kubelet, node, pod}, []string{node.Name, pod.Name}

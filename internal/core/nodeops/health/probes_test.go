@@ -56,13 +56,13 @@ func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
 
 	unknown := riskOf(document("FutureConfig"))
-	check.EqualIn(t, "an unknown setting is contained", false, unknown.Contained)
+	check.EqualIn(t, "an unknown setting: Contained", false, unknown.Contained)
 	check.EqualIn(t, "its placement is checked", true, unknown.Placement)
 	check.EqualIn(t, "the number of its probes, which is all", 18, len(unknown.Probes))
 	check.EqualIn(t, "the leaders that it concerns", []string{"kube-controller-manager", "kube-scheduler"}, unknown.Elected)
 }
 
-func TestNodePressureFailsAChangeAtOnce(t *testing.T) {
+func TestNodePressureIsAsSevereAsACrash(t *testing.T) {
 	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionFalse}}}}
 	check.EqualIn(t, "calm", health.Check{}, health.Pressure(node))
 
@@ -70,7 +70,7 @@ func TestNodePressureFailsAChangeAtOnce(t *testing.T) {
 	check.EqualIn(t, "pressure", health.Check{Problem: "its Node reports MemoryPressure", Severity: health.Crashing}, health.Pressure(node))
 }
 
-func TestChangeConcernsTheLeadersOfItsComponents(t *testing.T) {
+func TestChangeNamesTheLeaderElectedComponentsThatItAffects(t *testing.T) {
 	for kind, want := range map[string][]string{
 		"KubeSchedulerConfig":         {"kube-scheduler"},
 		"KubeControllerManagerConfig": {"kube-controller-manager"},

@@ -39,8 +39,8 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 		"another is down":                     {own: serving, others: health.APIServers{serving, refusing}, blocked: true},
 		"another node is degraded":            {own: serving, others: health.APIServers{serving, degraded}, blocked: true},
 		"its own is down as well":             {own: refusing, others: health.APIServers{serving, refusing}, blocked: false},
-		"a repair needs one other":            {own: degraded, others: health.APIServers{serving, refusing}, blocked: false},
-		"a repair does not stop the last":     {own: degraded, others: health.APIServers{refusing, refusing}, blocked: true},
+		"degraded, one other serves":          {own: degraded, others: health.APIServers{serving, refusing}, blocked: false},
+		"degraded, and the last to serve":     {own: degraded, others: health.APIServers{refusing, refusing}, blocked: true},
 		"without a route, ready pods count":   {own: noRoute, others: health.APIServers{noRoute, noRoute}, blocked: false},
 		"without a route, unready pods block": {own: noRoute, others: health.APIServers{noRoute, noPod}, blocked: true},
 	} {
@@ -63,7 +63,7 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 		"live, without quorum":           {members: states{up, down, down}, servers: states{down, down, down}, impact: nodeops.ImpactNetwork},
 		"live, beside another server":    {members: states{up, up, up}, servers: states{up, up, down}, impact: nodeops.ImpactNetwork},
 		"live, on the last server":       {members: states{up, up, up}, servers: states{up, down, down}, impact: nodeops.ImpactNetwork, blocker: controlplanev1.NodesUnavailableReason},
-		"light, on the last server":      {members: states{up, up, up}, servers: states{up, down, down}, impact: nodeops.ImpactLight},
+		"no restart, on the last server": {members: states{up, up, up}, servers: states{up, down, down}, impact: nodeops.ImpactLight},
 		"live, on the only node":         {members: states{up}, servers: states{up}, impact: nodeops.ImpactNetwork},
 		"reboot of a failed member":      {members: states{down, up, up}, servers: states{down, up, up}, impact: nodeops.ImpactReboot},
 		"reboot without quorum":          {members: states{down, down, up}, servers: states{down, down, down}, impact: nodeops.ImpactReboot},
@@ -105,7 +105,7 @@ func (unreadableSystem) Repair(storage.Request) storage.Verdict {
 	return storage.Verdict{Result: storage.ResultUnknown}
 }
 
-func TestUnreadableStorageHoldsARebootUnlessThatRestoresTheAPI(t *testing.T) {
+func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWithoutAPI(t *testing.T) {
 	const unsafe, urgent = controlplanev1.StorageUnsafeReason, nodeops.PurposeUrgentRevert
 
 	absent, unreadable := longhorn.NotInstalled(), longhorn.Unreadable(errors.New("forbidden"))
@@ -125,6 +125,7 @@ func TestUnreadableStorageHoldsARebootUnlessThatRestoresTheAPI(t *testing.T) {
 		"it restores the API":                  {longhorn: unreadable, purpose: urgent, controlPlaneWithoutAPI: true},
 	} {
 		d := safety.Disruption{ControlPlane: test.controlPlaneWithoutAPI, Longhorn: test.longhorn, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+		d.APIServers = health.APIServers{{Responded: true, NotReady: "/readyz returned 500"}} // its own, on the control plane
 		d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
 
 		if test.purpose == urgent {

@@ -187,9 +187,11 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	}
 }
 
-func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
-	for cordoned, want := range map[bool]struct{ fails, warns bool }{true: {warns: true}, false: {fails: true}} {
-		g, n := NewWithT(t), newCanaryNode(upgrade, passes, fails("volume")) // no volume attaches after the upgrade
+func TestCanaryAfterAnUpgradeIsSkippedWithAWarningOnACordonedLonghornNode(t *testing.T) {
+	beforeUpgrade, afterUpgrade := passes, fails("volume")
+
+	for cordoned, wantRunsAfterUpgrade := range map[bool]int{true: 0, false: 3} { // by the user, since before the upgrade
+		g, n := NewWithT(t), newCanaryNode(upgrade, beforeUpgrade, afterUpgrade)
 		n.eachDecision = func(n *canaryNode) {
 			if n.State.Record.Step == nodeops.StepDrain {
 				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
@@ -198,9 +200,10 @@ func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
 		n.run(g)
 
 		g.Expect(n.State.Running()).To(BeFalse())
-		g.Expect(n.State.Failed()).To(Equal(want.fails), n.State.Failure.Message)
-		g.Expect(n.State.History.Verified).To(BeEmpty(), "the pool's next node would run no canary")
-		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(want.warns))
+		g.Expect(n.canaryRuns).To(Equal(1 + wantRunsAfterUpgrade))
+		g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
+		g.Expect(n.State.History.Verified).To(BeEmpty(), "a verified upgrade would spare the pool's next node its canary")
+		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
 	}
 }
 
@@ -229,7 +232,7 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 	}
 }
 
-func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
+func TestUnreadableCanaryIsSkippedBeforeAChangeAndStuckAfterItUntilTheUserActs(t *testing.T) {
 	g := NewWithT(t)
 	unreadableAt := func(step nodeops.Step) *canaryNode {
 		n := newCanaryNode(kubeletChange, passes)
@@ -263,7 +266,7 @@ func TestUnreadableCanaryNeitherBlocksAChangeNorPassesIt(t *testing.T) {
 	}
 }
 
-func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
+func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *testing.T) {
 	unscheduled := fails(nodeops.CanaryPlacement, nodeops.CanaryStart)
 
 	for name, test := range map[string]struct {
@@ -292,9 +295,9 @@ func TestEachControlPlaneNodeRunsTheCanaryForAnElectedComponent(t *testing.T) {
 	}
 }
 
-func TestFailingCanaryRequestsAfterAManagerOutageFailAChangeOnlyIfTheyPersist(t *testing.T) {
+func TestFailingCanaryRequestsAfterAManagerOutageFailASchedulerChangeOnlyIfTheyPersist(t *testing.T) {
 	work := kubeletChange
-	work.Elected = []string{"kube-scheduler"}
+	work.Elected = []string{"kube-scheduler"} // any other change would get stuck instead
 
 	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} { // one request every 5 s, and failures count after a minute
 		n := newCanaryNode(work, passes)
@@ -362,7 +365,7 @@ func TestCanaryWaitsAThirdOfItsTimeoutForItsPeer(t *testing.T) {
 	for elapsed, want := range map[time.Duration]steps.StartCanary{20 * time.Second: {WithoutPeer: false}, 21 * time.Second: {WithoutPeer: true}} {
 		o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
 		o.Settings.Canary = nodeops.CanarySettings{Image: "image", Timeout: 60 * time.Second}
-		o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer pod has no address yet
+		o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer, a pod on another node, has no address yet
 
 		NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
 	}

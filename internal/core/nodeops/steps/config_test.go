@@ -37,8 +37,8 @@ func (l *liveChange) fails(name, problem string, severity health.Severity) {
 	l.Health = append(l.Health, health.Check{Name: name, Problem: problem, Severity: severity})
 }
 
-// runLiveChange makes one decision per simulated second until the operation ends. Before each, eachSecond sets what the manager observes.
-func runLiveChange(t *testing.T, given event, eachSecond func(*liveChange)) *liveChange {
+// runControlPlaneChange makes one decision per simulated second until the operation ends. Before each, eachSecond sets what the manager observes.
+func runControlPlaneChange(t *testing.T, given event, eachSecond func(*liveChange)) *liveChange {
 	t.Helper()
 
 	l := &liveChange{Operation: *changeAt(idle, onControlPlane, given)}
@@ -106,9 +106,9 @@ func (l *liveChange) decide(t *testing.T) {
 	}
 }
 
-// restartsThen returns a function for runLiveChange. For 20 seconds after the new config is applied, the API server keeps its old config, and
+// afterAPIServerRestart returns a function for runControlPlaneChange. For 20 seconds after the Try, the API server keeps its old config, and
 // for 10 more it restarts. From then on, effect sets what the manager observes.
-func restartsThen(effect func(*liveChange)) func(*liveChange) {
+func afterAPIServerRestart(effect func(*liveChange)) func(*liveChange) {
 	return func(l *liveChange) {
 		switch age := l.sinceTry(); {
 		case !l.hasChange():
@@ -122,7 +122,7 @@ func restartsThen(effect func(*liveChange)) func(*liveChange) {
 	}
 }
 
-func serves(*liveChange) {}
+func allIsHealthy(*liveChange) {}
 
 func apiServerKeepsExiting(l *liveChange) {
 	l.fails(health.CheckAPIServer, "it keeps exiting: no such file", health.Crashing)
@@ -130,7 +130,7 @@ func apiServerKeepsExiting(l *liveChange) {
 
 func holdsVIP(o *steps.Operation) { o.HoldsVIP = true }
 
-// liveChanges are named cases of runLiveChange. timeline has the calls and the outcome, and cause a part of the failure.
+// liveChanges are named cases of runControlPlaneChange. timeline has the calls and the outcome, and cause a part of the failure.
 type liveChanges map[string]struct {
 	given           event
 	eachSecond      func(*liveChange)
@@ -141,7 +141,7 @@ func (tests liveChanges) check(t *testing.T) {
 	t.Helper()
 
 	for name, test := range tests {
-		l := runLiveChange(t, test.given, test.eachSecond)
+		l := runControlPlaneChange(t, test.given, test.eachSecond)
 		check.EqualIn(t, name, test.timeline, strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", "))
 		NewWithT(t).Expect(l.State.Failure.Message).To(ContainSubstring(test.cause), name)
 
@@ -155,10 +155,10 @@ func (tests liveChanges) check(t *testing.T) {
 func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *testing.T) {
 	liveChanges{
 		"a valid change is confirmed after the stability period": {
-			eachSecond: restartsThen(serves), timeline: "Try at 2s, Confirm at 62s, Succeeded",
+			eachSecond: afterAPIServerRestart(allIsHealthy), timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
 		"an API server may crash for a while after new Kubernetes CAs": {
-			eachSecond: restartsThen(func(l *liveChange) {
+			eachSecond: afterAPIServerRestart(func(l *liveChange) {
 				l.State.Record.Work.Purpose = nodeops.PurposeRotateCA
 				if l.sinceTry() < 90*time.Second {
 					apiServerKeepsExiting(l)
@@ -171,7 +171,7 @@ func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *te
 				if !l.hasChange() {
 					l.fails("kube-apiserver pod", "kube-apiserver is not ready", health.Failing)
 				}
-				restartsThen(serves)(l)
+				afterAPIServerRestart(allIsHealthy)(l)
 			},
 			timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
@@ -180,7 +180,7 @@ func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *te
 				if l.State.Record.Step == nodeops.StepTry && !l.undoAt.IsZero() {
 					l.Node.Persistent = nil
 				}
-				restartsThen(serves)(l)
+				afterAPIServerRestart(allIsHealthy)(l)
 			},
 			timeline: "Try at 2s, Confirm at 62s, Succeeded",
 		},
@@ -191,14 +191,14 @@ func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *te
 func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
 	liveChanges{
 		"the virtual IP moves first": {
-			given: holdsVIP, eachSecond: restartsThen(serves), timeline: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
+			given: holdsVIP, eachSecond: afterAPIServerRestart(allIsHealthy), timeline: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
 		},
 		"the virtual IP stays on a node that does not serve": {
 			eachSecond: func(l *liveChange) {
 				if !l.hasChange() {
 					l.Disruption.APIServers[0].NotReady = "it refuses connections"
 				}
-				restartsThen(serves)(l)
+				afterAPIServerRestart(allIsHealthy)(l)
 			},
 			given: holdsVIP, timeline: "Try at 2s, Confirm at 52s, Succeeded",
 		},
@@ -215,7 +215,7 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 		"an earlier problem is not blamed on the change": {
 			eachSecond: func(l *liveChange) {
 				l.fails("Node", "its Node is not ready", health.Failing)
-				restartsThen(serves)(l)
+				afterAPIServerRestart(allIsHealthy)(l)
 			},
 			timeline: "Try at 2s, Confirm at 62s, Abandoned",
 		},
@@ -227,7 +227,7 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 			given: holdsVIP, timeline: "Try at 2s, Confirm at 33s, Abandoned",
 		},
 		"a change whose workloads are unknown proves nothing": {
-			eachSecond: func(l *liveChange) { l.WorkloadsUnknown = true; restartsThen(serves)(l) },
+			eachSecond: func(l *liveChange) { l.WorkloadsUnknown = true; afterAPIServerRestart(allIsHealthy)(l) },
 			timeline:   "Try at 2s, Confirm at 62s, Abandoned",
 		},
 	}.check(t)
@@ -238,18 +238,18 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 	liveChanges{
 		"a crashing API server is undone at once": {
-			eachSecond: restartsThen(apiServerKeepsExiting), timeline: "Try at 2s, Undo at 33s, Failed", cause: "no such file",
+			eachSecond: afterAPIServerRestart(apiServerKeepsExiting), timeline: "Try at 2s, Undo at 33s, Failed", cause: "no such file",
 		},
 		"a ready pod that never answers is undone": {
-			eachSecond: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
+			eachSecond: afterAPIServerRestart(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
 			timeline:   "Try at 2s, Undo at 284s, Failed", cause: "/readyz returned 500",
 		},
 		"restarts between probes are noticed": {
-			eachSecond: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.sinceTry().Seconds()) / 20) }), // the kubelet restarts every 20 s
+			eachSecond: afterAPIServerRestart(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.sinceTry().Seconds()) / 20) }), // the kubelet restarts every 20 s
 			timeline:   "Try at 2s, Undo at 284s, Failed",
 		},
 		"a firewall that cuts off all API servers is undone": {
-			eachSecond: restartsThen(func(l *liveChange) {
+			eachSecond: afterAPIServerRestart(func(l *liveChange) {
 				for i := range l.Disruption.APIServers {
 					l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
 				}
@@ -257,7 +257,7 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 			timeline: "Try at 2s, Undo at 284s, Failed", cause: "no response",
 		},
 		"an unreachable node is left to Talos": {
-			eachSecond: restartsThen(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
+			eachSecond: afterAPIServerRestart(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
 			timeline:   "Try at 2s, Talos undoes at 303s, Failed", cause: "unreachable",
 		},
 		"a change that takes the manager down is not repeated": {
@@ -267,7 +267,7 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 		"a missing network plugin does not hide a crash": {
 			eachSecond: func(l *liveChange) {
 				l.fails("Node", "its Node is not ready", health.Failing)
-				restartsThen(apiServerKeepsExiting)(l)
+				afterAPIServerRestart(apiServerKeepsExiting)(l)
 			},
 			timeline: "Try at 2s, Undo at 33s, Failed", cause: "no such file",
 		},
@@ -280,7 +280,7 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 			timeline: "Try at 2s, Undo at 284s, Failed", cause: "has not reached the Kubernetes API",
 		},
 		"the worst problem is reported, not the last": {
-			eachSecond: restartsThen(func(l *liveChange) {
+			eachSecond: afterAPIServerRestart(func(l *liveChange) {
 				if l.sinceTry() < time.Minute {
 					l.fails("kube-scheduler", "it keeps exiting: unknown flag", health.Restarting)
 				} else {
@@ -290,19 +290,22 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 			timeline: "Try at 2s, Undo at 284s, Failed", cause: "unknown flag",
 		},
 		"a ready API server that fails each write is undone": {
-			eachSecond: restartsThen(func(l *liveChange) {
+			eachSecond: afterAPIServerRestart(func(l *liveChange) {
 				l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated)
 				l.Health = append(l.Health, health.Check{Name: health.ProbeWrites, Problem: "status 500", Probe: true})
 			}),
 			timeline: "Try at 2s, Undo at 43s, Failed", cause: "status 500",
 		},
 		"a start-up sample is not the cause": {
-			eachSecond: restartsThen(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
+			eachSecond: afterAPIServerRestart(func(l *liveChange) { l.fails("kube-apiserver pod", "its pod is not reported", health.Outdated) }),
 			timeline:   "Try at 2s, Undo at 284s, Failed", cause: "its pod is not reported",
 		},
 		"an abort undoes the change": {
-			eachSecond: func(l *liveChange) { l.State.Abort = l.sinceTry() == 5*time.Second; restartsThen(serves)(l) },
-			timeline:   "Try at 2s, Undo at 8s, Failed", cause: "aborted at step Try",
+			eachSecond: func(l *liveChange) {
+				l.State.Abort = l.sinceTry() == 5*time.Second
+				afterAPIServerRestart(allIsHealthy)(l)
+			},
+			timeline: "Try at 2s, Undo at 8s, Failed", cause: "aborted at step Try",
 		},
 	}.check(t)
 }
@@ -333,7 +336,7 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 // If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can block that call while
 // the health probes still pass.
 func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
-	o := upgradeAt(nodeops.StepTry)
+	o := changeAt(nodeops.StepTry)
 	confirm := steps.Decision{State: o.State, Action: steps.Confirm{}}
 
 	o.State = steps.After(*o, confirm, steps.Result{Error: "first"})

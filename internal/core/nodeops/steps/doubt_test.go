@@ -42,11 +42,13 @@ func (n *busyNode) failIf(fails bool, outage nodeops.Outage) {
 	}
 }
 
-func starting(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w, Blamed: true} }
+func startingOnNode(w nodeops.Workload) nodeops.Outage {
+	return nodeops.Outage{Workload: w, Blamed: true}
+}
 
-func unexplained(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }
+func downElsewhere(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }
 
-func stalled(w nodeops.Workload) nodeops.Outage {
+func cannotStartOnNode(w nodeops.Workload) nodeops.Outage {
 	return nodeops.Outage{Workload: w, Cause: "it is stalled", Blamed: true, Stalled: true}
 }
 
@@ -57,7 +59,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	n.eachDecision = func(*canaryNode) {
 		n.Workloads, n.Outages, n.Health, n.Unreachable = nil, nil, nil, ""
 		if n.Reads().Has(steps.ReadsWorkloads) {
-			n.Workloads = []nodeops.Workload{webApp, dbApp, nodeAgent}
+			n.Workloads = []nodeops.Workload{webApp, dbApp, cniDaemonSet}
 		}
 
 		world(n)
@@ -72,9 +74,9 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	return n
 }
 
-// A change has a minute in try mode. If only an application fails, it is undone for a comparison, and gets a second attempt of 5 minutes.
-// "Abandoned" is neither a success nor a failure.
-func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
+// A worker gets a change for a minute in try mode. If only an application fails, or an interruptible (spot) node is lost, the change is
+// undone for a comparison and gets a second attempt of 5 minutes. Other harm fails it at once. "Abandoned" is neither success nor failure.
+func TestChangeIsBlamedForAnApplicationOutageOnlyIfThatFollowsIt(t *testing.T) {
 	const always = true
 
 	unreachableInTryIf := func(n *busyNode, lost bool) {
@@ -84,7 +86,7 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	}
 	whileAppIsDownAt := func(step nodeops.Step, by func(*busyNode)) func(*busyNode) {
 		return func(n *busyNode) {
-			n.failIf(always, starting(webApp))
+			n.failIf(always, startingOnNode(webApp))
 
 			if n.State.Record.Step == step {
 				by(n)
@@ -101,43 +103,45 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 		changeStays bool
 		warning     string
 	}{
-		"a pod is back in time": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(30), starting(webApp)) }, attempts: 1, outcome: "Succeeded", changeStays: true},
+		"a pod is back in time": {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(30), startingOnNode(webApp)) }, attempts: 1, outcome: "Succeeded", changeStays: true},
 		"pods take turns": {given: func(n *busyNode) {
-			n.failIf(n.inFirstSeconds(30), starting(webApp))
-			n.failIf(!n.inFirstSeconds(30), starting(dbApp))
+			n.failIf(n.inFirstSeconds(30), startingOnNode(webApp))
+			n.failIf(!n.inFirstSeconds(30), startingOnNode(dbApp))
 		}, attempts: 1, outcome: "Succeeded", changeStays: true},
-		"a pod is slow in both attempts":   {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(200), starting(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
-		"a pod is stalled once":            {given: func(n *busyNode) { n.failIf(n.attempt == 1 && n.inFirstSeconds(30), stalled(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
-		"a pod follows the change":         {given: func(n *busyNode) { n.failIf(n.changed(), starting(webApp)) }, attempts: 2, outcome: "Failed"},
-		"an unexplained outage follows it": {given: func(n *busyNode) { n.failIf(n.changed(), unexplained(webApp)) }, attempts: 2, outcome: "Failed"},
+		"a pod is slow in both attempts":   {given: func(n *busyNode) { n.failIf(n.inFirstSeconds(200), startingOnNode(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod is stalled once":            {given: func(n *busyNode) { n.failIf(n.attempt == 1 && n.inFirstSeconds(30), cannotStartOnNode(webApp)) }, attempts: 2, outcome: "Succeeded", changeStays: true},
+		"a pod follows the change":         {given: func(n *busyNode) { n.failIf(n.changed(), startingOnNode(webApp)) }, attempts: 2, outcome: "Failed"},
+		"an unexplained outage follows it": {given: func(n *busyNode) { n.failIf(n.changed(), downElsewhere(webApp)) }, attempts: 2, outcome: "Failed"},
 		"the symptom returns later": {
-			given: func(n *busyNode) { n.failIf(n.changed() && (n.attempt == 1 || !n.inFirstSeconds(25)), stalled(webApp)) }, attempts: 2, outcome: "Failed",
+			given: func(n *busyNode) {
+				n.failIf(n.changed() && (n.attempt == 1 || !n.inFirstSeconds(25)), cannotStartOnNode(webApp))
+			}, attempts: 2, outcome: "Failed",
 		},
 		"another node has passed meanwhile": {given: func(n *busyNode) {
 			if n.attempt == 2 {
 				n.Proven, n.Workloads = true, nil
 			}
 
-			n.failIf(n.changed(), stalled(webApp))
+			n.failIf(n.changed(), cannotStartOnNode(webApp))
 		}, attempts: 2, outcome: "Failed"},
 		"a suspect cannot be read without the change": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(webApp))
+			n.failIf(n.changed(), cannotStartOnNode(webApp))
 			n.failIf(!n.changed(), nodeops.UnreadOutage(webApp))
 		}, attempts: 2, outcome: "Failed"},
 		"a pod fails without the change too": {
-			given: func(n *busyNode) { n.failIf(n.attempt == 1, stalled(webApp)) }, attempts: 2, outcome: "Abandoned", changeStays: true,
+			given: func(n *busyNode) { n.failIf(n.attempt == 1, cannotStartOnNode(webApp)) }, attempts: 2, outcome: "Abandoned", changeStays: true,
 			warning: "Deployment shop/web is not available: it is stalled",
 		},
 		"another pod fails in the second attempt": {given: func(n *busyNode) {
-			n.failIf(n.attempt == 1 && n.changed(), stalled(webApp))
-			n.failIf(n.attempt == 2, stalled(dbApp))
+			n.failIf(n.attempt == 1 && n.changed(), cannotStartOnNode(webApp))
+			n.failIf(n.attempt == 2, cannotStartOnNode(dbApp))
 		}, attempts: 2, outcome: "Abandoned", changeStays: true, warning: "StatefulSet shop/db is not available: it is stalled"},
 		"a node agent fails too": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(webApp))
-			n.failIf(n.changed(), starting(nodeAgent))
+			n.failIf(n.changed(), cannotStartOnNode(webApp))
+			n.failIf(n.changed(), startingOnNode(cniDaemonSet))
 		}, attempts: 1, outcome: "Failed"},
 		"a probe fails too": {given: func(n *busyNode) {
-			n.failIf(n.changed(), stalled(webApp))
+			n.failIf(n.changed(), cannotStartOnNode(webApp))
 
 			if n.changed() && !n.inFirstSeconds(10) {
 				n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "no response"}}
@@ -147,7 +151,7 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 		"a node is lost":                      {given: func(n *busyNode) { unreachableInTryIf(n, always) }, attempts: 1, outcome: "Failed"},
 		"an interruptible node is lost once":  {given: func(n *busyNode) { n.Interruptible = true; unreachableInTryIf(n, n.attempt == 1) }, attempts: 2, outcome: "Succeeded", changeStays: true},
 		"an interruptible node is lost twice": {given: func(n *busyNode) { n.Interruptible = true; unreachableInTryIf(n, always) }, attempts: 2, outcome: "Failed"},
-		"an interruptible node's agent fails": {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), stalled(nodeAgent)) }, attempts: 1, outcome: "Failed"},
+		"an interruptible node's agent fails": {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), cannotStartOnNode(cniDaemonSet)) }, attempts: 1, outcome: "Failed"},
 
 		"the patch is deleted in try mode":       {given: whileAppIsDownAt(nodeops.StepTry, withdraw), attempts: 1, outcome: "Abandoned"},
 		"the patch is deleted in the comparison": {given: whileAppIsDownAt(nodeops.StepCompare, withdraw), attempts: 1, outcome: "Abandoned"},
@@ -166,6 +170,7 @@ func TestChangeIsBlamedOnlyIfTheSymptomFollowsIt(t *testing.T) {
 	}
 }
 
+// A change is in doubt while it is undone to test whether it caused a symptom. A provider may reclaim an interruptible node at any time.
 func TestUndoOfADoubtedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
 	interruptible := func(o *steps.Operation) { o.State.History.Trial.Interruptible = true }
 	doubt := func(phase nodeops.DoubtPhase) event {
@@ -179,22 +184,23 @@ func TestUndoOfADoubtedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTi
 		given event
 		next  nodeops.Step
 	}{
-		"reclaimed":             {given: all(interruptible, inDoubt, gone, after(tryTimeout+time.Second)), next: idle},
-		"Talos may yet undo it": {given: all(interruptible, inDoubt, gone, after(tryTimeout)), next: nodeops.StepUndo},
-		"it has returned":       {given: all(interruptible, inDoubt, pastDeadline), next: nodeops.StepRecover},
-		"the change has failed": {given: all(interruptible, failedAgain, gone, pastDeadline), next: nodeops.StepUndo},
-		"an ordinary node":      {given: all(inDoubt, gone, pastDeadline), next: nodeops.StepUndo},
+		"reclaimed":               {given: all(interruptible, inDoubt, gone, after(tryTimeout+time.Second)), next: idle},
+		"Talos may yet undo it":   {given: all(interruptible, inDoubt, gone, after(tryTimeout)), next: nodeops.StepUndo},
+		"it has returned":         {given: all(interruptible, inDoubt, pastDeadline), next: nodeops.StepRecover},
+		"it failed a second time": {given: all(interruptible, failedAgain, gone, pastDeadline), next: nodeops.StepUndo},
+		"an ordinary node":        {given: all(inDoubt, gone, pastDeadline), next: nodeops.StepUndo},
 	} {
 		check.EqualIn(t, name, test.next, steps.Next(*upgradeAt(nodeops.StepUndo, test.given)).State.Record.Step)
 	}
 }
 
-// Each case starts with a change in doubt that is to be taken back. A result without a Step is idle, and one without a Phase has no doubt.
-func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T) {
+// A doubt is a symptom that a change may have caused. The node gets its last good config back (phase TakingBack), and step Compare observes
+// it without the change (then phase Undone). Each case starts in phase TakingBack. Heal is the last step of the take-back's operation.
+func TestChangeInDoubtIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsImpossible(t *testing.T) {
 	type result struct {
-		Step              nodeops.Step
-		Phase             nodeops.DoubtPhase
-		Failed, TakenBack bool
+		Step                    nodeops.Step       // empty if the Machine is idle
+		Phase                   nodeops.DoubtPhase // empty without a doubt
+		Failed, RecordsTakeBack bool
 	}
 
 	inDoubt := func(o *steps.Operation) {
@@ -202,9 +208,9 @@ func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T
 	}
 
 	doubtOnlyOrdered := func(o *steps.Operation) { o.State.History.Trial.Doubt, o.Orders.Doubt = nodeops.Doubt{}, "not ready" }
-	takenBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
-	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" }
-	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }
+	nodeWentBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
+	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" } // so no comparison is possible
+	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }      // a repair, which is never taken back
 	otherGoal := func(o *steps.Operation) { o.State.History.Trial.Goal = "other" }
 
 	for name, test := range map[string]struct {
@@ -212,24 +218,25 @@ func TestSuspectedChangeIsTakenBackForAComparisonAndFailsWithoutOne(t *testing.T
 		given event
 		want  result
 	}{
-		"the watch raises a doubt":        {step: idle, given: doubtOnlyOrdered, want: result{Phase: nodeops.DoubtTakingBack}},
-		"a final change gets no doubt":    {step: idle, given: all(doubtOnlyOrdered, final), want: result{}},
-		"it waits for its take-back":      {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
-		"the take-back ends":              {step: nodeops.StepHeal, given: takenBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
-		"another stage follows":           {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
-		"a part cannot be taken back":     {step: nodeops.StepHeal, given: all(takenBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
-		"other work ends":                 {step: nodeops.StepHeal, given: all(takenBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
-		"taken back without a comparison": {step: idle, given: takenBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, TakenBack: true}},
-		"another node has failed":         {step: idle, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, TakenBack: true}},
-		"the comparison ends":             {step: nodeops.StepCompare, given: takenBack, want: result{Phase: nodeops.DoubtUndone, TakenBack: true}},
-		"a failure ends the comparison":   {step: nodeops.StepCompare, given: all(takenBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
+		"the watch raises a doubt":      {step: idle, given: doubtOnlyOrdered, want: result{Phase: nodeops.DoubtTakingBack}},
+		"a final change gets no doubt":  {step: idle, given: all(doubtOnlyOrdered, final), want: result{}},
+		"it waits for its take-back":    {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
+		"the take-back ends":            {step: nodeops.StepHeal, given: nodeWentBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
+		"another stage follows":         {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
+		"a part cannot be taken back":   {step: nodeops.StepHeal, given: all(nodeWentBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
+		"other work ends":               {step: nodeops.StepHeal, given: all(nodeWentBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
+		"idle, and never compared":      {step: idle, given: nodeWentBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, RecordsTakeBack: true}},
+		"another node has failed":       {step: idle, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, RecordsTakeBack: true}},
+		"the comparison ends":           {step: nodeops.StepCompare, given: nodeWentBack, want: result{Phase: nodeops.DoubtUndone, RecordsTakeBack: true}},
+		"a failure ends the comparison": {step: nodeops.StepCompare, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
 	} {
 		s := steps.Next(*upgradeAt(test.step, withoutLease, inDoubt, test.given)).State
 
-		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Doubt.Phase, Failed: s.Failed(), TakenBack: s.History.Trial.TakenBack})
+		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Doubt.Phase, Failed: s.Failed(), RecordsTakeBack: s.History.Trial.TakenBack})
 	}
 }
 
+// A change in doubt may have caused a symptom. It is undone (phases Undoing and Undone) and applied again (Repeated). Each case starts work.
 func TestDoubtLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
 		doubtedGoal             string

@@ -71,7 +71,7 @@ func upgraded(o *steps.Operation) {
 	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
 }
 
-var neverReady = all(upgraded, nodeNotReady, pastDeadline) // on the new image
+var newImageNeverReady = all(upgraded, nodeNotReady, pastDeadline) // on the new image
 
 func targetChanged(o *steps.Operation) {
 	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
@@ -186,8 +186,8 @@ func changeAt(step nodeops.Step, events ...event) *steps.Operation {
 
 // Events on the node and in the cluster.
 
-func triesChange(o *steps.Operation)     { o.Node.Active = []byte(newConfig) }
-func keepsChange(o *steps.Operation)     { triesChange(o); o.Node.Persistent = o.Node.Active }
+func changeInTryMode(o *steps.Operation) { o.Node.Active = []byte(newConfig) }
+func changePersisted(o *steps.Operation) { changeInTryMode(o); o.Node.Persistent = o.Node.Active }
 func takeBackOrdered(o *steps.Operation) { o.Orders.TakeBack = true }
 func rolloutFailed(o *steps.Operation)   { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
 func insisted(o *steps.Operation)        { o.Verdict.Insisted = true }

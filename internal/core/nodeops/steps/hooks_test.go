@@ -40,17 +40,17 @@ func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 	afterReboot := func(phase nodeops.JobPhase) event { return jobs(nodeops.JobSucceeded, phase) }
 
 	transitions{
-		"a template is missing": {from: "BeforeDrainHook", given: noTemplate, to: "BeforeDrainHook", message: "no such CronJob"},
-		"no first hook":         {from: "BeforeDrainHook", given: onlyAfterReboot, to: "Prepare"},
-		"the first starts":      {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobAbsent), to: "BeforeDrainHook", calls: steps.StartHook{}},
-		"it runs":               {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job pre"},
-		"it hangs":              {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobRunning), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Job pre. Delete the Job"},
-		"it fails":              {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job pre failed. Delete the Job"},
-		"it cannot be read":     {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobUnknown), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
-		"it succeeds":           {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobSucceeded), to: "Prepare"},
-		"it outlasts an abort":  {from: "AfterRebootHook", given: beforeDrain(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
-		"the second fails":      {from: "AfterRebootHook", given: afterReboot(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job post failed"},
-		"an abort waits for it": {from: "AfterRebootHook", given: all(afterReboot(nodeops.JobRunning), aborted), to: "AfterRebootHook", failed: true},
-		"the second succeeds":   {from: "AfterRebootHook", given: afterReboot(nodeops.JobSucceeded), to: idle},
+		"a template is missing":  {from: "BeforeDrainHook", given: noTemplate, to: "BeforeDrainHook", message: "no such CronJob"},
+		"no first hook":          {from: "BeforeDrainHook", given: onlyAfterReboot, to: "Prepare"},
+		"the first starts":       {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobAbsent), to: "BeforeDrainHook", calls: steps.StartHook{}},
+		"it runs":                {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job pre"},
+		"it hangs":               {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobRunning), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Job pre. Delete the Job"},
+		"it fails":               {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job pre failed. Delete the Job"},
+		"it cannot be read":      {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobUnknown), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
+		"it succeeds":            {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobSucceeded), to: "Prepare"},
+		"it runs after an abort": {from: "AfterRebootHook", given: beforeDrain(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
+		"the second fails":       {from: "AfterRebootHook", given: afterReboot(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job post failed"},
+		"an abort waits for it":  {from: "AfterRebootHook", given: all(afterReboot(nodeops.JobRunning), aborted), to: "AfterRebootHook", failed: true},
+		"the second succeeds":    {from: "AfterRebootHook", given: afterReboot(nodeops.JobSucceeded), to: idle},
 	}.check(t, upgradeAt)
 }

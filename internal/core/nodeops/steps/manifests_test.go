@@ -44,7 +44,7 @@ func attemptsSync(o *steps.Operation, result steps.Result) bool {
 	return attempted
 }
 
-func TestTakeBackRestoresManifestsBeforeTheNodeIsHealthy(t *testing.T) {
+func TestTakeBackRestoresManifestsOnceWithoutWaitingForAHealthyNode(t *testing.T) {
 	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} { // healthy, unhealthy and unknown
 		g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
 		o.Health, o.Now = health.Checks{result}, now.Add(time.Minute)
@@ -60,7 +60,7 @@ func TestTakeBackRestoresManifestsBeforeTheNodeIsHealthy(t *testing.T) {
 	}
 }
 
-func TestPendingSyncOutlivesItsOperation(t *testing.T) {
+func TestFailingManifestSyncOutlivesItsOperationAndIsRetried(t *testing.T) {
 	g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
 	o.Health = health.Checks{{Problem: "its Node is not ready"}}
 
@@ -80,7 +80,7 @@ func TestPendingSyncOutlivesItsOperation(t *testing.T) {
 
 // Each case starts with an idle, up-to-date node and the pending sync of a manifest whose download was "old". Talos gets 10 s to render its
 // own manifests, and 30 s to download another.
-func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
+func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
 	at := func(step nodeops.Step, purpose nodeops.Purpose) event {
 		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
 	}
@@ -132,14 +132,15 @@ func TestPendingSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *tes
 	}
 }
 
-func TestOnlyATakeBackWithdrawsObjects(t *testing.T) {
+// In a take-back, Ichor reverses a failed change. In a revert, the user does. Withdrawn objects are candidates for deletion.
+func TestTakeBackWithdrawsManifestObjectsButARevertDoesNot(t *testing.T) {
 	g := NewWithT(t) // Before each operation, the node's manifests have cniObjects.
 
 	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeRevert).PendingSync()).To(And(HaveField("Before.Objects", cniObjects), HaveField("Withdrawn", BeEmpty())))
 	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("Withdrawn", cniObjects)))
 }
 
-func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
+func TestUndoneTryAppliesNoManifestsAndWithdrawsItsObjectsUnlessAnotherNodeHasPassed(t *testing.T) {
 	for name, test := range map[string]struct {
 		objects []nodeops.ObjectRef  // those that the tried config adds
 		proven  bool                 // on another node
@@ -166,7 +167,7 @@ func TestUndoneTryWithdrawsItsObjectsAndAppliesNothing(t *testing.T) {
 	}
 }
 
-func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
+func TestWorkloadsOfManifestsAreRecordedOnlyBeforeTheFirstSyncAttempt(t *testing.T) {
 	g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
 	g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), "the first decision only enters step SyncManifests")
 
@@ -177,7 +178,8 @@ func TestWorkloadsOfManifestsAreRecordedBeforeTheFirstAttempt(t *testing.T) {
 	}
 }
 
-func TestTrialOfManifestsRecordsTheUnhealthyMachines(t *testing.T) {
+// A trial is the record of one config change on a node. Talos' own manifests do not count as a change during a Kubernetes upgrade.
+func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 	ids := []string{"id"}
 	w1Unhealthy, earlier := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}, nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
 
@@ -202,16 +204,17 @@ func TestTrialOfManifestsRecordsTheUnhealthyMachines(t *testing.T) {
 	}
 }
 
-func TestObjectsOfAChangeInDoubtAreWithdrawnOnlyOnceItHasFailed(t *testing.T) {
+// The change is undone to test whether it broke an application. Its new objects stay, so a problem that outlasts the undo fails the change.
+func TestManifestObjectsOfAnUndoneChangeAreWithdrawnOnlyOnceItsRolloutHasFailed(t *testing.T) {
 	for name, test := range map[string]struct {
 		withoutChange event
 		fails         bool
 	}{
 		"the application recovers": {withoutChange: all(), fails: false},
-		"it still fails":           {withoutChange: suffers(starting(webApp)), fails: true},
+		"it still fails":           {withoutChange: suffers(startingOnNode(webApp)), fails: true},
 		"the node fails too":       {withoutChange: reports(health.Check{Name: "Node", Problem: "its Node is not ready"}), fails: true},
 	} {
-		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), triesChange, suffers(starting(webApp)))
+		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), changeInTryMode, suffers(startingOnNode(webApp)))
 		o.State.Record.Work.ExtraManifests, o.Manifests.Objects = []string{"99-cni"}, cniObjects
 
 		for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {

@@ -14,7 +14,7 @@ import (
 )
 
 func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.T) {
-	grantUsed := func(o *steps.Operation) { o.State.History.Last = o.Granted }
+	grantUsed := func(o *steps.Operation) { o.State.History.Last = o.Granted } // a grant is an entry in the disruption lease
 	upgradedEarlier := func(o *steps.Operation) { o.State.History.Upgraded = upgrade.Goal }
 	runsTarget := func(o *steps.Operation) { o.Assessment.Current = target }
 
@@ -22,12 +22,12 @@ func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.
 		"granted":                {from: idle, to: "Pull"},
 		"granted for other work": {from: idle, given: targetChanged, to: idle},
 		"grant already used":     {from: idle, given: grantUsed, to: idle},
-		"rolled back later":      {from: idle, given: upgradedEarlier, to: idle, failed: true, message: "now runs v1.13.9"},
+		"back on the old Talos":  {from: idle, given: upgradedEarlier, to: idle, failed: true, message: "now runs v1.13.9"},
 		"still runs the target":  {from: idle, given: all(upgradedEarlier, withoutLease, runsTarget), to: idle},
 	}.check(t, upgradeAt)
 }
 
-func TestUpgradeRestoresTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
+func TestUpgradeStopsAndUncordonsTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
 	failedEarlier := func(o *steps.Operation) { o.State = o.State.WithFailure("the first cause") }
 
 	transitions{
@@ -106,11 +106,11 @@ func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testi
 	sameEtcd := func(o *steps.Operation) { o.State.Record.Before.System = target }
 
 	transitions{
-		"never ready":              {from: "Verify", given: neverReady, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
+		"never ready":              {from: "Verify", given: newImageNeverReady, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
 		"withdrawn while unready":  {from: "Verify", given: all(upgraded, nodeNotReady, targetChanged, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"same etcd release":        {from: "Verify", given: all(neverReady, ownAndPeerEtcd(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"same etcd, own is down":   {from: "Verify", given: all(newImageNeverReady, ownAndPeerEtcd(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
 		"health unreadable":        {from: "Verify", given: all(upgraded, pastDeadline, healthUnreadable), to: "Verify", stuck: true},
-		"wrong schematic":          {from: "Verify", given: all(neverReady, otherSchematic), to: "Verify", stuck: true},
+		"not the target image":     {from: "Verify", given: all(newImageNeverReady, otherSchematic), to: "Verify", stuck: true},
 		"rollback is not repeated": {from: "Rollback", given: pastDeadline, to: "Rollback", stuck: true, message: "run talosctl reboot, and talosctl rollback only if"},
 	}.check(t, upgradeAt)
 }
@@ -151,14 +151,14 @@ func TestStepsSkipTheReadsThatTheyDoNotNeed(t *testing.T) {
 	check.EqualIn(t, "the retest of the canary reads it", true, changeAt(nodeops.StepRetest, withCanary).Reads().Has(steps.ReadsCanary))
 }
 
-func TestPollSufficesOnlyForALightChangeOnAWorker(t *testing.T) {
+func TestTalosReadinessSufficesAsHealthCheckOnlyForAWorkerThatRestartsNothing(t *testing.T) {
 	check.EqualIn(t, "a sysctl", true, changeAt(idle).NeedsOnlyPoll(sysctlChange))
 	check.EqualIn(t, "a restart", false, changeAt(idle).NeedsOnlyPoll(kubeletChange))
 	check.EqualIn(t, "the control plane", false, changeAt(idle, onControlPlane).NeedsOnlyPoll(sysctlChange))
 }
 
-// A change that has reached the node may close a gate, unless it is a live revert. The operation ends now, unless a workload is down.
-func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
+// A gate, a condition that operations wait for, may have been closed by such a change. The operation ends now, unless a workload is down.
+func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *testing.T) {
 	reachedNode := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
 	revert := purpose(nodeops.PurposeRevert)
 
@@ -168,7 +168,7 @@ func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
 	}{
 		"a change":               {events: []event{reachedNode}, recorded: now},
 		"it was never sent":      {},
-		"it has not ended":       {events: []event{reachedNode, suffers(starting(webApp))}},
+		"it has not ended":       {events: []event{reachedNode, suffers(startingOnNode(webApp))}},
 		"a live revert":          {events: []event{reachedNode, revert}},
 		"a revert with a reboot": {events: []event{reachedNode, revert, impact(nodeops.ImpactReboot)}, recorded: now},
 	} {
@@ -177,7 +177,7 @@ func TestEndOfAChangeIsRecordedIfItMayHaveClosedAGate(t *testing.T) {
 }
 
 func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
-	harmRecorded := func(o *steps.Operation) { o.State.Record.Harm.Problem = "unreachable" }
+	harmRecorded := func(o *steps.Operation) { o.State.Record.Harm.Problem = "unreachable" } // a problem that is blamed on the work
 
 	for _, step := range []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepTry} {
 		for _, offline := range []event{func(o *steps.Operation) { o.NoRoute = true }, func(o *steps.Operation) { o.Verdict.Offline = true }} {
@@ -189,7 +189,7 @@ func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
 	}
 }
 
-func TestFailureStopsGrantedWorkUntilItIsResolved(t *testing.T) {
+func TestFailedConfigStopsGrantedWorkUnlessItIsCorrectedInsistedOnOrRepaired(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 
 	transitions{
@@ -220,7 +220,7 @@ func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
 	}
 }
 
-func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsFinal(t *testing.T) {
+func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsNeverTakenBack(t *testing.T) {
 	for name, test := range map[string]struct {
 		events        []event
 		probed, final bool // a final change is never taken back

@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A sysctl is a light change, which restarts nothing. A change is proven once another node is healthy with it.
 func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 	for name, test := range map[string]struct {
 		work                                         nodeops.Work

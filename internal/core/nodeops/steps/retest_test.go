@@ -11,14 +11,14 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestFailedCheckIsRepeatedWhileItsResultMatters(t *testing.T) {
+func TestFailedCheckIsRepeatedAfterTheUndoWhileItsResultMatters(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 
 	transitions{
 		"nothing has failed":              {from: "Recover", given: stayedHealthy, to: idle},
 		"a failure without a check":       {from: "Recover", given: all(failedCheck(""), stayedHealthy), to: idle, failed: true},
 		"a failed check":                  {from: "Recover", given: all(failed, stayedHealthy), to: "Retest", failed: true},
-		"an application is still down":    {from: "Retest", given: all(failed, suffers(unexplained(webApp))), to: "Retest", failed: true, message: "shop/web"},
+		"an application is still down":    {from: "Retest", given: all(failed, suffers(downElsewhere(webApp))), to: "Retest", failed: true, message: "shop/web"},
 		"a retry has cleared the failure": {from: "Retest", given: nodeNotReady, to: idle},
 		"the user corrects the change":    {from: "Retest", given: all(failed, nodeNotReady, configCorrected), to: idle, failed: true},
 		"the user insists":                {from: "Retest", given: all(failed, nodeNotReady, insisted), to: idle, failed: true},
@@ -27,11 +27,11 @@ func TestFailedCheckIsRepeatedWhileItsResultMatters(t *testing.T) {
 
 func TestFailureNamesAWorkloadOnlyIfThatIsItsCause(t *testing.T) {
 	namedWorkload := func(problems ...event) nodeops.Workload {
-		return steps.Next(*changeAt(nodeops.StepTry, triesChange, all(problems...), pastDeadline)).State.Failure.Workload
+		return steps.Next(*changeAt(nodeops.StepTry, changeInTryMode, all(problems...), pastDeadline)).State.Failure.Workload
 	}
 
-	check.EqualIn(t, "only the workload fails", nodeAgent, namedWorkload(suffers(stalled(nodeAgent))))
-	check.EqualIn(t, "none if the API server crashes too", nodeops.Workload{}, namedWorkload(suffers(stalled(nodeAgent)), apiServerCrashes))
+	check.EqualIn(t, "only the workload fails", cniDaemonSet, namedWorkload(suffers(cannotStartOnNode(cniDaemonSet))))
+	check.EqualIn(t, "none if the API server crashes too", nodeops.Workload{}, namedWorkload(suffers(cannotStartOnNode(cniDaemonSet)), apiServerCrashes))
 }
 
 func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {

@@ -24,19 +24,21 @@ func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) 
 	}
 }
 
-func TestChangeThatTalosUndidWhileTheManagerWasDownStopsNoRollout(t *testing.T) {
+// The manager is down until Talos undoes the change. The change may have stopped a self-hosted manager, but not an external one.
+func TestUnconfirmedControlPlaneChangeFailsWithoutATakeBackUnlessTheManagerIsExternal(t *testing.T) {
 	managerStops := func(l *liveChange) {
-		restartsThen(serves)(l)
-		l.managerDown = l.hasChange() && l.sinceTry() >= 25*time.Second // during the restart, until Talos has undone the change
+		afterAPIServerRestart(allIsHealthy)(l)
+		l.managerDown = l.hasChange() && l.sinceTry() >= 25*time.Second // within the 30 s restart, and until Talos has undone the change
 	}
 
-	failure := runLiveChange(t, nil, managerStops).State.Failure
-	check.Contains(t, failure.Message, "did not confirm")
-	check.EqualIn(t, "no rollout is named for a take-back", "", failure.Rollout)
+	selfHosted := runControlPlaneChange(t, func(o *steps.Operation) { o.ExternalManager = false }, managerStops).State
+	check.EqualIn(t, "self-hosted: failed, which stops the rollout", true, selfHosted.Failed())
+	check.Contains(t, selfHosted.Failure.Message, "did not confirm")
+	check.EqualIn(t, "self-hosted: the rollout to take back on other nodes", "", selfHosted.Failure.Rollout)
 
-	external := runLiveChange(t, func(o *steps.Operation) { o.ExternalManager = true }, managerStops).State
-	check.EqualIn(t, "an external manager records a failure", false, external.Failed())
-	check.EqualIn(t, "its retries", 1, external.History.Retries.Count)
+	external := runControlPlaneChange(t, func(o *steps.Operation) { o.ExternalManager = true }, managerStops).State
+	check.EqualIn(t, "external: failed", false, external.Failed())
+	check.EqualIn(t, "external: retries", 1, external.History.Retries.Count)
 }
 
 func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing.T) {
@@ -48,7 +50,7 @@ func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing
 	}
 }
 
-func TestCAPhaseStartsNoTrial(t *testing.T) {
+func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", ConfigHash: "hash", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA}
 	earlier := nodeops.Trial{Rollout: "earlier", Goal: "earlier"}
 
@@ -62,6 +64,7 @@ func TestCAPhaseStartsNoTrial(t *testing.T) {
 	check.EqualIn(t, "the node's last rollout", earlier.Rollout, got.History.Trial.Rollout)
 }
 
+// In a revert, the user goes back to an earlier config. In a take-back, Ichor does so after a failed rollout.
 func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	revert, network := purpose(nodeops.PurposeUrgentRevert), impact(nodeops.ImpactNetwork)
 
@@ -72,10 +75,10 @@ func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	}.check(t, changeAt)
 }
 
-// An operation yields by ending, or by going to step Revert if its node is drained. A revert makes it yield only if that is urgent.
-func TestOperationYieldsToWorkThatGoesBack(t *testing.T) {
+// An operation yields by ending, or by going to step Revert if its node is drained. Ichor orders a take-back, and the user a revert.
+func TestOperationYieldsToATakeBackOrAnUrgentRevert(t *testing.T) {
 	takeBackIsNext, revertIsNext := needsNext(nodeops.PurposeTakeBack), needsNext(nodeops.PurposeRevert)
-	broken, drained := all(keepsChange, nodeNotReady), impact(nodeops.ImpactReboot)
+	broken, drained := all(changePersisted, nodeNotReady), impact(nodeops.ImpactReboot)
 	runsTakeBack := purpose(nodeops.PurposeUrgentTakeBack)
 	cordoned := func(o *steps.Operation) { o.State.Record.Cordoned = true }
 	sameWorkIsNext := func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }
@@ -90,7 +93,7 @@ func TestOperationYieldsToWorkThatGoesBack(t *testing.T) {
 		"an urgent stage goes before that": {from: "Restore", given: all(runsTakeBack, cordoned, takeBackIsNext, urgently), to: "Revert"},
 		"the same stage is not repeated":   {from: "Restore", given: all(runsTakeBack, cordoned, sameWorkIsNext, urgently), to: "Restore", calls: steps.Restore{}},
 		"it is repeated after the backoff": {from: "Restore", given: all(runsTakeBack, cordoned, sameWorkIsNext, urgently, pastDeadline), to: "Revert"},
-		"workloads delay no urgent revert": {from: "AwaitWorkloads", given: all(suffers(starting(webApp)), revertIsNext, urgently), to: idle},
+		"workloads delay no urgent revert": {from: "AwaitWorkloads", given: all(suffers(startingOnNode(webApp)), revertIsNext, urgently), to: idle},
 	}.check(t, changeAt)
 }
 
@@ -100,8 +103,8 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 		symptom  string // from before the revert; the node is healthy now
 		repaired bool
 	}{
-		"the node was failing":            {events: []event{keepsChange}, symptom: "node", repaired: true},
-		"another member was failing":      {events: []event{keepsChange}, symptom: "etcd member of cp2", repaired: false},
+		"the node was failing":            {events: []event{changePersisted}, symptom: "node", repaired: true},
+		"another member was failing":      {events: []event{changePersisted}, symptom: "etcd member of cp2", repaired: false},
 		"it recovered without the revert": {symptom: "node", repaired: false},
 	} {
 		o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), stayedHealthy)
@@ -111,13 +114,13 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	}
 }
 
-func TestLastGoodConfigIsKeptBeforeTheFirstStageIsApplied(t *testing.T) {
+func TestActiveConfigIsSavedAsLastGoodOnlyBeforeTheFirstStageOfAChangeIsApplied(t *testing.T) {
 	for action, keepsConfig := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
 		o := changeAt(nodeops.StepApply)
 		d := steps.Decision{State: o.State, Action: action}
 		check.EqualIn(t, nameOf(action), keepsConfig, o.Keeps(d))
 
-		keepsChange(o) // the node no longer runs its last good config
+		changePersisted(o) // the node no longer runs its last good config
 		check.EqualIn(t, nameOf(action)+" in a later stage", false, o.Keeps(d))
 	}
 }

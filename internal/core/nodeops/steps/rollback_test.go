@@ -37,16 +37,16 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 	writtenEarlier := func(o *steps.Operation) { o.State.Record.EtcdWritten = true }
 
 	transitions{
-		"the first of three is down":       {from: "Verify", given: all(neverReady, ownAndPeers(stopped, oldServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the second of three runs":         {from: "Verify", given: all(neverReady, ownAndPeers(newServer, newServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the last of three is down":        {from: "Verify", given: all(neverReady, ownAndPeers(stopped, newServer, newServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the last has just started":        {from: "Verify", given: all(neverReady, ownAndPeers(newServer, newServer, newServer)), to: "Verify", stuck: true, message: "storage version"},
-		"the last has run":                 {from: "Verify", given: all(neverReady, ownAndPeers(stopped, newData, newData), unwritten), to: "Verify", stuck: true, message: "storage version"},
-		"quorum depends on it":             {from: "Verify", given: all(neverReady, ownAndPeers(newServer, oldServer, stopped)), to: "Verify", stuck: true, message: "must be healthy"},
-		"the only one has a pinned image":  {from: "Verify", given: all(neverReady, ownAndPeers(oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the only one has never run":       {from: "Verify", given: all(neverReady, ownAndPeers(stopped), unwritten), to: "Rollback", calls: steps.Rollback{}, failed: true},
-		"the only one may have run":        {from: "Verify", given: all(neverReady, ownAndPeers(stopped)), to: "Verify", stuck: true, message: "storage version"},
-		"the only one ran before a reboot": {from: "Verify", given: all(neverReady, ownAndPeers(stopped), unwritten, writtenEarlier), to: "Verify", stuck: true, message: "ichor reboot cp0"},
+		"the first of three is down":       {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped, oldServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the second of three runs":         {from: "Verify", given: all(newImageNeverReady, ownAndPeers(newServer, newServer, oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the last of three is down":        {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped, newServer, newServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the last has just started":        {from: "Verify", given: all(newImageNeverReady, ownAndPeers(newServer, newServer, newServer)), to: "Verify", stuck: true, message: "storage version"},
+		"the last has run":                 {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped, newData, newData), unwritten), to: "Verify", stuck: true, message: "storage version"},
+		"quorum depends on it":             {from: "Verify", given: all(newImageNeverReady, ownAndPeers(newServer, oldServer, stopped)), to: "Verify", stuck: true, message: "must be healthy"},
+		"the only one has a pinned image":  {from: "Verify", given: all(newImageNeverReady, ownAndPeers(oldServer)), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the only one has never run":       {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped), unwritten), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"the only one may have run":        {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped)), to: "Verify", stuck: true, message: "storage version"},
+		"the only one ran before a reboot": {from: "Verify", given: all(newImageNeverReady, ownAndPeers(stopped), unwritten, writtenEarlier), to: "Verify", stuck: true, message: "ichor reboot cp0"},
 	}.check(t, upgradeAt)
 }
 
@@ -70,7 +70,7 @@ func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 }
 
 func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
-	stuck := all(neverReady, ownAndPeerEtcd(down, up, up))
+	stuck := all(newImageNeverReady, ownAndPeerEtcd(down, up, up)) // no rollback, because the old etcd may not read the data
 	rebootRequested := func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindReboot] = "request" }
 	served := func(o *steps.Operation) { o.State.History.Rebooted = "request" }
 	locked := func(o *steps.Operation) { o.Settings.Hold = nodeops.Blocked("Locked", "it is locked") }

@@ -49,7 +49,7 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 	}
 }
 
-func TestRebootAwaitsThePodsOfOperatorsButNoBarePod(t *testing.T) {
+func TestRebootRecordsThePodsOfOperatorsAsWorkloadsToAwaitButNoBarePod(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
 	operated := nodeops.Workload{Kind: nodeops.KindPod, Name: "pg-1", Operator: "pg"}
 	o.Workloads = []nodeops.Workload{operated, {Kind: nodeops.KindPod, Name: "bare"}}
@@ -57,8 +57,8 @@ func TestRebootAwaitsThePodsOfOperatorsButNoBarePod(t *testing.T) {
 	check.Equal(t, []nodeops.Workload{operated}, steps.Next(*o).State.Record.Workloads)
 }
 
-// rebuilding makes the node the only one of Longhorn, with a replica that is copied to some percentage.
-func rebuilding(percent int) event {
+// replicaCopiedPercent makes the node the only one of Longhorn, with a replica that is copied to some percentage.
+func replicaCopiedPercent(percent int) event {
 	const layout = `
 kubernetesNodes: [{metadata: {name: w1}, status: {conditions: [{type: Ready, status: "True"}]}}]
 nodes: [{metadata: {name: w1}, status: {conditions: [{type: Ready, status: "True"}, {type: Schedulable, status: "True"}]}}]
@@ -80,20 +80,20 @@ engines:
 	}
 }
 
-func TestOperationWaitsForLonghornWhileThatCanHelp(t *testing.T) {
-	halfCopied := all(hadLonghorn, rebuilding(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
+func TestOperationWaitsForLonghornPastItsDeadlineOnlyWhileARebuildAdvances(t *testing.T) {
+	halfCopied := all(hadLonghorn, replicaCopiedPercent(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
 	notStarted := all(hadLonghorn, func(o *steps.Operation) { o.Disruption.Longhorn = longhorn.NewState(&longhorn.Objects{}) })
 	evictsReplicas := func(o *steps.Operation) {
 		o.Disruption.Request.Policy.Reboot.Strategy = bootstrapv1.StorageStrategyEvict
 	}
 
 	transitions{
-		"a rebuild advances":                     {from: "Heal", given: all(halfCopied, pastDeadline, rebuilding(60)), to: "Heal", message: "60% copied"},
+		"a rebuild advances":                     {from: "Heal", given: all(halfCopied, pastDeadline, replicaCopiedPercent(60)), to: "Heal", message: "60% copied"},
 		"it can no longer be read":               {from: "Heal", given: all(halfCopied, pastDeadline, longhornUnreadable), to: "Heal", stuck: true, message: "no progress"},
 		"it stalls":                              {from: "Heal", given: all(halfCopied, pastDeadline), to: "Heal", stuck: true, message: "no progress"},
-		"it starts over":                         {from: "Heal", given: all(halfCopied, pastDeadline, rebuilding(10)), to: "Heal", stuck: true, message: "no progress"},
+		"it starts over":                         {from: "Heal", given: all(halfCopied, pastDeadline, replicaCopiedPercent(10)), to: "Heal", stuck: true, message: "no progress"},
 		"Longhorn may still start":               {from: "Heal", given: all(notStarted, twoMinutesLater), to: "Heal", message: "waiting for storage"},
 		"it never starts, so other work goes on": {from: "Heal", given: all(notStarted, pastDeadline), to: idle, failed: true, message: "did not recover"},
-		"no node can take the replicas":          {from: "EvictReplicas", given: all(evictsReplicas, rebuilding(50)), to: "Restore", postponed: true, message: "data"}, // the volume's name
+		"the only node cannot evict":             {from: "EvictReplicas", given: all(evictsReplicas, replicaCopiedPercent(50)), to: "Restore", postponed: true, message: "data"}, // the volume's name
 	}.check(t, upgradeAt)
 }

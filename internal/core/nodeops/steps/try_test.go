@@ -18,19 +18,19 @@ func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	revert := purpose(nodeops.PurposeRevert)
 
 	transitions{
-		"a crash":                          {from: "Try", given: all(triesChange, apiServerCrashes), to: "Undo", failed: true, message: "it keeps exiting"},
-		"a crash with the old config":      {from: "Try", given: all(triesChange, apiServerCrashes, outdated), to: "Try"},
-		"a crash just after a revert":      {from: "Try", given: all(triesChange, apiServerCrashes, revert), to: "Try"},
-		"a crash long after a revert":      {from: "Try", given: all(triesChange, apiServerCrashes, revert, twoMinutesLater), to: "Undo", failed: true},
-		"insisting leaves time to restart": {from: "Try", given: all(triesChange, apiServerCrashes, insisted, twoMinutesLater), to: "Try"},
-		"insisting confirms after that":    {from: "Try", given: all(triesChange, apiServerCrashes, insisted, after(3*time.Minute)), to: "Try", calls: steps.Confirm{}},
-		"unhealthy past the timeout":       {from: "Try", given: all(triesChange, nodeNotReady, pastDeadline), to: "Undo", failed: true, message: "its Node is not ready"},
-		"it has failed on another node":    {from: "Try", given: all(triesChange, takeBackOrdered, rolloutFailed), to: "Undo"},
-		"orders for an earlier rollout":    {from: "Try", given: all(triesChange, takeBackOrdered), to: "Try"},
+		"a crash":                          {from: "Try", given: all(changeInTryMode, apiServerCrashes), to: "Undo", failed: true, message: "it keeps exiting"},
+		"a crash with the old config":      {from: "Try", given: all(changeInTryMode, apiServerCrashes, outdated), to: "Try"},
+		"a crash just after a revert":      {from: "Try", given: all(changeInTryMode, apiServerCrashes, revert), to: "Try"},
+		"a crash long after a revert":      {from: "Try", given: all(changeInTryMode, apiServerCrashes, revert, twoMinutesLater), to: "Undo", failed: true},
+		"insisting leaves time to restart": {from: "Try", given: all(changeInTryMode, apiServerCrashes, insisted, twoMinutesLater), to: "Try"},
+		"insisting confirms after that":    {from: "Try", given: all(changeInTryMode, apiServerCrashes, insisted, after(3*time.Minute)), to: "Try", calls: steps.Confirm{}},
+		"unhealthy past the timeout":       {from: "Try", given: all(changeInTryMode, nodeNotReady, pastDeadline), to: "Undo", failed: true, message: "its Node is not ready"},
+		"it has failed on another node":    {from: "Try", given: all(changeInTryMode, takeBackOrdered, rolloutFailed), to: "Undo"},
+		"orders for an earlier rollout":    {from: "Try", given: all(changeInTryMode, takeBackOrdered), to: "Try"},
 	}.check(t, changeAt)
 }
 
-func TestFailingProbeCountsUnlessAnotherProblemExplainsIt(t *testing.T) {
+func TestProbeThatKeepsFailingUndoesAChangeUnlessAnotherProblemExplainsIt(t *testing.T) {
 	keepsFailing := func(probe string) event {
 		return func(o *steps.Operation) {
 			o.Health = append(o.Health, health.Check{Name: probe, Probe: true, Problem: "no response"})
@@ -42,10 +42,10 @@ func TestFailingProbeCountsUnlessAnotherProblemExplainsIt(t *testing.T) {
 	notServing := func(o *steps.Operation) { o.Disruption.APIServers[0].NotReady = "it is starting" }
 
 	transitions{
-		"the only problem":                  {from: "Try", given: all(triesChange, resolverFails), to: "Undo", failed: true, message: "no response"},
-		"the Node is not ready":             {from: "Try", given: all(triesChange, onControlPlane, nodeNotReady, acceptsWrites, resolverFails), to: "Try"},
-		"a ready API server rejects writes": {from: "Try", given: all(triesChange, onControlPlane, nodeNotReady, writesFail), to: "Undo", failed: true},
-		"a starting one rejects writes":     {from: "Try", given: all(triesChange, onControlPlane, notServing, writesFail), to: "Try"},
+		"the only problem":                  {from: "Try", given: all(changeInTryMode, resolverFails), to: "Undo", failed: true, message: "no response"},
+		"the Node is not ready":             {from: "Try", given: all(changeInTryMode, onControlPlane, nodeNotReady, acceptsWrites, resolverFails), to: "Try"},
+		"a ready API server rejects writes": {from: "Try", given: all(changeInTryMode, onControlPlane, nodeNotReady, writesFail), to: "Undo", failed: true},
+		"a starting one rejects writes":     {from: "Try", given: all(changeInTryMode, onControlPlane, notServing, writesFail), to: "Try"},
 	}.check(t, changeAt)
 }
 
@@ -55,14 +55,14 @@ func TestLiveChangeFollowsTheConfigThatTheNodeReports(t *testing.T) {
 
 	transitions{
 		"canceled before the call":       {from: "Apply", given: withoutLease, to: idle},
-		"canceled, but already applied":  {from: "Apply", given: all(withoutLease, keepsChange), to: "Verify"},
+		"canceled, but already applied":  {from: "Apply", given: all(withoutLease, changePersisted), to: "Verify"},
 		"the call may be in flight":      {from: "Try", to: "Try"},
 		"the call was lost":              {from: "Try", given: after(30 * time.Second), to: idle, postponed: true, message: "did not reach the node"},
 		"Talos has undone a change":      {from: "Try", given: all(onControlPlane, pastDeadline), to: "Undo", failed: true, message: "did not confirm"},
 		"Talos has undone a revert":      {from: "Try", given: all(onControlPlane, pastDeadline, purpose(nodeops.PurposeRevert)), to: "Undo"},
-		"the previous config is known":   {from: "Undo", given: triesChange, to: "Undo", calls: steps.Undo{}},
-		"the previous config is unknown": {from: "Undo", given: all(triesChange, bootedFromDisk), to: "Undo", message: "waiting for Talos"},
-		"a confirmation has arrived":     {from: "Undo", given: keepsChange, to: "Recover"},
+		"the previous config is known":   {from: "Undo", given: changeInTryMode, to: "Undo", calls: steps.Undo{}},
+		"the previous config is unknown": {from: "Undo", given: all(changeInTryMode, bootedFromDisk), to: "Undo", message: "waiting for Talos"},
+		"a confirmation has arrived":     {from: "Undo", given: changePersisted, to: "Recover"},
 	}.check(t, changeAt)
 }
 
@@ -79,9 +79,9 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 	check.Contains(t, o.State.Failure.Message, "no other node takes the virtual IP")
 }
 
-func TestPassWithSeveralComponentsBlamesTheOneThatFails(t *testing.T) {
+func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneThatFails(t *testing.T) {
 	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
-	o := changeAt(nodeops.StepTry, onControlPlane, triesChange, reports(inUse))
+	o := changeAt(nodeops.StepTry, onControlPlane, changeInTryMode, reports(inUse))
 	o.State.Record.Work.Component, o.State.Record.Work.Along = health.CheckAPIServer, []string{"kube-scheduler", health.CheckKubelet} // all three restart
 
 	o.State = steps.Next(*o).State

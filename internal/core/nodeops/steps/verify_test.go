@@ -12,19 +12,19 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-func TestNodeMustStayHealthyForLongerIfStaticPodsRestart(t *testing.T) {
+func TestNodeWithStaticPodsMustStayHealthyForLongerExceptInAnUrgentRevert(t *testing.T) {
 	staticPod := func(o *steps.Operation) { o.State.Record.Workloads = []nodeops.Workload{{Kind: nodeops.KindStaticPod}} }
 
 	transitions{
-		"a worker":                   {from: "Try", given: triesChange, to: "Try", message: "healthy for 10s"},
-		"a worker with a static pod": {from: "Try", given: all(triesChange, staticPod), to: "Try", message: "healthy for 30s"},
-		"a control-plane node":       {from: "Try", given: all(triesChange, onControlPlane), to: "Try", message: "healthy for 30s"},
-		"an urgent revert on it":     {from: "Try", given: all(triesChange, onControlPlane, purpose(nodeops.PurposeUrgentRevert)), to: "Try", message: "healthy for 10s"},
+		"a worker":                   {from: "Try", given: changeInTryMode, to: "Try", message: "healthy for 10s"},
+		"a worker with a static pod": {from: "Try", given: all(changeInTryMode, staticPod), to: "Try", message: "healthy for 30s"},
+		"a control-plane node":       {from: "Try", given: all(changeInTryMode, onControlPlane), to: "Try", message: "healthy for 30s"},
+		"an urgent revert on it":     {from: "Try", given: all(changeInTryMode, onControlPlane, purpose(nodeops.PurposeUrgentRevert)), to: "Try", message: "healthy for 10s"},
 	}.check(t, changeAt)
 }
 
 func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
-	notReady := all(keepsChange, nodeNotReady, after(6*time.Minute)) // between the restart timeout (5m) and the ready timeout (20m)
+	notReady := all(changePersisted, nodeNotReady, after(6*time.Minute)) // between the restart timeout (5m) and the ready timeout (20m)
 	noEndpoint := func(o *steps.Operation) { o.Verdict.EndpointFails = true }
 
 	transitions{
@@ -37,7 +37,7 @@ func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
 	}.check(t, changeAt)
 }
 
-func TestOperationSyncsManifestsOnlyIfTheAPIIsReachable(t *testing.T) {
+func TestManifestSyncIsSkippedIfTheAPIHasBeenUnreachableSinceBeforeTheChange(t *testing.T) {
 	manifest := func(o *steps.Operation) { o.State.Record.Work.ExtraManifests = []string{"99-cni"} }
 	neverReachable := func(o *steps.Operation) {
 		o.State.Record.Before.Failing = []string{"Node"}
@@ -45,8 +45,8 @@ func TestOperationSyncsManifestsOnlyIfTheAPIIsReachable(t *testing.T) {
 	}
 
 	transitions{
-		"reachable":   {from: "Try", given: all(keepsChange, manifest, reports(health.Check{Name: "Node"})), to: "SyncManifests"},
-		"unreachable": {from: "Try", given: all(keepsChange, manifest, neverReachable), to: idle},
+		"reachable":   {from: "Try", given: all(changePersisted, manifest, reports(health.Check{Name: "Node"})), to: "SyncManifests"},
+		"unreachable": {from: "Try", given: all(changePersisted, manifest, neverReachable), to: idle},
 	}.check(t, changeAt)
 }
 

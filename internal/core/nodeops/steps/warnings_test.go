@@ -12,9 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-func TestWarningEndsWithItsCause(t *testing.T) {
+func TestWorkloadWarningEndsOnRecoveryAndOtherWarningsAfterADay(t *testing.T) {
 	g, o := NewWithT(t), changeAt(idle, withoutLease)
-	o.State = o.State.Awaiting(nodeops.Outages{stalled(webApp)})
+	o.State = o.State.Awaiting(nodeops.Outages{cannotStartOnNode(webApp)})
 	o.State.History.Warning, o.State.History.Warned = "no canary", now
 
 	warnings := func() string {
@@ -33,7 +33,7 @@ func TestWarningEndsWithItsCause(t *testing.T) {
 	g.Expect(warnings()).To(BeEmpty(), "the node has run with the change for a day")
 }
 
-func TestRevertThatIsProbablyARepairSkipsTheCanary(t *testing.T) {
+func TestRevertOfARecentChangeOrOnAnUnhealthyNodeSkipsTheCanary(t *testing.T) {
 	for name, test := range map[string]struct {
 		changedAgo time.Duration
 		unhealthy  bool

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-var nodeAgent = nodeops.Workload{Kind: "DaemonSet", Namespace: "kube-system", Name: "cni", Available: 2}
+var cniDaemonSet = nodeops.Workload{Kind: "DaemonSet", Namespace: "kube-system", Name: "cni", Available: 2}
 
 const cniIsDown = "DaemonSet kube-system/cni is no longer available: it fails"
 
@@ -25,7 +25,7 @@ func losingNodeAgent(work nodeops.Work, outage nodeops.Outage, lasts time.Durati
 
 	n := newCanaryNode(work, passes)
 	n.eachDecision = func(n *canaryNode) {
-		n.Workloads, n.Outages = []nodeops.Workload{nodeAgent}, nil
+		n.Workloads, n.Outages = []nodeops.Workload{cniDaemonSet}, nil
 
 		if !n.Reads().Has(steps.ReadsOutages) || len(n.State.Record.Workloads) == 0 {
 			return
@@ -43,7 +43,7 @@ func losingNodeAgent(work nodeops.Work, outage nodeops.Outage, lasts time.Durati
 	return n
 }
 
-func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
+func TestOperationAwaitsAWorkloadThatWasAvailableAndFailsOnlyIfItIsDownOnTheNode(t *testing.T) {
 	const notBack, undone = "DaemonSet kube-system/cni is not available: it fails", "failed to apply the change: " + cniIsDown
 
 	for name, test := range map[string]struct {
@@ -54,16 +54,16 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 		failure, warning         string
 	}{
 		"a pod is slow after the kubelet's restart": {
-			work: kubeletChange, outage: starting(nodeAgent), lasts: time.Minute, waitsAtLeast: time.Minute, persistsChange: true, verified: true,
+			work: kubeletChange, outage: startingOnNode(cniDaemonSet), lasts: time.Minute, waitsAtLeast: time.Minute, persistsChange: true, verified: true,
 		},
-		"a pod never becomes ready":          {work: kubeletChange, outage: starting(nodeAgent), lasts: time.Hour, waitsAtLeast: nodeops.DefaultTiming().RestartTimeout, failure: undone},
-		"no pod can start":                   {work: kubeletChange, outage: stalled(nodeAgent), lasts: 20 * time.Second, waitsAtLeast: 20 * time.Second, failure: undone},
-		"a change that restarts nothing":     {work: sysctlChange, outage: stalled(nodeAgent), lasts: 20 * time.Second, waitsAtLeast: 20 * time.Second, failure: undone},
-		"a workload cannot be read":          {work: upgrade, outage: nodeops.UnreadOutage(nodeAgent), lasts: time.Hour, waitsAtLeast: workloadsTimeout, warning: notBack},
-		"a drained workload is slow":         {work: upgrade, outage: stalled(nodeAgent), lasts: 4 * time.Minute, waitsAtLeast: 4 * time.Minute, verified: true},
-		"a drained workload fails elsewhere": {work: upgrade, outage: unexplained(nodeAgent), lasts: time.Hour, waitsAtLeast: workloadsTimeout, verified: true, warning: notBack},
+		"a pod never becomes ready":          {work: kubeletChange, outage: startingOnNode(cniDaemonSet), lasts: time.Hour, waitsAtLeast: nodeops.DefaultTiming().RestartTimeout, failure: undone},
+		"no pod can start":                   {work: kubeletChange, outage: cannotStartOnNode(cniDaemonSet), lasts: 20 * time.Second, waitsAtLeast: 20 * time.Second, failure: undone},
+		"a change that restarts nothing":     {work: sysctlChange, outage: cannotStartOnNode(cniDaemonSet), lasts: 20 * time.Second, waitsAtLeast: 20 * time.Second, failure: undone},
+		"a workload cannot be read":          {work: upgrade, outage: nodeops.UnreadOutage(cniDaemonSet), lasts: time.Hour, waitsAtLeast: workloadsTimeout, warning: notBack},
+		"a drained workload is slow":         {work: upgrade, outage: cannotStartOnNode(cniDaemonSet), lasts: 4 * time.Minute, waitsAtLeast: 4 * time.Minute, verified: true},
+		"a drained workload fails elsewhere": {work: upgrade, outage: downElsewhere(cniDaemonSet), lasts: time.Hour, waitsAtLeast: workloadsTimeout, verified: true, warning: notBack},
 		"a workload does not return to the node": {
-			work: upgrade, outage: starting(nodeAgent), lasts: time.Hour, waitsAtLeast: workloadsTimeout,
+			work: upgrade, outage: startingOnNode(cniDaemonSet), lasts: time.Hour, waitsAtLeast: workloadsTimeout,
 			failure: "since the upgrade to Talos v1.14.1, " + cniIsDown + "; cordon the Node if its workloads are affected",
 		},
 	} {
@@ -80,7 +80,7 @@ func TestOperationRequiresTheWorkloadsThatWereAvailable(t *testing.T) {
 	}
 }
 
-func TestChangeCountsAsUndoneOnlyOnceItsFailedCheckPassesAgain(t *testing.T) {
+func TestFailedWorkloadCheckIsRepeatedAfterTheUndoUntilItPassesOrTimesOut(t *testing.T) {
 	for name, test := range map[string]struct {
 		lasts, waitsAtLeast time.Duration
 		want                nodeops.Retest
@@ -88,7 +88,7 @@ func TestChangeCountsAsUndoneOnlyOnceItsFailedCheckPassesAgain(t *testing.T) {
 		"it passes later": {lasts: 2 * time.Minute, waitsAtLeast: 2 * time.Minute, want: nodeops.Retest{Passed: true}},
 		"it never does":   {lasts: time.Hour, waitsAtLeast: nodeops.DefaultTiming().RestartTimeout, want: nodeops.Retest{Problem: cniIsDown}},
 	} {
-		g, n := NewWithT(t), losingNodeAgent(kubeletChange, stalled(nodeAgent), test.lasts)
+		g, n := NewWithT(t), losingNodeAgent(kubeletChange, cannotStartOnNode(cniDaemonSet), test.lasts)
 		n.run(g)
 
 		g.Expect(n.State.Failure.Retest).To(Equal(test.want), name)
@@ -146,12 +146,12 @@ func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 	}
 }
 
-func TestLostWorkloadStopsOnlyAChangeThatCanBeTakenBack(t *testing.T) {
-	lost, takeBack := all(keepsChange, suffers(stalled(nodeAgent))), purpose(nodeops.PurposeTakeBack)
+func TestLostWorkloadFailsAChangeAtTheDeadlineUnlessItIsCorrectedInsistedOnOrATakeBack(t *testing.T) {
+	lost, takeBack := all(changePersisted, suffers(cannotStartOnNode(cniDaemonSet))), purpose(nodeops.PurposeTakeBack) // Ichor reverses a failed change
 
 	transitions{
-		"no workloads":                       {from: "Try", given: keepsChange, to: idle},
-		"an unrelated outage in a take-back": {from: "Try", given: all(triesChange, takeBack, suffers(unexplained(webApp)), stayedHealthy), to: "Try", calls: steps.Confirm{}},
+		"no workloads":                       {from: "Try", given: changePersisted, to: idle},
+		"an unrelated outage in a take-back": {from: "Try", given: all(changeInTryMode, takeBack, suffers(downElsewhere(webApp)), stayedHealthy), to: "Try", calls: steps.Confirm{}},
 		"it may return":                      {from: "AwaitWorkloads", given: lost, to: "AwaitWorkloads", message: "kube-system/cni"},
 		"a correction may repair it":         {from: "AwaitWorkloads", given: all(lost, configCorrected), to: idle},
 		"it does not return":                 {from: "AwaitWorkloads", given: all(lost, pastDeadline), to: idle, failed: true, message: "kube-system/cni"},

@@ -140,7 +140,7 @@ func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 		"a monitor was removed":     {recording: "monitor-down", node: "node-0", given: given{withoutObjects("rook-ceph-mon-c")}, want: blocked, message: "no quorum without mon.a"},
 		"recovering":                {recording: "moving", node: "node-0", want: blocked, reason: storage.ReasonCephRecovering, message: "degraded"},
 		"a pool has one copy":       {recording: "one-copy", node: "node-0", given: given{allowDowntime}, want: blocked, message: "inactive without osd.0"},
-		"the only node":             {recording: "one-copy", node: "node-0", given: given{otherDaemonsRemoved, allowDowntime}, want: allowed},
+		"the only node, downtime":   {recording: "one-copy", node: "node-0", given: given{otherDaemonsRemoved, allowDowntime}, want: allowed},
 		"another node goes first":   {recording: "healthy", node: "node-0", given: given{disrupted("node-3")}, want: blocked, message: "operation on node node-3"},
 		"harmless disruptions":      {recording: "healthy", node: "node-0", given: given{disrupted("node-0", "node-4")}, want: allowed},
 		"drained with the operator": {recording: "healthy", node: "node-0", given: given{drained, withoutObjects("osd.0", "mon.a", "operator")}, want: allowed},
@@ -148,7 +148,7 @@ func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 	}.run(t, storage.System.Reboot)
 }
 
-func TestStaleOrMissingAnswerIsUnknown(t *testing.T) {
+func TestRebootVerdictIsUnknownIfCephsResponseIsStaleOrMissing(t *testing.T) {
 	cases{
 		"an OSD has just started": {recording: "healthy", node: "node-0", given: given{justAfter(recordedOSDUpSince)}, want: unknown, message: "just changed"},
 		"the manager hangs":       {recording: "no-manager", node: "node-0", want: unknown, message: "timed out, so check that a manager runs"},
@@ -162,7 +162,8 @@ func TestStaleOrMissingAnswerIsUnknown(t *testing.T) {
 	}.run(t, storage.System.Reboot)
 }
 
-func TestRepairIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
+// Node 0 runs osd.0 and mon.a. The recording "osd-down" lacks osd.3, "monitor-down" lacks mon.c, and in "moving" data is being recovered.
+func TestUrgentRebootIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 	cases{
 		"recovering":            {recording: "moving", node: "node-0", want: allowed},
 		"its OSD is needed":     {recording: "osd-down", node: "node-0", want: blocked, message: "inactive without osd.0"},
@@ -171,7 +172,7 @@ func TestRepairIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 	}.run(t, storage.System.Repair)
 }
 
-func TestNodeIsErasedOnlyOnceItsOSDsAreEmpty(t *testing.T) {
+func TestNodeIsDeletedOrErasedOnlyOnceItsOSDsAreEmptyOrGivenUpAndTheMonitorsKeepQuorum(t *testing.T) {
 	// Each node runs the OSD of its number, and the nodes 0 to 2 run a monitor.
 	both := cases{
 		"in use":                     {recording: "healthy", node: "node-3", want: blocked, reason: storage.ReasonOSDNotEmpty, message: ": kubectl -n rook-ceph exec deploy/rook-ceph-operator -- ceph --conf=.* osd out 3$"},
@@ -206,7 +207,7 @@ func TestCephDoesNotBlockTheDeletionOfADestroyedMachine(t *testing.T) {
 }
 
 func TestCephIsNotQueriedAgainAfterATimeout(t *testing.T) {
-	f := replay(t, "no-manager")
+	f := replay(t, "no-manager") // the third command times out
 	system := ceph.New(f, f.now)
 
 	for i := range 4 {

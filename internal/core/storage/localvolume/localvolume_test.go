@@ -59,7 +59,7 @@ func (f *fixture) ownedBy(kind string) {
 }
 
 // Unless a case says otherwise, node a is deleted, and has the local volume pv-db of the claim db.
-func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
+func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotItsReboot(t *testing.T) {
 	for want, changes := range map[storage.Result]map[string]func(*fixture){
 		storage.ResultBlocked: {
 			"a local volume": func(*fixture) {},
@@ -113,7 +113,7 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletion(t *testing.T) {
 			f := newFixture()
 			change(f)
 
-			system := storage.Systems{localvolume.New(f, []string{"scratch"})}
+			system := storage.Systems{localvolume.New(f, []string{"scratch"})} // the disposable StorageClasses
 			check.EqualIn(t, name, want, system.Delete(f.request).Result)
 			check.EqualIn(t, name, storage.ResultOK, system.Reboot(f.request).Result)
 		}

@@ -20,9 +20,7 @@ import (
 )
 
 const (
-	gib            = 1 << 30
-	rebuildPercent = 47 // Messages round it down to 40.
-
+	gib     = 1 << 30
 	earlier = "2026-01-01T00:00:00Z"
 	later   = "2026-01-02T00:00:00Z"
 )
@@ -94,7 +92,7 @@ type verdictCase struct {
 	want  outcome
 }
 
-func checkNodeA(t *testing.T, decide func(*longhorn.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
+func checkNodeAOfThree(t *testing.T, decide func(*longhorn.State, storage.Request) storage.Verdict, cases map[string]verdictCase) {
 	t.Helper()
 
 	for name, test := range cases {
@@ -142,7 +140,7 @@ func unschedulable() longhorn.Conditions { return ready()[:1] }
 func addNodes(names string) change {
 	return func(c *cluster) {
 		for name := range strings.FieldsSeq(names) {
-			unregistered(name, "")(c)
+			unregisteredWithDiskLabel(name, "")(c)
 
 			node := longhorn.Node{Metadata: longhorn.Metadata{Name: name}}
 			node.Spec.AllowScheduling, node.Status.Conditions = true, ready()
@@ -170,8 +168,8 @@ func onlyNodes(names string) change {
 	return all(func(c *cluster) { c.Objects = longhorn.Objects{Namespace: c.Namespace} }, addNodes(names))
 }
 
-// unregistered adds a Kubernetes Node that Longhorn does not know, with a value for the create-default-disk label.
-func unregistered(name, label string) change {
+// unregisteredWithDiskLabel adds a Kubernetes Node that Longhorn does not know, with a value for the create-default-disk label.
+func unregisteredWithDiskLabel(name, label string) change {
 	return func(c *cluster) {
 		var node longhorn.KubernetesNode
 
@@ -366,23 +364,25 @@ func engineModeOf(on, value string) change {
 	return func(c *cluster) { c.engine().Status.ReplicaModeMap[c.replica(on).Name] = value }
 }
 
-// rebuildingOn makes a replica of an attached volume partly rebuilt.
-func rebuildingOn(on string) change {
+// rebuiltToPercent makes a replica of an attached volume partly rebuilt. Messages round the percentage down to a multiple of ten.
+func rebuiltToPercent(on string, percent int) change {
 	return all(replicaEmptyOn(on), engineModeOf(on, "WO"), engine(func(e *longhorn.Engine) {
-		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": %d}, "old": {"progress": 100}}`, rebuildPercent)
+		merge(&e.Status.RebuildStatus, `{"new": {"isRebuilding": true, "progress": %d}, "old": {"progress": 100}}`, percent)
 	}))
 }
 
-// unscheduledReplica adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
-// it to be on.
-func unscheduledReplica(affinity string) change {
-	return all(addReplica(""), replicaEmptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = affinity }))
+func rebuildingOn(on string) change { return rebuiltToPercent(on, 1) }
+
+// unscheduledReplicaPinnedTo adds an empty replica that Longhorn has not placed on any disk. Data locality requires it to be on a node.
+func unscheduledReplicaPinnedTo(node string) change {
+	return all(addReplica(""), replicaEmptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = node }))
 }
 
 var (
-	strictLocal = editVolume(func(v *longhorn.Volume) { v.Spec.DataLocality = "strict-local" })
-	expanding   = editVolume(func(v *longhorn.Volume) { v.Status.ExpansionRequired = true })
-	faulted     = robustness("faulted")
+	strictLocal        = editVolume(func(v *longhorn.Volume) { v.Spec.DataLocality = "strict-local" })
+	expanding          = editVolume(func(v *longhorn.Volume) { v.Status.ExpansionRequired = true })
+	faulted            = robustness("faulted")
+	unscheduledReplica = unscheduledReplicaPinnedTo("")
 )
 
 // parity is how many shards a volume can lose.

@@ -15,6 +15,8 @@ var (
 	noOtherCopy      = blocked(storage.ReasonNoHealthyReplicaElsewhere).notEvictable()
 )
 
+// The nodes are a, b and c, and the delete strategy is Evict, the default. volumeOn("a b") is a detached volume that wants and has two
+// replicas, each on its own node. An evictable verdict blocks only until Longhorn has moved the data.
 func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	stranded, rebuilds := blocked(storage.ReasonReplicaStranded).notEvictable(), blocked(storage.ReasonWaitingForRebuild).evictable()
 
@@ -25,13 +27,13 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		}
 	}
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"no data":                {given{volumeOn("b c"), attachedTo("a")}, allowed()},
 		"no shard":               {given{sharded("b c", parity(1)), attachedTo("a")}, allowed()},
 		"no data, faulted":       {given{volumeOn("b c"), attachedTo("a"), faulted, expanding}, allowed()},
 		"no data, busy":          {given{volumeOn("b c"), attachedTo("a"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
 		"a replica must move":    {given{volumeOn("a b")}, waitsForEviction.reporting("must move to another node\n")},
-		"it is being copied":     {given{volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuildingOn("c")}, waitsForEviction.reporting("(40% copied)")},
+		"it is being copied":     {given{volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuiltToPercent("c", 47)}, waitsForEviction.reporting("(40% copied)")}, // rounded down
 		"copied but not removed": {given{volumeOn("a b c"), wantsReplicas(2)}, waitsForEviction},
 		"busy and movable":       {given{volumeOn("a b"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
 		"busy and not movable":   {given{volumeOn("a b c"), expanding}, noNodeLeft},
@@ -54,11 +56,11 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		"attached, owner drained":     {given{volumeOn("a"), attachedTo("b"), ownedBy("c"), noInstanceManager("c")}, waitsForEviction},
 		"detached, owner down":        {given{volumeOn("a"), ownedBy("c"), noInstanceManager("c"), nodeDown("c")}, waitsForEviction},
 		"detached, owner works":       {given{volumeOn("a"), ownedBy("c")}, waitsForEviction},
-		"local replica has no disk":   {given{volumeOn("a"), attachedTo("c"), unscheduledReplica("c")}, blocked(storage.ReasonLocalReplicaUnscheduled).notEvictable()},
-		"another replica has no disk": {given{volumeOn("a"), attachedTo("c"), unscheduledReplica("")}, waitsForEviction},
-		"local replica, copy started": {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), rebuildingOn("b"), unscheduledReplica("c")}, waitsForEviction},
-		"local replica, copy done":    {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), unscheduledReplica("c")}, waitsForEviction},
-		"local replica, own failed":   {given{volumeOn("a b"), attachedTo("c"), replicaFailedOn("a"), unscheduledReplica("c")}, rebuilds},
+		"local replica has no disk":   {given{volumeOn("a"), attachedTo("c"), unscheduledReplicaPinnedTo("c")}, blocked(storage.ReasonLocalReplicaUnscheduled).notEvictable()},
+		"another replica has no disk": {given{volumeOn("a"), attachedTo("c"), unscheduledReplica}, waitsForEviction},
+		"local replica, copy started": {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), rebuildingOn("b"), unscheduledReplicaPinnedTo("c")}, waitsForEviction},
+		"local replica, copy done":    {given{volumeOn("a b"), wantsReplicas(1), attachedTo("c"), unscheduledReplicaPinnedTo("c")}, waitsForEviction},
+		"local replica, own failed":   {given{volumeOn("a b"), attachedTo("c"), replicaFailedOn("a"), unscheduledReplicaPinnedTo("c")}, rebuilds},
 
 		"failed here, replaceable":     {given{volumeOn("a b"), replicaFailedOn("a")}, rebuilds},
 		"failed here, not replaceable": {given{volumeOn("a b c"), replicaFailedOn("a")}, allowed().reporting("stays degraded")},
@@ -74,14 +76,14 @@ func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing
 
 	unused := all(volumeOn("a b"), replicaEmptyOn("a"), replicaEmptyOn("b"))
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"its replica moves":        {given{unused}, waitsForEviction},
 		"attached for eviction":    {given{unused, attachedTo("b")}, waitsForEviction},
 		"WaitHealthy":              {given{unused, waitHealthy}, allowed().reporting(warning)},
 		"strict-local":             {given{unused, strictLocal}, allowed().reporting(warning)},
 		"faulted":                  {given{unused, faulted}, allowed().reporting(warning)},
 		"busy":                     {given{unused, expanding}, allowed().reporting(warning)},
-		"a replica has no disk":    {given{unused, unscheduledReplica("")}, allowed().reporting(warning)},
+		"a replica has no disk":    {given{unused, unscheduledReplica}, allowed().reporting(warning)},
 		"a disk was removed":       {given{unused, diskless("b")}, allowed().reporting(warning)},
 		"a disk is not ready":      {given{unused, diskConditions("b", notReady(""))}, allowed().reporting(warning)},
 		"a node is down":           {given{unused, nodeDown("b")}, allowed().reporting(warning)},
@@ -89,13 +91,14 @@ func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing
 	})
 }
 
+// Nothing is evicted under strategy WaitHealthy, which needs as many replicas as a reboot, or from a node that is down, which needs one.
 func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 	degraded := blocked(storage.ReasonVolumeDegraded).notEvictable()
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"enough replicas":            {given{waitHealthy, volumeOn("a b c")}, allowed()},
 		"too few":                    {given{waitHealthy, volumeOn("a b c"), replicaFailedOn("c")}, degraded},
-		"replacement is registering": {given{waitHealthy, volumeOn("a b c"), nodeDeleted("c"), unregistered("d", "config")}, degraded.reporting("add a disk on d")},
+		"replacement is registering": {given{waitHealthy, volumeOn("a b c"), nodeDeleted("c"), unregisteredWithDiskLabel("d", "config")}, degraded.reporting("add a disk on d")},
 		"minimum 0 keeps last copy":  {given{waitHealthy, volumeOn("a"), minHealthy(0)}, noOtherCopy},
 		"sharded":                    {given{waitHealthy, sharded("a b c", parity(1))}, allowed()},
 		"sharded, second loss":       {given{waitHealthy, sharded("a b c", parity(1)), nodeDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).notEvictable()},
@@ -121,7 +124,7 @@ func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 		return diskStatus("a", func(d *longhorn.DiskStatus) { d.ScheduledBackingImage = map[string]int64{"base": size} })
 	}
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"only copy":             {given{here}, copied.reporting("base: is a backing image that must be copied")},
 		"only scheduled":        {given{scheduled(gib)}, copied},
 		"not on this node":      {given{backingImageOn("b", "ready"), nodeDown("b")}, allowed()},

@@ -25,6 +25,7 @@ var (
 	waitUntilKnown = storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageUnknownReason}
 )
 
+// The limit is one node with data, unless a case raises it. A deletion that yields gives up its entry in the disruption lease.
 func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	type steps = []storage.Step
 
@@ -143,7 +144,7 @@ func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	check.Equal(t, "Waiting for the disruption lease held by other (position 2 in the queue)", steps[1].Message)
 }
 
-func TestStorageIsCheckedWhenDeletingAMachineWithoutANodeRef(t *testing.T) {
+func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *testing.T) {
 	unreadable := longhorn.Unreadable(errors.New("timeout"))
 
 	for name, test := range map[string]struct {

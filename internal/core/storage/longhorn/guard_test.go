@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// addedAgain makes the disk of node a ready under a second record, as after mounting it at another path.
-func addedAgain(on, name string) change {
+// diskOfAMountedOn makes the disk of node a ready under a second record, as after mounting it at another path.
+func diskOfAMountedOn(on, name string) change {
 	return node(on, func(n *longhorn.Node) {
 		n.Spec.Disks[name] = longhorn.DiskSpec{Path: "/var/mnt/old", AllowScheduling: true}
 		n.Status.DiskStatus[name] = longhorn.DiskStatus{UUID: "a/disk", Conditions: ready()}
@@ -30,6 +30,7 @@ func justRebooted(on string) change {
 	})
 }
 
+// Node a was reinstalled, and its old disk is mounted at another path. Ichor may have Longhorn forget the old UUID, but deletes no replica.
 func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 	reinstalledEmpty := all(reinstalled("a"), diskWiped("a"))
 	onB := replica("a", func(r *longhorn.Replica) { r.Spec.NodeID = "b" })
@@ -38,12 +39,12 @@ func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 		given given
 		want  recovery
 	}{
-		"under a later name":     {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"under an earlier name":  {given{volumeOn("a"), reinstalledEmpty, addedAgain("a", "aaa")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"the other is deleted":   {given{volumeOn("a b"), nodeDeleted("b"), reinstalledEmpty, addedAgain("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"to another node":        {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB}, recovery{ForgetsDisk: "a/disk", Pending: true}},
-		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, addedAgain("b", "old"), onB, nodeDown("b")}, recovery{Pending: true}},
-		"the record is cleared":  {given{volumeOn("a"), reinstalled("a"), newDisk("a"), addedAgain("a", "old")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
+		"under a later name":     {given{volumeOn("a"), reinstalledEmpty, diskOfAMountedOn("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"under an earlier name":  {given{volumeOn("a"), reinstalledEmpty, diskOfAMountedOn("a", "aaa")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"the other is deleted":   {given{volumeOn("a b"), nodeDeleted("b"), reinstalledEmpty, diskOfAMountedOn("a", "old")}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"to another node":        {given{volumeOn("a"), reinstalledEmpty, diskOfAMountedOn("b", "old"), onB}, recovery{ForgetsDisk: "a/disk", Pending: true}},
+		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, diskOfAMountedOn("b", "old"), onB, nodeDown("b")}, recovery{Pending: true}},
+		"the record is cleared":  {given{volumeOn("a"), reinstalled("a"), newDisk("a"), diskOfAMountedOn("a", "old")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 	} {
 		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
 	}
@@ -57,7 +58,7 @@ func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 		check.EqualIn(t, name, recovery{Pending: true}, plannedRecovery(given))
 	}
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"deletion": {given{volumeOn("a b"), waitHealthy, justRebooted("b")}, statusOutdated.notEvictable().reporting("instance manager has run for a minute on node b")},
 	})
 }
@@ -76,7 +77,7 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 		"frozen status":   {given: given{lost, attachedTo("c"), managerDown("c")}, advice: "not running on node c"},
 		"unsampled copy":  {given: given{lost, justRebooted("b")}, advice: "keep its replicas for now"},
 		"a last replica":  {given: given{lost, volume("only", "a")}, advice: "last replica on it: only"},
-		"moved, not lost": {given: given{lost, addedAgain("a", "aaa")}, advice: "has moved to /var/mnt/old on node a"},
+		"moved, not lost": {given: given{lost, diskOfAMountedOn("a", "aaa")}, advice: "has moved to /var/mnt/old on node a"},
 	} {
 		advice := strings.Join(test.given.build().state().ChangedDisks("a"), "\n")
 		if !strings.Contains(advice, test.advice) || strings.Contains(advice, "delete replicas") != test.advisesDeletion {
@@ -85,12 +86,12 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 	}
 }
 
-func TestEraseNeedsOneCopyOnAnotherNode(t *testing.T) {
+func TestHostResetNeedsOneCopyOfEachVolumeOnAnotherNode(t *testing.T) {
 	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
 	swapped := all(volumeOn("b"), diskWiped("a"), diskWiped("b"))
 
-	checkNodeA(t, (*longhorn.State).Erase, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Erase, map[string]verdictCase{
 		"one is enough":        {given{volumeOn("a b c"), replicaFailedOn("b")}, allowed()},
 		"only replica":         {given{volumeOn("a")}, lastReplica.reporting("no complete replica on another ready disk")},
 		"both on the node":     {given{volumeOn("a a")}, lastReplica.reporting("data")},
@@ -104,7 +105,7 @@ func TestEraseNeedsOneCopyOnAnotherNode(t *testing.T) {
 		"is on a known disk":   {given{volumeOn("b"), replicaFailedOn("b"), diskWiped("a")}, allowed()},
 		"moved, loss accepted": {given{swapped, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"deletion": {given{swapped}, blocked(storage.ReasonDiskChanged).notEvictable().reporting("has not identified")},
 	})
 }

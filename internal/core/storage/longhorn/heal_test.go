@@ -13,13 +13,13 @@ import (
 
 func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	state := given{
-		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregistered("d", ""),
+		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregisteredWithDiskLabel("d", ""),
 		volumeOn("a b"), replicaFailedOn("b"), replica("a", func(r *longhorn.Replica) { r.Spec.FailedAt = earlier }),
 	}.build().state()
 
 	for node, want := range map[string]longhorn.Baseline{
-		"a": {Ready: true, Cordoned: true, Disks: map[string]string{"second": "a/second"}, Pods: []string{"pod-a"}, LastFailure: earlier},
-		"d": {},
+		"a": {Ready: true, Cordoned: true, Disks: map[string]string{"second": "a/second"}, Pods: []string{"pod-a"}, LastFailure: earlier}, // only ready disks
+		"d": {},                                                                                                                           // Longhorn does not know it
 	} {
 		check.EqualIn(t, node, want, state.Baseline(node))
 	}
@@ -34,7 +34,7 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	)
 
 	pod := func(edit func(*longhorn.Pod)) change { return func(c *cluster) { edit(&c.InstanceManagerPods[0]) } }
-	podRestarted := pod(func(p *longhorn.Pod) { p.UID = "new" })
+	podRestarted := pod(func(p *longhorn.Pod) { p.UID = "new" }) // the instance manager of the rebooted node a
 	replicaProcess := func(state string) change {
 		return manager("a", func(m *longhorn.InstanceManager) {
 			merge(&m.Status.InstanceReplicas, `{"replica-0": {"status": {"state": %q}}}`, state)
@@ -72,7 +72,7 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 		"replica has not started":   {before: volumeInUse, after: given{podRestarted, replicaProcess("starting")}, want: rebuilds},
 		"detached replica":          {before: given{volumeOn("a b")}, after: given{podRestarted}, want: allowed()},
 		"replica failed":            {before: volumeInUse, after: given{restartedWithAFailedReplica}, want: rebuilds},
-		"replica is being rebuilt":  {before: volumeInUse, after: given{podRestarted, rebuildingOn("a")}, want: rebuilds.reporting("(40% copied)")},
+		"replica is being rebuilt":  {before: volumeInUse, after: given{podRestarted, rebuiltToPercent("a", 47)}, want: rebuilds.reporting("(40% copied)")}, // rounded down
 		"rebuilt on another node":   {before: volumeInUse, after: given{restartedWithAFailedReplica, addReplica("c"), engineModeOf("c", "RW")}, want: allowed()},
 		"rebuilding on another":     {before: volumeInUse, after: given{restartedWithAFailedReplica, diskDisabled("a"), addReplica("c"), rebuildingOn("c")}, want: rebuilds},
 		"inactive replica":          {before: volumeInUse, after: given{restartedWithAFailedReplica, replica("a", func(r *longhorn.Replica) { r.Spec.Active = false })}, want: allowed()},

@@ -11,6 +11,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
@@ -39,14 +40,14 @@ func managerReadyFor(node string, age time.Duration) change {
 	}))
 }
 
-func TestRebootNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
+func TestRebootNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.T) {
 	attachedToC := all(volumeOn("a b"), attachedTo("c"), ownedBy("c"))
 	unready := managerPod("c", func(p *longhorn.ManagerPod) { p.Status.Conditions[0].Status = "False" })
 	terminating := managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later })
 	crashed := replica("b", func(r *longhorn.Replica) { r.Status.CurrentState = "error" })
 	noPods := func(c *cluster) { c.ManagerPods, c.InstanceManagerPods = nil, nil }
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"all run":                        {given{attachedToC}, allowed()},
 		"all down":                       {given{attachedToC, allManagersDown}, statusOutdated.reporting("may be outdated, so check why longhorn-manager is not running on node c")},
 		"all down, detached":             {given{volumeOn("a b"), allManagersDown}, statusOutdated.reporting("0 of 1 required healthy replicas on other nodes, so check why longhorn-manager")},
@@ -73,12 +74,12 @@ func TestRebootNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
 	})
 }
 
-func TestDeletionNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
+func TestDeletionNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.T) {
 	heldAsOutdated := statusOutdated.notEvictable()
 
 	attachedToA := all(volumeOn("a b"), attachedTo("a"), ownedBy("a"))
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"Evict":                          {given{attachedToA, allManagersDown}, heldAsOutdated.reporting("not running on node a")},
 		"WaitHealthy":                    {given{attachedToA, waitHealthy, allManagersDown}, heldAsOutdated.reporting("not running on node a")},
 		"detached":                       {given{volumeOn("a b"), allManagersDown}, heldAsOutdated.reporting("must move to another node, so check why")},
@@ -89,7 +90,7 @@ func TestDeletionNeedsTheManagersThatKeepTheStatusCurrent(t *testing.T) {
 	})
 }
 
-func TestManagersDoNotCountWhileAnOldPodBlocksTheirUpgrade(t *testing.T) {
+func TestLonghornStatusCountsAsOutdatedWhileAnOldManagerPodBlocksLonghornsUpgrade(t *testing.T) {
 	managerImage := func(node, version string) change {
 		return managerPod(node, func(p *longhorn.ManagerPod) {
 			p.Spec.Containers = []longhorn.Container{{Name: "longhorn-manager", Image: version}, {Name: "sidecar", Image: node}}
@@ -98,39 +99,43 @@ func TestManagersDoNotCountWhileAnOldPodBlocksTheirUpgrade(t *testing.T) {
 	upgraded := all(volumeOn("a b"), attachedTo("b"), ownedBy("b"), managerImage("a", "new"), managerImage("b", "new"), managerImage("c", "new"), nodeDown("c"))
 	oldPodStuckOnC := all(managerImage("c", "old"), managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later }))
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"one image":          {given{upgraded}, allowed()},
 		"old on a dead node": {given{upgraded, oldPodStuckOnC}, statusOutdated.reporting("delete it with --force")},
 		"old pod is deleted": {given{upgraded, oldPodStuckOnC, managerDown("c")}, allowed()},
 	})
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"deletion": {given{upgraded, oldPodStuckOnC, waitHealthy, minHealthy(1)}, statusOutdated.notEvictable().reporting("Longhorn's upgrade")},
 	})
 }
 
-func TestRepairDoesNotWaitForManagersThatTheChangeMayHaveStopped(t *testing.T) {
-	checkNodeA(t, (*longhorn.State).Repair, map[string]verdictCase{
+func TestUrgentRebootDoesNotWaitForLonghornManagersThatTheChangeMayHaveStopped(t *testing.T) {
+	checkNodeAOfThree(t, (*longhorn.State).Repair, map[string]verdictCase{
 		"another replica":  {given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}, allowed()},
 		"the last replica": {given{volumeOn("a"), attachedTo("c"), ownedBy("c"), allManagersDown}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("last healthy replica")},
 	})
 }
 
-func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
-	onlyMemberDown := nodeopstest.Etcd(nodeopstest.Down)
+func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRestoreTheAPI(t *testing.T) {
+	apiDown := health.APIServers{{Machine: "cp0", Responded: true, NotReady: "/readyz returned 500"}}
+	apiServes := health.APIServers{{Machine: "cp0", Responded: true}}
 	unreadable := longhorn.Unreadable(errors.New("connection refused"))
 
 	for name, test := range map[string]struct {
-		state                 *longhorn.State
-		controlPlane, blocked bool
+		state   *longhorn.State
+		ownAPI  health.APIServers // nil on a worker
+		blocked bool
 	}{
-		"another replica":                  {state: given{volumeOn("a b"), attachedTo("c")}.build().state(), blocked: false},
-		"the last replica":                 {state: given{volumeOn("a"), attachedTo("c")}.build().state(), blocked: true},
-		"the last, on the control plane":   {state: given{volumeOn("a"), attachedTo("c")}.build().state(), controlPlane: true, blocked: true},
-		"unreadable":                       {state: unreadable, blocked: true},
-		"unreadable, on the control plane": {state: unreadable, controlPlane: true, blocked: false},
+		"another replica":             {state: given{volumeOn("a b"), attachedTo("c")}.build().state(), blocked: false},
+		"the last replica":            {state: given{volumeOn("a"), attachedTo("c")}.build().state(), blocked: true},
+		"the last, its API is down":   {state: given{volumeOn("a"), attachedTo("c")}.build().state(), ownAPI: apiDown, blocked: true},
+		"unreadable":                  {state: unreadable, blocked: true},
+		"unreadable, its API serves":  {state: unreadable, ownAPI: apiServes, blocked: true},
+		"unreadable, its API is down": {state: unreadable, ownAPI: apiDown, blocked: false},
 	} {
 		disruption := safety.Disruption{
-			Machine: "cp0", ControlPlane: test.controlPlane, Etcd: onlyMemberDown,
+			Machine: "cp0", ControlPlane: test.ownAPI != nil, APIServers: test.ownAPI,
+			Etcd:     nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up), // etcd can spare cp0
 			Work:     &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
 			Longhorn: test.state, Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
 		}
@@ -141,7 +146,7 @@ func TestUrgentRevertKeepsTheLastReplicaUnlessItRestoresTheAPI(t *testing.T) {
 	}
 }
 
-func TestOverviewShowsNothingAsHealthyWithoutManagers(t *testing.T) {
+func TestOverviewShowsNothingAsHealthyWithoutLonghornManagers(t *testing.T) {
 	overview := given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}.build().state().Overview()
 
 	if volume := overview.Volumes[0]; volume.Health != longhorn.HealthUnknown || volume.Healthy != 0 || overview.Nodes[0].Ready {
@@ -149,15 +154,15 @@ func TestOverviewShowsNothingAsHealthyWithoutManagers(t *testing.T) {
 	}
 }
 
-func TestAttachmentInProgressDelaysButDoesNotFailACheck(t *testing.T) {
+func TestAttachmentInProgressBlocksARebootOrDeletionButNotAnEviction(t *testing.T) {
 	attaching := all(attachedTo("b"), engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil }))
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"only replica":   {given{volumeOn("a"), attaching}, blocked(storage.ReasonVolumeBusy).evictable().reporting("waiting for its attachment")},
 		"never attached": {given{volumeOn("a"), replicaEmptyOn("a"), attaching}, waitsForEviction.reporting("must move")},
 		"without room":   {given{volumeOn("a b c"), attaching}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("add a storage node")},
 	})
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"reboot": {given{volumeOn("a b"), attaching}, blocked(storage.ReasonVolumeBusy).reporting("waiting for its attachment")},
 	})
 }

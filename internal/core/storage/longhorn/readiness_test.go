@@ -52,27 +52,28 @@ func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 
 func TestUnusableDiskIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
-		given         given
-		volume        bootstrapv1.StorageVolumeType
-		ephemeralSize string
-		problem       string
+		given               given
+		volume              bootstrapv1.StorageVolumeType
+		sameSizeAsEphemeral bool // of the Longhorn disk; a sign that its path is not the dedicated volume
+		problem             string
 	}{
-		"ready":                  {volume: bootstrapv1.StorageVolumePartition, ephemeralSize: "20Gi"},
-		"not registered":         {given: given{withoutLonghornNode("a")}, ephemeralSize: "20Gi", problem: "has not registered"},
-		"another path":           {given: given{diskSpec("a", func(d *longhorn.DiskSpec) { d.Path = "/other" })}, ephemeralSize: "20Gi", problem: "no disk at /var/mnt/longhorn"},
-		"not ready":              {given: given{diskConditions("a", notReady("NoDiskInfo"))}, ephemeralSize: "20Gi", problem: "not ready (NoDiskInfo)"},
-		"not checked yet":        {given: given{diskConditions("a", nil)}, ephemeralSize: "20Gi", problem: "has yet to check the new disk"},
-		"manager is down":        {given: given{managerDown("a")}, ephemeralSize: "20Gi", problem: "longhorn-manager is not running"},
-		"wiped":                  {given: given{diskWiped("a")}, volume: bootstrapv1.StorageVolumeExisting, ephemeralSize: "20Gi", problem: "patch nodes.longhorn.io a"},
-		"a replica is stranded":  {given: given{volumeOn("a b"), newDisk("a")}, ephemeralSize: "20Gi", problem: "delete replicas.longhorn.io"},
-		"a failed one is not":    {given: given{volumeOn("a b"), replicaFailedOn("a"), newDisk("a")}, ephemeralSize: "20Gi"},
-		"partition is hidden":    {volume: bootstrapv1.StorageVolumePartition, ephemeralSize: "100Gi", problem: "size of EPHEMERAL"},
-		"disk is hidden":         {volume: bootstrapv1.StorageVolumeDisk, ephemeralSize: "100Gi", problem: "size of EPHEMERAL"},
-		"directory on EPHEMERAL": {volume: bootstrapv1.StorageVolumeDirectory, ephemeralSize: "100Gi"},
+		"ready":                     {volume: bootstrapv1.StorageVolumePartition},
+		"not registered":            {given: given{withoutLonghornNode("a")}, problem: "has not registered"},
+		"another path":              {given: given{diskSpec("a", func(d *longhorn.DiskSpec) { d.Path = "/other" })}, problem: "no disk at /var/mnt/longhorn"},
+		"not ready":                 {given: given{diskConditions("a", notReady("NoDiskInfo"))}, problem: "not ready (NoDiskInfo)"},
+		"not checked yet":           {given: given{diskConditions("a", nil)}, problem: "has yet to check the new disk"},
+		"manager is down":           {given: given{managerDown("a")}, problem: "longhorn-manager is not running"},
+		"wiped":                     {given: given{diskWiped("a")}, volume: bootstrapv1.StorageVolumeExisting, problem: "patch nodes.longhorn.io a"},
+		"a replica on the old disk": {given: given{volumeOn("a b"), newDisk("a")}, problem: "delete replicas.longhorn.io"},
+		"a failed one is harmless":  {given: given{volumeOn("a b"), replicaFailedOn("a"), newDisk("a")}},
+		"partition is not mounted":  {volume: bootstrapv1.StorageVolumePartition, sameSizeAsEphemeral: true, problem: "size of EPHEMERAL"},
+		"disk is not mounted":       {volume: bootstrapv1.StorageVolumeDisk, sameSizeAsEphemeral: true, problem: "size of EPHEMERAL"},
+		"directory on EPHEMERAL":    {volume: bootstrapv1.StorageVolumeDirectory, sameSizeAsEphemeral: true},
 	} {
 		spec := &bootstrapv1.TalosStorageSpec{Volume: bootstrapv1.StorageVolume{Type: test.volume}}
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
-		node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(test.ephemeralSize)}
+		ephemeral := map[bool]string{true: "100Gi", false: "20Gi"}[test.sameSizeAsEphemeral] // each Longhorn disk has 100Gi
+		node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(ephemeral)}
 
 		checkProblem(t, name, test.given.build().state().DiskProblem(spec, node), test.problem)
 	}

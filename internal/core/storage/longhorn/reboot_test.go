@@ -23,17 +23,18 @@ func acknowledge(names string) change {
 	return annotated(bootstrapv1.AcknowledgeStrictLocalAnnotation, names)
 }
 
+// By default, a volume needs one healthy replica fewer than it wants on other nodes, but at least one and at most two.
 func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	threeReplicas, twoReplicas := all(volumeOn("a b c"), attachedTo("b")), all(volumeOn("a b"), attachedTo("b"))
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"all replicas healthy":    {given{threeReplicas}, allowed()},
 		"own replica failed":      {given{threeReplicas, replicaFailedOn("a")}, allowed()},
 		"own node down":           {given{threeReplicas, nodeDown("a")}, allowed()},
 		"own node holds lease":    {given{threeReplicas, disrupted("a")}, allowed()},
 		"rebuilding here":         {given{threeReplicas, rebuildingOn("a")}, allowed().reporting("will be interrupted")},
-		"unscheduled replica":     {given{twoReplicas, wantsReplicas(3), unscheduledReplica("")}, blocked(storage.ReasonVolumeDegraded).reporting("check why it cannot")},
-		"rebuilding elsewhere":    {given{threeReplicas, rebuildingOn("c")}, blocked(storage.ReasonRebuildInProgress).reporting("rebuild to finish (40% copied)")},
+		"unscheduled replica":     {given{twoReplicas, wantsReplicas(3), unscheduledReplica}, blocked(storage.ReasonVolumeDegraded).reporting("check why it cannot")},
+		"rebuilding elsewhere":    {given{threeReplicas, rebuiltToPercent("c", 47)}, blocked(storage.ReasonRebuildInProgress).reporting("rebuild to finish (40% copied)")}, // rounded down
 		"one other failed":        {given{threeReplicas, replicaFailedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("has 1 of 2 required healthy replicas")},
 		"the only other failed":   {given{twoReplicas, replicaFailedOn("b")}, blocked(storage.ReasonNoHealthyReplicaElsewhere).reporting("wait for Longhorn to rebuild it")},
 		"detached and degraded":   {given{volumeOn("a b c"), replicaFailedOn("c")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
@@ -54,12 +55,12 @@ func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	})
 }
 
-func TestNodeRepairIsBlockedByTheLastHealthyReplicaOfAnAttachedVolume(t *testing.T) {
+func TestUrgentRebootIsBlockedOnlyByTheLastHealthyReplicaOfAnAttachedVolume(t *testing.T) {
 	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
 	twoReplicas := all(volumeOn("a b"), attachedTo("c"))
 
-	checkNodeA(t, (*longhorn.State).Repair, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Repair, map[string]verdictCase{
 		"degraded volume":             {given{volumeOn("a b c"), attachedTo("b"), replicaFailedOn("c")}, allowed()},
 		"last replica":                {given{twoReplicas, replicaFailedOn("b")}, lastReplica.reporting("stop the workload")},
 		"other node is disrupted":     {given{twoReplicas, disrupted("b")}, lastReplica},
@@ -78,7 +79,7 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 	noModes := engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil })
 	inState := func(state string) change { return editVolume(func(v *longhorn.Volume) { v.Status.State = state }) }
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"node disrupted":      {given{twoReplicas, disrupted("b")}, blocked(storage.ReasonReplicaNodeDisrupted).reporting("operation on node b")},
 		"node down":           {given{twoReplicas, nodeDown("b")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
 		"Longhorn not ready":  {given{twoReplicas, longhornNotReady("b", "")}, blocked(storage.ReasonReplicaNodeNotReady).reporting("repair node b")},
@@ -115,7 +116,7 @@ func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *test
 	degraded := all(volumeOn("a b"), wantsReplicas(3))
 	replaced := all(volumeOn("a b c"), nodeDeleted("c"))
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"three storage nodes":            {given{degraded}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
 		"the third is down":              {given{degraded, nodeDown("c")}, blocked(storage.ReasonVolumeDegraded).reporting(oneOfTwo)},
 		"the third was deleted":          {given{degraded, nodeDeleted("c")}, allowed()},
@@ -130,12 +131,12 @@ func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *test
 		"explicit minimum":   {given{degraded, minHealthy(1)}, allowed()},
 		"unreachable target": {given{volumeOn("a b"), minHealthy(2)}, blocked(storage.ReasonVolumeDegraded).reporting("raise its numberOfReplicas")},
 
-		"the replacement is not registered": {given{replaced, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
-		"labeled for the default disk":      {given{replaced, unregistered("d", "True")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"the replacement is not registered": {given{replaced, unregisteredWithDiskLabel("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
+		"labeled for the default disk":      {given{replaced, unregisteredWithDiskLabel("d", "True")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
 		"the replacement has no disk yet":   {given{replaced, addNodes("d"), labeledForStorage("d"), diskless("d")}, blocked(storage.ReasonVolumeDegraded).reporting("add a disk on d")},
 		"the diskless one is disabled":      {given{replaced, addNodes("d"), labeledForStorage("d"), diskless("d"), schedulingDisabled("d")}, allowed()},
-		"an unlabeled Node is no storage":   {given{replaced, unregistered("d", "")}, allowed()},
-		"a joining node is not the cause":   {given{degraded, unregistered("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
+		"an unlabeled Node is no storage":   {given{replaced, unregisteredWithDiskLabel("d", "")}, allowed()},
+		"a joining node is not the cause":   {given{degraded, unregisteredWithDiskLabel("d", "config")}, blocked(storage.ReasonVolumeDegraded).reporting("let Longhorn rebuild it")},
 
 		"replica on a deleted Node": {
 			given{replaced, addNodes("d")},
@@ -154,7 +155,7 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 
 	acknowledged := all(allowStrictLocal, acknowledge("other, data"))
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"no consent":                     {given{volumeOn("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
 		"no consent, attached":           {given{volumeOn("a"), attachedTo("a")}, onlyReplica.reporting("spec.reboot.singleReplica")},
 		"minimum 0 is no consent":        {given{volumeOn("a"), minHealthy(0)}, onlyReplica.reporting("spec.reboot.singleReplica")},
@@ -192,7 +193,7 @@ func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T
 	standby := editVolume(func(v *longhorn.Volume) { v.Spec.Standby = true })
 	restoring := engine(func(e *longhorn.Engine) { merge(&e.Status.RestoreStatus, `{"replica": {"isRestoring": true}}`) })
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"migration requested": {given{volumeOn("b c"), attachedTo("b"), editVolume(func(v *longhorn.Volume) { v.Spec.MigrationNodeID = "a" })}, migrating},
 		"migration running":   {given{threeReplicas, editVolume(func(v *longhorn.Volume) { v.Status.CurrentMigrationNodeID = "c" })}, migrating},
 		"two active engines":  {given{threeReplicas, attachedTo("c")}, migrating},
@@ -209,7 +210,7 @@ func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T
 func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.T) {
 	intolerant := blocked(storage.ReasonShardGroupNotTolerant)
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"healthy":                {given{sharded("a b c", parity(1))}, allowed()},
 		"own shard failed":       {given{sharded("a b c", parity(1)), shardFailed("a")}, allowed()},
 		"another shard failed":   {given{sharded("a b c", parity(1)), shardFailed("b")}, intolerant.reporting("would lose 2 shards")},
@@ -225,7 +226,7 @@ func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.
 func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	evict := strategy(bootstrapv1.StorageStrategyEvict)
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"a replica must move":     {given{volumeOn("a b"), evict}, blocked(storage.ReasonReplicaOnNode).evictable()},
 		"the only replica moves":  {given{volumeOn("a"), evict}, blocked(storage.ReasonReplicaOnNode).evictable()},
 		"no spare node":           {given{volumeOn("a b c"), evict}, blocked(storage.ReasonNoNodeLeft).notEvictable().reporting("spec.reboot.strategy: WaitHealthy")},

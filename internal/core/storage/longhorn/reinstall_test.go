@@ -59,6 +59,7 @@ func plannedRecovery(g given) recovery {
 	return got
 }
 
+// Node a was reinstalled, and its annotation lists its previous disk. Ichor also starts and ends the offline rebuilds of detached volumes.
 func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t *testing.T) {
 	const replicaOnA = "replica-0"
 
@@ -109,14 +110,14 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 	}
 }
 
-func TestLostDiskBlocksWithItsRemedy(t *testing.T) {
+func TestReplicaOnAWipedOrReplacedDiskBlocksARebootOrDeletionAndNamesTheRemedy(t *testing.T) {
 	var (
 		changed        = blocked(storage.ReasonDiskChanged)
 		deleteReplicas = "kubectl -n longhorn-system delete replicas.longhorn.io -l longhorndiskuuid=b/disk"
 		forgetDisk     = ` && kubectl -n longhorn-system patch nodes.longhorn.io b --subresource=status --type=merge -p '{"status":{"diskStatus":{"disk":{"diskUUID":""}}}}'`
 	)
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"wiped":            {given{volumeOn("a b"), diskWiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
 		"wiped, failed":    {given{volumeOn("a b"), attachedTo("a"), replicaFailedOn("b"), diskWiped("b")}, changed.reporting(deleteReplicas + forgetDisk)},
 		"added again":      {given{volumeOn("a b"), newDisk("b")}, changed.reporting(deleteReplicas + "\n")},
@@ -126,7 +127,7 @@ func TestLostDiskBlocksWithItsRemedy(t *testing.T) {
 		"on the own node":  {given{volumeOn("a"), newDisk("a")}, changed.reporting("last replica on it: data\n")},
 		"not needed":       {given{volumeOn("a b"), diskWiped("a")}, allowed()},
 	})
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"Longhorn evicts nothing from it": {given{volumeOn("a b"), newDisk("a")}, changed.notEvictable().reporting("longhorndiskuuid=a/disk")},
 	})
 }

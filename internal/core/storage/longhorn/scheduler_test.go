@@ -9,8 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// The tests in this file evict a Longhorn replica from node a. Node c is its only possible destination, unless a case adds another node.
-
+// The deletion of node a evicts its replica. Node c is the only possible destination, unless a case adds another node.
 func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	twoReplicas := volumeOn("a b")
 	shareNodes, separateDisks := setting("replica-soft-anti-affinity", "true"), setting("replica-disk-soft-anti-affinity", "false")
@@ -22,7 +21,7 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 		manager("c", func(m *longhorn.InstanceManager) { m.Spec.DataEngine = "v2" }))
 	blockDisk := diskSpec("c", func(d *longhorn.DiskSpec) { d.Type = "block" })
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"all nodes have a replica": {given{volumeOn("a b c")}, noNodeLeft.reporting("add a storage node, lower its numberOfReplicas, or set")},
 		"no other node":            {given{onlyNodes("a"), volumeOn("a")}, noNodeLeft.reporting("add a storage node\n")},
 		"down":                     {given{twoReplicas, nodeDown("c")}, noNodeLeft},
@@ -54,6 +53,7 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	})
 }
 
+// The deletion of node a evicts its replica. Node c is the only possible destination.
 func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	var (
 		tags     = blocked(storage.ReasonTagMismatch).notEvictable()
@@ -73,7 +73,7 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	separateZones := setting("replica-zone-soft-anti-affinity", "false")
 	reserveTagged := setting("allow-empty-node-selector-volume", "false")
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"node tag missing":          {given{twoReplicas, wantsNode}, tags},
 		"one disk tag missing":      {given{twoReplicas, wantsDisk, taggedDisk("ssd")}, tags},
 		"all tags match":            {given{twoReplicas, wantsNode, wantsDisk, taggedNode, taggedDisk("nvme", "ssd")}, waitsForEviction},
@@ -103,7 +103,7 @@ func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	}
 	needsSSD := editVolume(func(v *longhorn.Volume) { v.Spec.DiskSelector = []string{"ssd"} })
 
-	checkNodeA(t, (*longhorn.State).Delete, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
 		"fits exactly":         {given{twoReplicas, reservedGiB("c", 90)}, waitsForEviction},
 		"too much reserved":    {given{twoReplicas, reservedGiB("c", 91)}, noSpace.reporting("add capacity")},
 		"over-provisioning":    {given{twoReplicas, reservedGiB("c", 95), setting("storage-over-provisioning-percentage", "200")}, waitsForEviction},

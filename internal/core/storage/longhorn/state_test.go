@@ -48,7 +48,7 @@ func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 	noShardGroups := func(c *cluster) { c.ShardGroups = nil }
 
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"engine":                   {given{volumeOn("a b"), attachedTo("b"), noEngines}, incomplete.reporting("engines.longhorn.io")},
 		"volume":                   {given{volumeOn("a b"), noVolumes}, incomplete.reporting("volume data of replica replica-0")},
 		"volume of another node":   {given{volumeOn("b"), noVolumes}, allowed()},
@@ -72,7 +72,7 @@ func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 	}
 
 	// Check a reboot of node a. It holds no replica, so the check can fail only because objects are missing from the dump.
-	checkNodeA(t, (*longhorn.State).Reboot, map[string]verdictCase{
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"complete":               {given{fromDump, volumeOn("b c"), scheduled("replica-1")}, allowed()},
 		"complete with shards":   {given{fromDump, sharded("b c", parity(1)), scheduled("shard-c")}, allowed()},
 		"no Kubernetes Nodes":    {given{fromDump, func(c *cluster) { c.KubernetesNodes = nil }}, incomplete.reporting("the Kubernetes Nodes")},
@@ -81,7 +81,7 @@ func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 		"one Kubernetes Node":    {given{fromDump, withoutKubeNode("c")}, incomplete.reporting("Kubernetes Node c")},
 		"a deleted Node":         {given{fromDump, nodeDeleted("c")}, allowed()},
 		"one Longhorn node":      {given{fromDump, volumeOn("c"), withoutLonghornNode("c")}, incomplete.reporting("Longhorn node c")},
-		"a Node without storage": {given{fromDump, unregistered("d", "")}, allowed()},
+		"a Node without storage": {given{fromDump, unregisteredWithDiskLabel("d", "")}, allowed()},
 
 		"no volume status":      {given{fromDump, volumeOn("c"), inState("")}, incomplete.reporting("status of volume data")},
 		"a new volume":          {given{fromDump, volumeOn("c"), replicaEmptyOn("c"), inState("")}, allowed()},
@@ -111,14 +111,14 @@ func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
 	})
 	c := given{
-		volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuildingOn("c"), claimed,
+		volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuiltToPercent("c", 47), claimed,
 		volume("other", "b c"), attachedTo("a"), rebuildingOn("c"), volume("another", "b c"), attachedTo("a"), rebuildingOn("c"),
 	}.build()
 	verdict := c.state().Delete(c.request)
 
 	checkVerdict(t, waitsForEviction.reporting("1 volume blocks node a: claim db/pg (volume data): its data must move"), verdict)
 
-	check.EqualIn(t, "progress of the blocking volume alone", rebuildPercent, verdict.Progress)
+	check.EqualIn(t, "progress of the blocking volume alone", 47, verdict.Progress)
 	check.EqualIn(t, "volumes that use the node", 3, len(verdict.Volumes))
 }
 

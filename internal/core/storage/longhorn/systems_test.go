@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
+// Besides its Longhorn volumes, node a always has the local volume pv-db, which blocks its deletion unless that loss is accepted.
 func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	const local = "claim default/db (volume pv-db): exists only on this node. Cordon the node"
 
