@@ -35,6 +35,7 @@ func noCanaryIsLeft(c *bubble.Cluster) {
 
 const otherSchedulerName = "{kind: KubeSchedulerConfig, kubeSchedulerConfig: {config: {profiles: [{schedulerName: bin-packing}]}}}"
 
+// The canary is a test pod that Ichor starts on a changed node. placed lists the Nodes that ran one.
 func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"canary-cannot-attach-a-volume": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {

@@ -45,6 +45,7 @@ func useGate(c *bubble.Cluster) (setOpen func(bool)) {
 
 const gateClosed = controlplanev1.GateClosedReason
 
+// "w" selects all workers. Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
 func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"window-closes-during-an-operation": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -55,11 +56,11 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 			})
 			c.Reports(controlplanev1.OutsideWindowReason, "Machine w2", "maintenance window later opens at")
 			c.Expect(c.Events()).To(ContainElement(HavePrefix("Normal OutsideWindow")))
-			c.SetTalos("w1", bubble.TalosNext)
+			c.SetTalos("w1", bubble.TalosNext) // withdraws the upgrade of w2, so that the story can end
 		}),
 		"gate-holds-a-reboot-and-a-deletion": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 			setOpen := useGate(c)
-			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { // unrelated to the gate: the transcript must show a power cycle
 				spec.Pools = []controlplanev1.NodeOperationsPool{{Name: "pool", MachineSelector: c.Selector("w"), RebootMode: controlplanev1.PowerCycleReboot}}
 			})
 			c.RequestReboot("w1")
@@ -84,16 +85,16 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 		"gate-that-a-patch-has-closed-does-not-block-its-deletion": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 			setOpen := useGate(c)
 			setOpen(true)
-			c.Patch("harm", "w", bubble.Environment)
+			c.Patch("harm", "w", bubble.Environment) // a change with a reboot
 			c.RunTo("w2", nodeops.StepDrain)
-			setOpen(false)
+			setOpen(false) // as if the change of w2 had closed it
 			c.Converge()
 
 			c.DeletePatch("harm")
 			c.RunTo("w2", nodeops.StepEnd)
 			c.Reports(gateClosed, "Machine w1", "Ceph is degraded")
 			c.StaysPut()
-			c.Expect(c.Order()).To(HaveExactElements("w1", "w2", "w2"), "only the node that has closed the gate returns")
+			c.Expect(c.Order()).To(HaveExactElements("w1", "w2", "w2"), "only the node that has closed the gate reverts")
 			setOpen(true)
 		}),
 		"cluster-is-paused-before-a-call": bubble.OneWorker.Story(func(c *bubble.Cluster) {
@@ -102,7 +103,7 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 			}
 
 			c.SetTalos("w1", bubble.TalosNext)
-			c.RunTo("w1", nodeops.StepRecheck)
+			c.RunTo("w1", nodeops.StepRecheck) // the last step before the reboot
 			pause(true)
 			c.StaysPut()
 			pause(false)
@@ -111,6 +112,7 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 	})
 }
 
+// Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
 func TestRolloutSurvivesTheDrainOrTheNetworkOutageOfItsManager(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"manager-runs-on-a-worker": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -143,11 +145,11 @@ func TestMachineWithoutAConfigOrANodeIsReportedUntilItIsRepaired(t *testing.T) {
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
 			c.SetTalos("w", bubble.TalosNext)
 			c.RunTo("w2", nodeops.StepEnd)
-			c.Reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig")
+			c.Reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig") // w2 was upgraded all the same
 
 			config.ResourceVersion = ""
 			c.Create(config)
-			c.SetTalos("w2", bubble.TalosNext)
+			c.SetTalos("w2", bubble.TalosNext) // withdraws the upgrade of w1, so that the story can end
 		}),
 		"node-that-never-joined-is-repaired": bubble.Shape{}.Story(func(c *bubble.Cluster) {
 			const kubelet = "{kind: KubeletConfig, kubeletConfig: {config: {cpuManagerPolicy: fastest}}}"

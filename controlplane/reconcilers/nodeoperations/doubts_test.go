@@ -65,7 +65,9 @@ func TestLabelIsAppliedAtOnceUnlessItLeavesAWorkloadNoNode(t *testing.T) {
 	})
 }
 
-func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItsFailureFollowsTheChange(t *testing.T) {
+// Both can fail by themselves. So Ichor undoes the change on that node to compare, and then applies it a second time.
+// Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
+func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItRecoversWithoutItAndFailsAgainWithIt(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"application-fails-during-a-harmless-change": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 			fails := false
@@ -76,7 +78,7 @@ func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItsFailureFollowsTheCha
 			fails = true
 			c.Reports(bubble.Running, "whether these workloads recover without it: DaemonSet default/agent")
 			c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
-			fails = false
+			fails = false // it does not fail again, so both workers get the change
 		}),
 		"application-follows-a-change-with-a-reboot": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 			reconcile := c.RunDaemonSet("w1", bubble.Stores(bubble.EnvironmentMark)) // its pod fails while w1 has the change
@@ -98,7 +100,7 @@ func TestApplicationOrInterruptibleNodeStopsAChangeOnlyIfItsFailureFollowsTheCha
 			makeInterruptible(c, "w1")
 			c.Patch("sysctl", "w", bubble.Sysctl)
 			c.Converge()
-			c.Node("w1").PowerOff()
+			c.Node("w1").PowerOff() // as its provider would
 			c.RunFor(bubble.Timing.Watch + bubble.Timing.Settle)
 			c.Expect(c.Node("w2")).To(Satisfy(bubble.Runs(bubble.SysctlMark)))
 			c.Repair()

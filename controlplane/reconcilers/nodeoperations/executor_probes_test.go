@@ -62,10 +62,10 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 		"time server":       {given: all(probe(health.ProbeTimeServer), later), want: true},
 		"resolver":          {given: all(probe(health.ProbeResolver), later), want: false},
 		"not yet in effect": {given: probe(health.ProbeImagePull), want: false},
-		"before the change": {given: all(at(nodeops.StepApply, restartWork), probe(health.ProbeImagePull)), want: true},
-	}.check(t, at(nodeops.StepTry, restartWork), func(o *operation) (skipsNextTime bool) {
+		"before the change": {given: all(at(nodeops.StepApply, serviceRestart), probe(health.ProbeImagePull)), want: true},
+	}.check(t, at(nodeops.StepTry, serviceRestart), func(o *operation) (skipsNextTime bool) {
 		passed, run := o.shared.baseline("w1", &nodeops.Record{ID: runningID}).passed, probeRun{o.State.Record.Work.Probes[0], nodeops.Hash(nil)}
-		passed[run] = true
+		passed[run] = true // it has passed with this config
 
 		o.runProbes(t.Context(), talos.Node{})
 

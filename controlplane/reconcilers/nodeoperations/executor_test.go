@@ -34,21 +34,22 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-func TestNodeIsPolledMoreOftenWhileAStepIsNewOrOnTrial(t *testing.T) {
+func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testing.T) {
 	anHourOld := func(o *operation) { o.Now = testTime.Add(time.Hour) }
 	r := newOperation().Reconciler
-	onTrial := r.OperationTiming.Settle / 4
+	quarterOfSettleTime := r.OperationTiming.Settle / 4
 
 	variants[time.Duration]{
 		"healthy":        {given: func(o *operation) { o.result.ready = true }, want: r.HealthInterval},
 		"not ready":      {want: r.PollInterval},
-		"new step":       {given: at(nodeops.StepDrain, restartWork), want: shortestInterval},
-		"old step":       {given: all(at(nodeops.StepDrain, restartWork), anHourOld), want: r.PollInterval},
-		"trying":         {given: all(at(nodeops.StepTry, restartWork), anHourOld), want: onTrial},
-		"healthy so far": {given: all(at(nodeops.StepVerify, restartWork), anHourOld, func(o *operation) { o.State.Record.Healthy.Since = testTime }), want: onTrial},
+		"new step":       {given: at(nodeops.StepDrain, serviceRestart), want: shortestInterval},
+		"old step":       {given: all(at(nodeops.StepDrain, serviceRestart), anHourOld), want: r.PollInterval},
+		"trying":         {given: all(at(nodeops.StepTry, serviceRestart), anHourOld), want: quarterOfSettleTime},
+		"healthy so far": {given: all(at(nodeops.StepVerify, serviceRestart), anHourOld, func(o *operation) { o.State.Record.Healthy.Since = testTime }), want: quarterOfSettleTime},
 	}.check(t, idleWorker, (*operation).interval)
 }
 
+// Light work is a live change that interrupts nothing. Work is granted once the disruption lease has an entry for it.
 func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
 	needsLightWork := func(o *operation) { o.shared.remember("w1", result{Assessment: nodeops.Assessment{Work: lightWork}}) }
 
@@ -65,7 +66,7 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 		"idle":                 {want: true},
 		"light":                {given: all(at(nodeops.StepTry, lightWork), leaseIsFor(runningID)), want: true},
 		"lease for other work": {given: all(at(nodeops.StepTry, lightWork), leaseIsFor(nextID)), want: false},
-		"not light":            {given: all(at(nodeops.StepTry, restartWork), leaseIsFor(runningID)), want: false},
+		"not light":            {given: all(at(nodeops.StepTry, serviceRestart), leaseIsFor(runningID)), want: false},
 		"runs the canary":      {given: all(at(nodeops.StepCanaryAfter, lightWork), leaseIsFor(runningID)), want: false},
 	}.check(t, idleWorker, func(o *operation) (usesCache bool) {
 		must(o.State.Store(o.machine.Annotations))
@@ -81,6 +82,7 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 	})
 }
 
+// The final poll is the reading of the node with which its last operation ended.
 func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	variants[bool]{
 		"idle":                    {want: true},
@@ -119,6 +121,7 @@ func awaitsInPlaceUpdate(o *operation) {
 	must(ctrl.SetControllerReference(o.tcp, o.machine, testScheme))
 }
 
+// The annotation lists the objects from which the running config was rendered. A take-back restores the list from before the failed change.
 func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	const noInputs = "[]"
 
@@ -126,14 +129,14 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	drifted := func(o *operation) { o.Assessment.Drifted = true }
 
 	variants[string]{
-		"outdated":           {want: unchanged},
-		"in sync":            {given: inSync, want: `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
-		"running":            {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
-		"drifted":            {given: drifted, want: noInputs},
-		"not activated":      {given: all(drifted, func(o *operation) { o.tcp.Annotations = nil }), want: unchanged},
-		"taken back":         {given: takenBack, want: "previous"},
-		"taken back earlier": {given: all(takenBack, annotated("taken-back-before")), want: unchanged},
-		"taken back in sync": {given: all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), want: noInputs},
+		"outdated":               {want: unchanged},
+		"in sync":                {given: inSync, want: `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
+		"running":                {given: all(inSync, at(nodeops.StepTry, lightWork)), want: unchanged},
+		"drifted":                {given: drifted, want: noInputs},
+		"drifted, not activated": {given: all(drifted, func(o *operation) { o.tcp.Annotations = nil }), want: unchanged},
+		"taken back":             {given: takenBack, want: "previous"},
+		"taken back earlier":     {given: all(takenBack, annotated("taken-back-before")), want: unchanged},
+		"taken back in sync":     {given: all(takenBack, inSync, func(o *operation) { o.Assessment.Inputs = nil }), want: noInputs},
 	}.check(t, all(annotated(bootstrapv1.RunningInputsAnnotation), func(o *operation) {
 		o.Assessment.Inputs = []machineconfig.Source{{Kind: "Cluster", Name: "c"}, {Kind: "TalosConfigPatch", Name: "p"}, {Kind: "Secret", Name: "s"}}
 		o.result.generations = map[machineconfig.ObjectKey]int64{{Kind: "Cluster", Name: "c"}: 1, {Kind: "TalosConfigPatch", Name: "p"}: 2} // a Cluster's is never recorded
@@ -165,7 +168,7 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	})
 }
 
-func TestOnlyAWorkerStopsAtAKubernetesVersionOnTheWay(t *testing.T) {
+func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *testing.T) {
 	onPath := func(o *operation) {
 		o.path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path() // its nodes still run v1.35.4
 	}
@@ -201,7 +204,7 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 	})
 }
 
-func TestEarlierConfigsAreKeptWhileTheyFit(t *testing.T) {
+func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
 	large := bytes.Repeat([]byte("x"), maxKeptBytes-1)
 
@@ -213,7 +216,7 @@ func TestEarlierConfigsAreKeptWhileTheyFit(t *testing.T) {
 	g.Expect(configsIn(nodeopstest.Must(o.readKept(t.Context())))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
 }
 
-const noReads = 0
+const noRemoteReads = 0
 
 func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 	type seen struct {
@@ -228,26 +231,27 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 		"idle":                    {want: seen{}},
 		"about to start":          {given: leased, want: disrupted},
 		"reboots":                 {given: all(leased, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: disrupted},
-		"live change":             {given: all(leased, at(nodeops.StepTry, restartWork)), want: seen{}},
+		"live change":             {given: all(leased, at(nodeops.StepTry, serviceRestart)), want: seen{}},
 		"ended, but still leased": {given: all(leased, func(o *operation) { o.State.History.Last = runningID }), want: seen{}},
 		"deleted":                 {given: deleted, want: seen{deletionWaits: true}},
-		"deleted and leased":      {given: all(deleted, leased, at(nodeops.StepTry, restartWork)), want: disrupted},
+		"deleted and leased":      {given: all(deleted, leased, at(nodeops.StepTry, serviceRestart)), want: disrupted},
 		"to be remediated":        {given: hasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), want: seen{deletionWaits: true}},
 	}.check(t, idleWorker, func(o *operation) seen {
 		must(o.State.Store(o.machine.Annotations))
-		must(o.observeDisruption(t.Context(), noReads))
+		must(o.observeDisruption(t.Context(), noRemoteReads))
 
 		return seen{disrupted: o.Disruption.Request.Disrupted, deletionWaits: o.DeletionWaits}
 	})
 }
 
-func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
+func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing.T) {
 	variants[bool]{
-		"Drain":       {given: all(onControlPlane, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: false},
-		"StopStorage": {given: at(nodeops.StepStopStorage, nodeopstest.Upgrade), want: true},
-		"Recheck":     {given: at(nodeops.StepRecheck, nodeopstest.Upgrade), want: true},
-	}.check(t, idleWorker, func(o *operation) bool {
-		must(o.observeDisruption(t.Context(), noReads))
+		"Drain":                {given: at(nodeops.StepDrain, nodeopstest.Upgrade), want: false},
+		"Drain, control plane": {given: all(onControlPlane, at(nodeops.StepDrain, nodeopstest.Upgrade)), want: false},
+		"StopStorage":          {given: at(nodeops.StepStopStorage, nodeopstest.Upgrade), want: true},
+		"Recheck":              {given: at(nodeops.StepRecheck, nodeopstest.Upgrade), want: true},
+	}.check(t, idleWorker, func(o *operation) (drained bool) {
+		must(o.observeDisruption(t.Context(), noRemoteReads))
 
 		return o.Disruption.Request.Drained
 	})
@@ -256,13 +260,13 @@ func TestNodeCountsAsDrainedOnlyAfterItsPodsHaveLeft(t *testing.T) {
 func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 	const leavesCordon = ""
 
-	heldByGates := annotated(controlplanev1.GatesHookAnnotation)
+	heldBeforeItsDrain := annotated(controlplanev1.GatesHookAnnotation)
 
 	variants[string]{
 		"not deleted":         {want: "uncordons"},
 		"deleted":             {given: deleted, want: leavesCordon},
-		"deletion is held":    {given: all(deleted, heldByGates, func(o *operation) { o.State.Record.Evicting = true }), want: "uncordons"},
-		"held without a Node": {given: all(deleted, heldByGates, withoutNode), want: leavesCordon},
+		"deletion is held":    {given: all(deleted, heldBeforeItsDrain, func(o *operation) { o.State.Record.Evicting = true }), want: "uncordons"},
+		"held without a Node": {given: all(deleted, heldBeforeItsDrain, withoutNode), want: leavesCordon},
 		"unknown Node":        {given: withoutNode, want: "fails"},
 	}.check(t, idleWorker, func(o *operation) (outcome string) {
 		live := interceptor.NewClient(o.Client.(client.WithWatch), interceptor.Funcs{
@@ -281,22 +285,22 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 	})
 }
 
-func TestManagerIsTheSoleHostOnlyOnItsOwnNode(t *testing.T) {
+func TestNodeIsTheManagersSoleHostOnlyIfTheManagerRunsThereAndCannotMove(t *testing.T) {
 	variants[bool]{
 		"on w1, and cannot move": {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1", soleHost: true} }, want: true},
 		"on w1, but can move":    {given: func(o *operation) { o.safety = safetyReading{managerNode: "w1"} }, want: false},
 		"on another node":        {given: func(o *operation) { o.safety = safetyReading{managerNode: "w2", soleHost: true} }, want: false},
 	}.check(t, idleWorker, func(o *operation) (soleHost bool) {
-		return o.disruptionOf(&o.safety, o.machine, &restartWork, nil).SoleHost
+		return o.disruptionOf(&o.safety, o.machine, &serviceRestart, nil).SoleHost
 	})
 }
 
 func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	variants[bool]{
-		"leaves Try":      {given: at(nodeops.StepTry, restartWork), want: true},
-		"leaves Verify":   {given: at(nodeops.StepVerify, restartWork), want: true},
-		"leaves Apply":    {given: at(nodeops.StepApply, restartWork), want: false},
-		"nothing skipped": {given: all(at(nodeops.StepTry, restartWork), func(o *operation) { o.Health = nil }), want: false},
+		"leaves Try":      {given: at(nodeops.StepTry, serviceRestart), want: true},
+		"leaves Verify":   {given: at(nodeops.StepVerify, serviceRestart), want: true},
+		"leaves Apply":    {given: at(nodeops.StepApply, serviceRestart), want: false},
+		"nothing skipped": {given: all(at(nodeops.StepTry, serviceRestart), func(o *operation) { o.Health = nil }), want: false},
 	}.check(t, func(o *operation) { o.Health = health.Checks{health.Skips("no route")} }, func(o *operation) (announcedOnce bool) {
 		o.announce(t.Context(), o.State) // the step stays, and then it ends
 		o.announce(t.Context(), o.State.At(nodeops.StepRestore, testTime))
@@ -305,7 +309,7 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	})
 }
 
-func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
+func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *testing.T) {
 	const ofMachine, ofControlPlane = "v1.35.4", "v1.36.1"
 
 	variants[string]{
@@ -321,7 +325,8 @@ func TestOnlyMachinesOfTheControlPlaneFollowItsSpec(t *testing.T) {
 	})
 }
 
-func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
+// A Secret keeps the configs that a node ran before its last changes. A take-back returns to one of them after a rollout has failed.
+func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 	takeBackOrdered := func(o *operation) {
 		o.Verdict.FailedRollouts, o.Orders.TakeBack = map[string]bool{"rollout": true}, true
 	}
@@ -331,16 +336,17 @@ func TestKeptConfigsAreReadOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 		"a take-back is ordered":               {given: takeBackOrdered, want: true},
 		"ordered, but it never had the change": {given: all(takeBackOrdered, func(o *operation) { o.State.History.Trial.Rollout = "" }), want: false},
 	}.check(t, func(o *operation) {
-		connectToRefusingNodes(t, o)
+		connectToRefusingNodes(t, o) // only for the secrets bundle
 
+		// With these inputs, an assessment succeeds.
 		o.inputs = inputs.NewReader(o.Client, o.Client, o.Client)
 		o.Node.Version, o.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
 		o.config.Name, o.config.Status.ConfigContract, o.machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
 		must(errors.Join(o.Client.Create(t.Context(), o.config), o.assess(t.Context())))
-		NewWithT(t).Expect(o.result.generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}))
+		NewWithT(t).Expect(o.result.generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}), "it has read its inputs")
 
-		o.State.History.Trial.Rollout = "rollout"
-	}, func(o *operation) (readsKeptConfigs bool) {
+		o.State.History.Trial.Rollout = "rollout" // the node has had the change of this rollout
+	}, func(o *operation) (fetchesKeptConfigs bool) {
 		o.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // It can read nothing, so an error shows an attempt.
 
 		return o.assess(t.Context()) != nil
@@ -358,7 +364,7 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 		"cache has the pause":         {given: cacheHasPause, want: false},
 		"Machine has changed since":   {given: machineChanged, want: false},
 		"Machine reports the pause":   {given: hasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), want: false},
-		"other work":                  {given: at(nodeops.StepTry, restartWork), want: false},
+		"other work":                  {given: at(nodeops.StepTry, serviceRestart), want: false},
 		"control plane":               {given: onControlPlane, want: false},
 	}.check(t, func(o *operation) {
 		at(nodeops.StepTry, lightWork)(o)
@@ -387,7 +393,7 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 
 func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
-	all(disconnected, at(nodeops.StepTry, restartWork))(o)
+	all(disconnected, at(nodeops.StepTry, serviceRestart))(o)
 	connectToRefusingNodes(t, o, o.machine)
 	must(o.Client.Create(t.Context(), o.machine))
 
@@ -395,7 +401,7 @@ func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	g.Expect(o.act(t.Context(), steps.Decision{State: o.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }
 
-func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
+func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
 	variants[bool]{
 		"idle":    {want: false},
 		"deleted": {given: deleted, want: true},
@@ -409,6 +415,7 @@ func TestAbandonedCordonIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
 	})
 }
 
+// A light change interrupts nothing, and is proven once another node is healthy with it. An inspection reads more than the regular poll.
 func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *testing.T) {
 	notReady := func(o *operation) { o.Node.NotReady = "not ready" }
 	wasReady := func(o *operation) { o.State.Record.Before.Ready = true }
@@ -442,7 +449,7 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	g, o := NewWithT(t), newOperation()
 	o.RunsOutside = true
-	connectToRefusingNodes(t, o, o.machine)
+	connectToRefusingNodes(t, o, o.machine) // at a loopback address, to which there is a route
 
 	g.Expect(o.observe(t.Context())).To(Succeed())
 	g.Expect(o.Operation).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
@@ -453,7 +460,7 @@ func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 
 	// There is no ClusterCache, so any request to the workload cluster would panic.
 	o.Settings.Canary.Image = "image"
-	o.observeStep(t.Context(), noReads)
+	o.observeStep(t.Context(), noRemoteReads)
 
 	o.Settings.Canary.Image, o.Disruption.Unused = "", true // no canary, and a cluster that has never served
 	o.observeStep(t.Context(), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
@@ -471,7 +478,7 @@ func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.
 		"never joined":        {given: all(nodeNotFound, withoutNode), want: "nothing"},
 	}.check(t, func(o *operation) {
 		o.ClusterCache = workloadAPI{status: http.StatusOK}
-		o.shared.rememberUnjoined("w1", unjoinedNode{name: "w1"})
+		o.shared.rememberUnjoined("w1", unjoinedNode{name: "w1"}) // its name, for the case without a Node reference
 	}, func(o *operation) (drains string) {
 		switch err := o.observeDrain(t.Context()); {
 		case err != nil:

@@ -42,8 +42,8 @@ var (
 	testScheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToScheme)
 	testTime   = nodeopstest.Now
 
-	lightWork   = nodeops.Work{Kind: nodeops.KindConfig, Impact: nodeops.ImpactLight}
-	restartWork = nodeops.Work{Kind: nodeops.KindConfig}
+	lightWork      = nodeops.Work{Kind: nodeops.KindConfig, Impact: nodeops.ImpactLight}
+	serviceRestart = nodeops.Work{Kind: nodeops.KindConfig}
 )
 
 func must(err error) { nodeopstest.Must(0, err) }

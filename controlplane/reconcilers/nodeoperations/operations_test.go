@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// This file has one story for each way in which the executor acts. The packages in test/stories have the other ones.
+// One story for each way in which the executor acts; test/stories has more. The steps and calls must match testdata/NAME.golden.
 func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"upgrade": bubble.Shape{ControlPlanes: 3, Workers: 1}.Story(func(c *bubble.Cluster) {
@@ -52,6 +52,7 @@ func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 	})
 }
 
+// Repair ends the injected faults. Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
 func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"upgrade-with-the-legacy-call": bubble.Shape{Workers: 1, Talos: "v1.12.11"}.Story(func(c *bubble.Cluster) {
@@ -98,7 +99,7 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 				c.Repair()
 			}, "Machine w2 is unhealthy")
 			c.StaysPut()
-			c.Insist()
+			c.Insist() // the user overrules the failure, and the change rolls out again
 			c.Converge()
 
 			c.Node("w2").SetFaults(bubble.NotReady)

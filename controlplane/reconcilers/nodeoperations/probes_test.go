@@ -27,15 +27,15 @@ type harm struct {
 	documents []string
 	faults    talossim.Faults
 
-	// denies is the path of the requests that the API servers reject while a node has the change.
+	// deniedPath is the path of the requests that the API servers reject while a node has the change.
 	deniedPath string
 
 	// cause is part of the message that reports the failure.
 	cause string
 }
 
-// expectUndone requires that a harmful patch is never confirmed, and reaches only one node.
-func expectUndone(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
+// expectUndoneOnTheFirstNode requires that a harmful patch is never confirmed, and reaches only one node.
+func expectUndoneOnTheFirstNode(c *bubble.Cluster, patch *bootstrapv1.TalosConfigPatch, h harm) {
 	c.T.Helper()
 
 	changed := func(n *talossim.Node) bool { return !bytes.Equal(n.ActiveConfig(), n.Config()) }
@@ -77,7 +77,7 @@ func addWebPod(c *bubble.Cluster, node string) {
 	c.RunFor(2 * bubble.Tick)
 }
 
-func TestProbesUndoHarmToAWorker(t *testing.T) {
+func TestChangeThatFailsAProbeOnAWorkerIsUndoneAndReportedWithItsCause(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		allowTalosAPI, allowKubeletAndTalosAPI := bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("tcp", "10250, 50000")
 		allowFlannel := bubble.AllowPorts("udp", "4789")
@@ -95,16 +95,16 @@ func TestProbesUndoHarmToAWorker(t *testing.T) {
 				faults:    talossim.Faults{DeadServer: "127.0.0.1"}, cause: "connection refused)",
 			},
 		} {
-			expectUndone(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
+			expectUndoneOnTheFirstNode(c, c.NewPatch(fmt.Sprint("harm-", i), "w", h.documents...), h)
 		}
 
 		patch := c.NewPatch("kubeprism", "w")
 		bubble.Must(yaml.Unmarshal([]byte("[{kind: KubePrismConfig}]"), &patch.Spec.Deletions))
-		expectUndone(c, patch, harm{cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"})
+		expectUndoneOnTheFirstNode(c, patch, harm{cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"})
 	})
 }
 
-func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
+func TestChangeThatFailsAProbeOnAControlPlaneNodeIsUndoneAndReportedWithItsCause(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		addWebPod(c, "cp3")
 
@@ -114,17 +114,17 @@ func TestProbesUndoHarmToAControlPlaneNode(t *testing.T) {
 			{documents: []string{"{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}"}, cause: "listens on port 7443"},
 			{documents: []string{bubble.APIServerFlag}, deniedPath: "tokenreviews", cause: "the service account token probe can no longer run"},
 		} {
-			expectUndone(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
+			expectUndoneOnTheFirstNode(c, c.NewPatch(fmt.Sprint("harm-", i), "cp2", h.documents...), h)
 		}
 
 		patch := c.NewPatch("no-vip", "cp2")
 		patch.Spec.Priority = new(int32(10))
 		bubble.Must(yaml.Unmarshal([]byte("[{kind: Layer2VIPConfig, name: "+bubble.EndpointHost+"}]"), &patch.Spec.Deletions))
-		expectUndone(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
+		expectUndoneOnTheFirstNode(c, patch, harm{cause: "can no longer hold the virtual IP " + bubble.EndpointHost})
 	})
 }
 
-func TestAPIServerThatDeniesWritesIsUndoneAtOnce(t *testing.T) {
+func TestChangeThatMakesAnAPIServerDenyWritesIsUndoneAtOnce(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		const plugin = "AlwaysDeny"
 

@@ -130,6 +130,7 @@ func restartCountingLists(c *bubble.Cluster) *lists {
 	return l
 }
 
+// Each patch is a light change, which interrupts nothing. One worker gets it first, the next ones fill all slots, and w9 waits for one.
 func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 	bubble.Shape{Workers: queueWorkers}.Run(t, func(c *bubble.Cluster) {
 		listed := restartCountingLists(c)

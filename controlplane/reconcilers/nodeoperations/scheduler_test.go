@@ -157,29 +157,31 @@ func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
 	}
 }
 
-func TestSchedulerSeesTheWorkOfACoveredMachineAndWhatMayDelayIt(t *testing.T) {
+// The last assessment of w1 found work. New inputs outdate it, and so does an operation that has ended since, unless the next one runs.
+// The view is then stale, and the scheduler waits. It does not wait for a Machine without a Node, but ignores its outdated work.
+func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *testing.T) {
 	type seen struct{ hasWork, stale, leased, unjoined, isEndpoint, runsManager, skewBlocks bool }
 
-	ready := func(o *operation) { o.result.ready = true }
+	talosReady := func(o *operation) { o.result.ready = true }
 	newInputs := func(o *operation) { o.revision = "new" }
-	operationEnded := func(o *operation) { o.State.History.Last = "last" }
+	operationEnded := func(o *operation) { o.State.History.Last = lastID }
 
 	variants[seen]{
-		"assessed":                   {want: seen{hasWork: true}},
-		"inputs have changed since":  {given: newInputs, want: seen{hasWork: true, stale: true}},
-		"an operation has ended":     {given: operationEnded, want: seen{hasWork: true, stale: true}},
-		"running":                    {given: all(operationEnded, at(nodeops.StepTry, lightWork)), want: seen{hasWork: true, leased: true}},
-		"no Node":                    {given: withoutNode, want: seen{hasWork: true, unjoined: true}},
-		"no Node, but ready":         {given: all(withoutNode, ready), want: seen{hasWork: true}},
-		"no Node, and new inputs":    {given: all(withoutNode, newInputs), want: seen{unjoined: true}},
-		"no Node, and new operation": {given: all(withoutNode, operationEnded), want: seen{unjoined: true}},
-		"it is the endpoint":         {given: func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, want: seen{hasWork: true, isEndpoint: true}},
-		"it runs the manager":        {given: func(o *operation) { o.shared.managerNode = new("w1") }, want: seen{hasWork: true, runsManager: true}},
-		"its kubelet is too new":     {given: func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, want: seen{hasWork: true, skewBlocks: true}},
-		"not covered":                {given: notTalosConfig, want: seen{}},
-		"not covered, but leased":    {given: all(notTalosConfig, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), want: seen{hasWork: true, leased: true}},
+		"assessed":                  {want: seen{hasWork: true}},
+		"inputs have changed since": {given: newInputs, want: seen{hasWork: true, stale: true}},
+		"an operation has ended":    {given: operationEnded, want: seen{hasWork: true, stale: true}},
+		"the next operation runs":   {given: all(operationEnded, at(nodeops.StepTry, lightWork)), want: seen{hasWork: true, leased: true}},
+		"no Node, Talos not ready":  {given: withoutNode, want: seen{hasWork: true, unjoined: true}},
+		"no Node, Talos is ready":   {given: all(withoutNode, talosReady), want: seen{hasWork: true}},
+		"no Node, and new inputs":   {given: all(withoutNode, newInputs), want: seen{unjoined: true}},
+		"no Node, operation ended":  {given: all(withoutNode, operationEnded), want: seen{unjoined: true}},
+		"it is the endpoint":        {given: func(o *operation) { o.cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, want: seen{hasWork: true, isEndpoint: true}},
+		"it runs the manager":       {given: func(o *operation) { o.shared.managerNode = new("w1") }, want: seen{hasWork: true, runsManager: true}},
+		"its kubelet is too new":    {given: func(o *operation) { o.result.Work.Component, o.machine.Spec.Version = "kubelet", "v1.36.1" }, want: seen{hasWork: true, skewBlocks: true}},
+		"no TalosConfig: unseen":    {given: notTalosConfig, want: seen{}},
+		"no TalosConfig, leased":    {given: all(notTalosConfig, func(o *operation) { o.lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), want: seen{hasWork: true, leased: true}},
 	}.check(t, func(o *operation) {
-		o.ClusterCache, o.result.Work, o.tcp.Status.Version = workloadAPI{}, lightWork, "v1.35.4"
+		o.ClusterCache, o.result.Work, o.tcp.Status.Version = workloadAPI{}, lightWork, "v1.35.4" // the version of the API servers
 		o.machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
 	}, func(o *operation) (got seen) {
 		must(o.State.Store(o.machine.Annotations))
@@ -229,7 +231,7 @@ func TestClusterHasNeverServedUnlessAnythingShowsIt(t *testing.T) {
 	}.check(t, withoutNode, func(o *operation) (neverServed bool) { return o.neverServed([]clusterv1.Machine{*o.machine}) })
 }
 
-func TestVitalsAreSampledMoreOftenWhileARolloutIsWatched(t *testing.T) {
+func TestClusterHealthIsSampledMoreOftenWhileARolloutIsWatchedOrASymptomIsUndecided(t *testing.T) {
 	pollInterval, often := newOperation().PollInterval, nodeops.DefaultTiming().Tolerance/samplesPerTolerance
 
 	variants[time.Duration]{
@@ -243,7 +245,7 @@ func TestVitalsAreSampledMoreOftenWhileARolloutIsWatched(t *testing.T) {
 	})
 }
 
-func TestPlanNamesWhatIsNotActivatedOrNotCovered(t *testing.T) {
+func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *testing.T) {
 	notActivated := func(o *operation) { o.tcp.Annotations = nil }
 
 	variants[string]{
@@ -314,9 +316,9 @@ func view(o *operation) *clusterView {
 
 func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 	variants[[]string]{ // w1 is the Machine with the work
-		"disruptive": {given: all(onControlPlane, needs(restartWork)), want: []string{"cp2", "w1"}},
+		"disruptive": {given: all(onControlPlane, needs(serviceRestart)), want: []string{"cp2", "w1"}},
 		"light":      {given: all(onControlPlane, needs(lightWork)), want: nil},
-		"worker":     {given: needs(restartWork), want: nil},
+		"worker":     {given: needs(serviceRestart), want: nil},
 	}.check(t, idleWorker, func(o *operation) (queried []string) {
 		other := newOperation()
 		other.machine.Name = "cp2"
@@ -333,12 +335,12 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 
 func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
 	variants[bool]{
-		"live":        {given: all(onControlPlane, needs(restartWork)), want: true},
+		"live":        {given: all(onControlPlane, needs(serviceRestart)), want: true},
 		"no work":     {given: onControlPlane, want: false},
 		"light":       {given: all(onControlPlane, needs(lightWork)), want: false},
 		"reboot":      {given: all(onControlPlane, needs(nodeopstest.Upgrade)), want: false},
-		"unavailable": {given: all(onControlPlane, needs(restartWork), unreachable), want: false},
-		"worker":      {given: needs(restartWork), want: false},
+		"unavailable": {given: all(onControlPlane, needs(serviceRestart), unreachable), want: false},
+		"worker":      {given: needs(serviceRestart), want: false},
 	}.check(t, idleWorker, func(o *operation) (lookedUp bool) {
 		dialed := connectToRefusingNodes(t, o, o.machine)
 		o.markVIPHolders(t.Context(), view(o))
@@ -376,6 +378,7 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 	})
 }
 
+// Orders are what the rollout watch has decided for a Machine. A user overrules a failure by insisting on the current revision.
 func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	insisted := func(o *operation) { o.tcp.Annotations[controlplanev1.InsistAnnotation], o.revision = "same", "same" }
 	failed := func(o *operation) { o.State.Failure.Rollout = "rollout" }
@@ -390,13 +393,15 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 		"its orders are withdrawn":    {given: hadOrders, want: true},
 	}.check(t, idleWorker, func(o *operation) (woken bool) {
 		v := view(o)
-		v.Unused = true
+		v.Unused = true // so that nothing is queried
 		must(o.watch(t.Context(), v))
 
 		return len(v.wake) > 0
 	})
 }
 
+// Vitals are the health of the endpoint and, while a control-plane change is watched, of etcd and the API servers.
+// NoResponse stays false unless the manager runs outside the cluster and the endpoint fails.
 func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	watched := func(o *operation) { o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: testTime} }
 	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{} // a new reading finds no problem

@@ -42,7 +42,7 @@ func TestRolloutDoesNotContinueUntilANodeAndItsWorkloadsAreBack(t *testing.T) {
 			reconcile() // the reboot and the rest of the operation can fit between two ticks
 			c.Stops("since the upgrade", agentIsDown)
 			c.Expect(c.Order()).To(ConsistOf("w1"))
-			c.Retry()
+			c.Retry() // the user clears the failure, and w2 is upgraded too
 		}),
 		"next-node-waits-for-drained-workloads": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 			set := &appsv1.StatefulSet{ObjectMeta: bubble.InDefault("db")}

@@ -104,9 +104,9 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 		"own image":                     {change: upgradeWithImage("r.example/own:v1.14.1"), work: "r.example/own:v1.14.1"},
 		"outdated own image":            {change: upgradeWithImage("r.example/own:v1.13.9"), problem: "not tagged v1.14.1"},
 		"install disk":                  {change: changeDisk, problem: "/machine/install/disk cannot be changed"},
-		"kernel arguments":              {change: addKernelArgs, work: ":v1.13.9"},
+		"kernel arguments reinstall":    {change: addKernelArgs, work: ":v1.13.9"},
 		"kernel arguments on a UKI":     {change: func(s *assess.Subject) { addKernelArgs(s); s.Node.UKI = true }, problem: "move the arguments to the schematic"},
-		"Secure Boot with own keys":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"},
+		"Secure Boot with own keys":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"}, // as it has no schematic
 		"Secure Boot with own keys and image": {change: func(s *assess.Subject) {
 			raiseTalos(s)
 			s.Node.SecureBoot, s.Input.TalosConfig.Spec.Install.Image = true, "r.example/own:v1.14.1"
@@ -167,7 +167,7 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 		"the same on a UKI":        {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
 		"same schematic":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
 		"requested reboot":         {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
-		"a served request":         {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
+		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
 	} {
 		subject := upToDate(bundle)
 		test.change(subject)

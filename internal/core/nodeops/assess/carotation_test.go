@@ -72,7 +72,7 @@ func withDebug(config []byte) []byte {
 	return bytes.Replace(config, []byte("debug: false"), []byte("debug: true"), 1)
 }
 
-func TestOtherChangesGoBeforeACAPhaseAndWithoutIt(t *testing.T) {
+func TestPendingConfigChangeIsAnOperationOfItsOwnBeforeACAPhase(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
 	s := nodeRunningBundle(secret, onWorker)
 	s.Node.Active = withDebug(s.Node.Active) // the other change is to remove this

@@ -67,7 +67,7 @@ func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 	for _, talos := range []string{before.Version, target.Version} {
 		g, s := NewWithT(t), onTalos(talos)
 
-		// Earlier releases rendered it like any other label.
+		// Earlier releases of Ichor rendered vSphere's host label into the config, like any other label.
 		s.Input.Machine.Labels = map[string]string{hostLabel + "-other": "esx1"}
 		bootWithDesiredConfig(s)
 		s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(hostLabel+"-other"), []byte(hostLabel))
@@ -115,7 +115,7 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 }
 
 // A vSphere node runs the guest agent, which the new schematic lacks. An upgrade that does not start names the annotation that allows the loss.
-func TestUpgradeKeepsTheExtensionThatTheProviderNeeds(t *testing.T) {
+func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllowed(t *testing.T) {
 	const agent = "vmtoolsd-guest-agent"
 
 	allowDropping := func(name string) func(*assess.Subject) {

@@ -11,12 +11,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 )
 
-func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
+func TestTakeBackRestoresTheKeptLastGoodConfigAndIsImpossibleWithoutIt(t *testing.T) {
 	s := upToDate(bundle)
 	good := withDebug(s.Node.Active)
 
 	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(good)}
-	s.TakeBack = true
+	s.TakeBack = true // the rollout of the running config has failed
 
 	if got := assess.Assess(*s); got.Work.Pending() || !strings.Contains(got.Irreversible, "Secret with its last good config is missing") {
 		t.Errorf("without the kept config: work %q, irreversible %q", got.Work.Summary, got.Irreversible)

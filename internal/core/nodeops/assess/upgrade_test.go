@@ -51,7 +51,7 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 	g.Expect(assessOn("v1.13.9").Work.Pending()).To(BeFalse(), "another node has not passed its checks")
 }
 
-func TestNewInstallerImageAfterAnUpgradeIsNotWatched(t *testing.T) {
+func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t *testing.T) {
 	s := upToDate(bundle)
 	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10" // its config still names the installer of v1.13.9
 
@@ -68,7 +68,7 @@ func TestPinnedInstallerImageDeterminesWhatAnUpgradeInstalls(t *testing.T) {
 	settings := machineconfig.Talos{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: "metal"}}
 
 	for image, want := range map[string]struct {
-		pinned, upgrades bool           // upgrades is true if the image can install the desired v1.13.9
+		pinned, upgrades bool           // pinned: not the image that Ichor renders; upgrades: pinned to the desired v1.13.9
 		installs         nodeops.System // as far as its name shows
 	}{
 		"":                              {},

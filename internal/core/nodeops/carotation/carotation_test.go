@@ -34,7 +34,7 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	}{
 		"no request":          {change: func(r *rotation) { r.Request = "" }},
 		"served request":      {change: inPhase(finished)},
-		"foreign bundle":      {change: func(r *rotation) { r.BundleObstacle = "it is immutable" }, reason: blocked, message: "it is immutable"},
+		"immutable bundle":    {change: func(r *rotation) { r.BundleObstacle = "it is immutable" }, reason: blocked, message: "it is immutable"},
 		"MachinePool":         {change: func(r *rotation) { r.Uncovered = []string{"MachinePool p"} }, reason: blocked, message: "MachinePool p"},
 		"OnDelete":            {change: func(r *rotation) { r.OnDelete = true }, reason: blocked, message: "OnDelete"},
 		"Replace":             {change: func(r *rotation) { r.Get("a2").Settings.Replace = true }, reason: blocked, message: "pool a has strategy Replace"},
@@ -47,7 +47,7 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 		"Node of no Machine":  {change: func(r *rotation) { r.Unmanaged = []string{"nas"} }, reason: waiting, message: "unreachable: nas"},
 		"unreadable Nodes":    {change: func(r *rotation) { r.Disconnected = true }, reason: waiting, message: "API server"},
 		"watched change":      {change: func(r *rotation) { r.Verdict.Watching = true }, reason: waiting, message: "the watch"},
-		"talosconfig":         {change: func(r *rotation) { r.TalosconfigDue = true }, reason: waiting, message: "talosconfig"},
+		"old talosconfig":     {change: func(r *rotation) { r.TalosconfigDue = true }, reason: waiting, message: "talosconfig"},
 		"new CA not accepted": {change: inPhase(secrets.CAAccept), reason: waiting, message: "does not accept the new CA"},
 		"old certificate":     {change: inPhase(secrets.CAIssue), reason: waiting, message: "no certificate from the new CA"},
 		"old CA accepted":     {change: inPhase(secrets.CADrop), reason: waiting, message: "still accepts the old CA"},
@@ -61,7 +61,7 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	}
 }
 
-func TestPlanHasThePhaseWhileNodesAreChanged(t *testing.T) {
+func TestPlanNamesThePhaseOfARunningCARotation(t *testing.T) {
 	const issue = "The rotation of the Kubernetes CA is in phase 2 of 3 (issue from the new CA)"
 
 	for want, state := range map[string]secrets.CARotation{

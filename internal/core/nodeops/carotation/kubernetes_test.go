@@ -87,13 +87,13 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 
 	k.Get("b1").Unavailable = false
 	proxy.Restarted, proxy.Complete = k.Now, false
-	check.EqualIn(t, "restarts while kube-proxy rolls out", 0, len(k.decide().Restart))
+	check.EqualIn(t, "no restart while kube-proxy rolls out", 0, len(k.decide().Restart))
 
 	proxy.Complete = true
 	check.EqualIn(t, "the others follow", []nodeops.Workload{dns.Workload}, k.decide().Restart)
 
 	dns.Restarted, dns.Complete = k.Now, false
-	check.EqualIn(t, "it advances while CoreDNS rolls out", false, k.decide().Advance)
+	check.EqualIn(t, "no advance while CoreDNS rolls out", false, k.decide().Advance)
 
 	k.Now = k.Now.Add(restartTimeout)
 	check.EqualIn(t, "it advances although CoreDNS never completes", true, k.decide().Advance)
@@ -102,8 +102,8 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	both := map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
 
-	check.EqualIn(t, "neither is served", secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
-	check.EqualIn(t, "the Talos request is served", secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
+	check.EqualIn(t, "the Talos CA goes first", secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
+	check.EqualIn(t, "the Kubernetes CA follows once that is done", secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
 	check.EqualIn(t, "a running rotation finishes first", secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
 	check.EqualIn(t, "none is next once both are served", true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
 }

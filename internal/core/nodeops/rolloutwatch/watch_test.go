@@ -35,6 +35,8 @@ func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 }
 
 // Three workers have a change, and w1 has been unreachable for a minute. With an empty result, the rollout goes on.
+// A trial is a node's record of the change. A contained change cannot affect pods or the cluster. A provider may reclaim an interruptible node.
+// A doubt is a failure that the change may not have caused: the node undoes the change for a comparison, and then repeats it.
 func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)
@@ -77,25 +79,25 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		edits []edit
 		want  result
 	}{
-		"an ordinary node":                   {want: result{blamed: "w1"}},
-		"a contained change":                 {edits: []edit{contained}, want: result{}},
-		"contained, with an explicit period": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
-		"contained on only that node":        {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
-		"a reclaimed node":                   {edits: []edit{interruptible}, want: result{}},
-		"the only changed node":              {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
-		"reclaimed in its reboot":            {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
-		"most nodes are lost":                {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
-		"the node still responds":            {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
-		"the node fails again":               {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
-		"reclaimed after a manifest":         {edits: []edit{onlyW2ChangedAManifest}, want: result{}},
-		"not ready after a manifest":         {edits: []edit{onlyW2ChangedAManifest, responds}, want: result{blamed: "w2"}},
-		"a comparison runs":                  {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
-		"a comparison is stuck":              {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
-		"a comparison is due":                {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
-		"it is due on a reclaimed node":      {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
-		"the user insists":                   {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
-		"two nodes lose different workloads": {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
-		"two nodes lose the same workload":   {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
+		"an ordinary node":                    {want: result{blamed: "w1"}},
+		"a contained change":                  {edits: []edit{contained}, want: result{}},
+		"contained, but the user watches all": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
+		"contained on only that node":         {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
+		"a reclaimed node":                    {edits: []edit{interruptible}, want: result{}},
+		"the only changed node":               {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
+		"reclaimed in its reboot":             {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
+		"most nodes are lost":                 {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
+		"the node still responds":             {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
+		"the node fails again":                {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
+		"reclaimed after a manifest":          {edits: []edit{onlyW2ChangedAManifest}, want: result{}},
+		"not ready after a manifest":          {edits: []edit{onlyW2ChangedAManifest, responds}, want: result{blamed: "w2"}},
+		"a comparison runs":                   {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
+		"a comparison is stuck":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
+		"a comparison is due":                 {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
+		"it is due on a reclaimed node":       {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
+		"the user insists":                    {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
+		"two nodes lose different workloads":  {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
+		"two nodes lose the same workload":    {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
 	} {
 		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
 		onEveryTrial(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
@@ -110,14 +112,14 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 	}
 }
 
-func TestManifestIsBlamedForAWorkerThatWasHealthyBefore(t *testing.T) {
+func TestManifestChangeIsBlamedOnlyForAWorkerThatWasHealthyBefore(t *testing.T) {
 	for name, test := range map[string]struct {
 		manifests nodeops.ManifestTrial // of the change on cp1
 		created   time.Time             // of the unhealthy worker w1
 		blamed    string
 	}{
 		"a manifest":         {manifests: nodeops.ManifestTrial{Since: now}, blamed: "cp1"},
-		"another change":     {},
+		"another change":     {manifests: nodeops.ManifestTrial{}, blamed: ""},
 		"it was unhealthy":   {manifests: nodeops.ManifestTrial{Since: now, Unhealthy: []string{"w1"}}},
 		"it was added later": {manifests: nodeops.ManifestTrial{Since: now}, created: now.Add(time.Second)},
 	} {

@@ -23,10 +23,10 @@ func TestNoMoreWorkersAreDisruptedThanTheLimitsAllow(t *testing.T) {
 		"one worker by default":                      {given: unchanged, granted: []string{"a1"}},
 		"percentage rounds down":                     {given: func(f *fleet) { f.maxUnavailable("70%") }, granted: []string{"a1", "a2"}},
 		"unavailable worker":                         {given: func(f *fleet) { f.finished("b2", upgrade); f.Get("b2").Unavailable = true }, granted: nil, message: "already unavailable (b2)"},
-		"repairs go one at a time":                   {given: func(f *fleet) { f.Each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, granted: []string{"b1"}},
+		"unavailable workers go first, one by one":   {given: func(f *fleet) { f.Each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, granted: []string{"b1"}},
 		"deletion holds the lease":                   {given: func(f *fleet) { f.Get("b2").Deleting, f.Get("b2").Leased = true, true }, granted: nil, message: "Machine b2 is being deleted"},
 		"a lease holder gets no second entry":        {given: func(f *fleet) { f.maxUnavailable("2"); f.Get("a1").Leased = true }, granted: []string{"a2"}},
-		"a light change leaves the budget to others": {given: func(f *fleet) { f.needs("a1", sysctl); f.Get("a1").Leased = true }, granted: []string{"a2"}},
+		"a light change leaves the budget to others": {given: func(f *fleet) { f.needs("a1", lightChange); f.Get("a1").Leased = true }, granted: []string{"a2"}},
 		"pool a allows only one": {given: func(f *fleet) {
 			f.maxUnavailable("4")
 			f.Each("a", func(m *nodeops.Machine) { m.Settings.PoolMaxUnavailable = new(intstr.FromInt32(1)) })
@@ -50,9 +50,9 @@ func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 			f.maxUnavailable("4")
 			f.Each("a", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 })
 		}, granted: []string{"b1", "b2"}},
-		"locked worker is skipped":            {given: func(f *fleet) { f.Get("a1").Settings.Hold = blocked }, granted: []string{"a2"}},
-		"locked control plane":                {given: func(f *fleet) { f.needs("cp1", upgrade); f.Get("cp1").Settings.Hold = blocked }, granted: nil, message: blockerMessage},
-		"a deleted Machine gets no operation": {given: func(f *fleet) { f.Get("a1").Deleting = true }, granted: []string{"a2"}},
+		"locked worker is skipped":             {given: func(f *fleet) { f.Get("a1").Settings.Hold = blocked }, granted: []string{"a2"}},
+		"a locked control plane holds workers": {given: func(f *fleet) { f.needs("cp1", upgrade); f.Get("cp1").Settings.Hold = blocked }, granted: nil, message: blockerMessage},
+		"a deleted Machine gets no operation":  {given: func(f *fleet) { f.Get("a1").Deleting = true }, granted: []string{"a2"}},
 		"a locked pool delays no later one": {given: func(f *fleet) {
 			workersNeed(reboot)(f)
 			f.Each("a", func(m *nodeops.Machine) { m.Settings.Hold = blocked })
@@ -66,13 +66,14 @@ func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
+// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. A repair is work on a node that is itself unavailable.
 func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 	grants{
 		"control plane is scaling":                 {given: func(f *fleet) { f.needs("cp", upgrade); f.ControlPlaneChanging = true }, granted: nil, message: "being added"},
 		"scaling holds a Kubernetes upgrade":       {given: func(f *fleet) { f.onlyNeeds("cp", apiServerUpgrade); f.ControlPlaneChanging = true }, granted: nil, message: "being added"},
-		"scaling holds no other live change":       {given: func(f *fleet) { f.onlyNeeds("cp", restart); f.ControlPlaneChanging = true }, granted: []string{"cp1"}},
+		"scaling holds no other live change":       {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.ControlPlaneChanging = true }, granted: []string{"cp1"}},
 		"control plane is down":                    {given: func(f *fleet) { f.Get("cp2").Unavailable = true }, granted: nil, message: "cp2 is unavailable"},
-		"a light change ignores the control plane": {given: func(f *fleet) { f.needs("a1", sysctl); f.Get("cp2").Unavailable = true }, granted: []string{"a1"}},
+		"a light change ignores the control plane": {given: func(f *fleet) { f.needs("a1", lightChange); f.Get("cp2").Unavailable = true }, granted: []string{"a1"}},
 		"a repair ignores the control plane":       {given: func(f *fleet) { f.Get("b1").Unavailable, f.Get("cp2").Unavailable = true, true }, granted: []string{"b1"}},
 		"another member's etcd is too old": {given: func(f *fleet) {
 			f.needs("cp1", upgrade)
@@ -87,9 +88,9 @@ func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 		"one canary in each pool":              {given: (*fleet).useCanaryPerPool, granted: []string{"a1", "b1"}},
 		"one canary done":                      {given: func(f *fleet) { f.useCanaryPerPool(); f.finished("a1", upgrade) }, granted: []string{"b1"}},
 		"all canaries done":                    {given: func(f *fleet) { f.useCanaryPerPool(); f.finished("a1", upgrade); f.finished("b1", upgrade) }, granted: []string{"a2", "b2"}},
-		"unproven config":                      {given: workersNeed(sysctl), granted: []string{"a1"}},
-		"proven config":                        {given: func(f *fleet) { workersNeed(sysctl)(f); f.finished("cp2", sysctl) }, granted: []string{"a1", "a2", "b1", "b2"}},
-		"an upgrade delays no unproven config": {given: func(f *fleet) { f.Get("a1").Leased = true; f.needs("b", sysctl) }, granted: []string{"b1"}},
+		"unproven config":                      {given: workersNeed(lightChange), granted: []string{"a1"}},
+		"proven config":                        {given: func(f *fleet) { workersNeed(lightChange)(f); f.finished("cp2", lightChange) }, granted: []string{"a1", "a2", "b1", "b2"}},
+		"an upgrade delays no unproven config": {given: func(f *fleet) { f.Get("a1").Leased = true; f.needs("b", lightChange) }, granted: []string{"b1"}},
 		"failed canary": {given: func(f *fleet) {
 			f.useCanaryPerPool()
 			f.Get("b1").State.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Message: "it broke"}
@@ -101,31 +102,32 @@ func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
+// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. One Machine goes at a time.
 func TestGatesSnapshotsAndSchematicsHoldOnlyTheWorkThatNeedsThem(t *testing.T) {
 	grants{
-		"closed gate":                               {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
-		"repair passes a gate":                      {given: func(f *fleet) { f.Checks.Gates, f.Get("b1").Unavailable, f.Get("b1").NodeDown = blocked, true, true }, granted: []string{"b1"}},
-		"a gate holds a live change":                {given: func(f *fleet) { f.onlyNeeds("a", restart); f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
-		"a gate holds the reboot of a tainted Node": {given: func(f *fleet) { f.Get("a1").Unavailable, f.Checks.Gates = true, blocked }, granted: nil, message: blockerMessage},
-		"no snapshot":                               {given: func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
-		"a Kubernetes upgrade needs the snapshot":   {given: func(f *fleet) { f.onlyNeeds("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
-		"a config change needs no snapshot":         {given: func(f *fleet) { f.onlyNeeds("cp", restart); f.Checks.Snapshot = blocked }, granted: []string{"cp1"}},
-		"a worker needs no snapshot":                {given: func(f *fleet) { f.Checks.Snapshot = blocked }, granted: []string{"a1"}},
-		"an upgrade needs its schematic":            {given: func(f *fleet) { f.Checks.Schematics = blocked }, granted: nil, message: blockerMessage},
-		"a config change needs no schematic":        {given: func(f *fleet) { f.onlyNeeds("a", restart); f.Checks.Schematics = blocked }, granted: []string{"a1"}},
+		"closed gate":                                {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
+		"a Node that is down passes a gate":          {given: func(f *fleet) { f.Checks.Gates, f.Get("b1").Unavailable, f.Get("b1").NodeDown = blocked, true, true }, granted: []string{"b1"}},
+		"a gate holds a live change":                 {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
+		"unavailable, but not down: a gate holds it": {given: func(f *fleet) { f.Get("a1").Unavailable, f.Checks.Gates = true, blocked }, granted: nil, message: blockerMessage},
+		"a control-plane upgrade needs a snapshot":   {given: func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
+		"a Kubernetes upgrade needs the snapshot":    {given: func(f *fleet) { f.onlyNeeds("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
+		"a config change needs no snapshot":          {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.Checks.Snapshot = blocked }, granted: []string{"cp1"}},
+		"a worker needs no snapshot":                 {given: func(f *fleet) { f.Checks.Snapshot = blocked }, granted: []string{"a1"}},
+		"an upgrade needs its schematic":             {given: func(f *fleet) { f.Checks.Schematics = blocked }, granted: nil, message: blockerMessage},
+		"a config change needs no schematic":         {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Schematics = blocked }, granted: []string{"a1"}},
 	}.check(t, workersNeed(upgrade))
 }
 
-func TestOnlyRepairsThatNeedNoDrainStartWithoutTheKubernetesAPI(t *testing.T) {
+func TestWithoutTheKubernetesAPIOnlyABrokenControlPlaneOrUnjoinedNodeGetsWorkThatNeedsNoDrain(t *testing.T) {
 	grants{
 		"disconnected": {given: func(f *fleet) { f.Disconnected = true }, granted: nil, message: "API server is unreachable"},
-		"disconnected, with a healthy control plane": {given: func(f *fleet) { f.onlyNeeds("cp", restart); f.Disconnected = true }, granted: nil, message: "is unreachable"},
-		"disconnected, with a broken control plane":  {given: func(f *fleet) { f.onlyNeeds("cp", restart); f.loseAPIAndNode("cp2") }, granted: []string{"cp2"}},
-		"disconnected, with a broken worker":         {given: func(f *fleet) { f.onlyNeeds("a", restart); f.loseAPIAndNode("a1") }, granted: nil, message: "is unreachable"},
+		"disconnected, with a healthy control plane": {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.Disconnected = true }, granted: nil, message: "is unreachable"},
+		"disconnected, with a broken control plane":  {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.loseAPIAndNode("cp2") }, granted: []string{"cp2"}},
+		"disconnected, with a broken worker":         {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.loseAPIAndNode("a1") }, granted: nil, message: "is unreachable"},
 		"disconnected, and a repair needs a drain":   {given: func(f *fleet) { f.onlyNeeds("cp", reboot); f.loseAPIAndNode("cp2") }, granted: nil, message: "is unreachable"},
 		"an unused cluster needs no drain":           {given: func(f *fleet) { f.onlyNeeds("cp", reboot); f.loseAPIAndNode("cp2"); f.Unused = true }, granted: []string{"cp2"}},
 		"disconnected, with a worker that never joined": {given: func(f *fleet) {
-			f.onlyNeeds("a", restart)
+			f.onlyNeeds("a", serviceRestart)
 			f.loseAPIAndNode("a1")
 			f.Get("a1").Unjoined = true
 		}, granted: []string{"a1"}},

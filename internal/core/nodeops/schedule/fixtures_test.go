@@ -21,9 +21,9 @@ var (
 	before, target = nodeopstest.Before, nodeopstest.Target
 	upgrade        = nodeopstest.Upgrade
 
-	sysctl  = nodeops.Work{Kind: nodeops.KindConfig, Signature: "sysctl", Impact: nodeops.ImpactLight}
-	restart = nodeops.Work{Kind: nodeops.KindConfig, Signature: "restart"}
-	reboot  = nodeops.Work{Kind: nodeops.KindReboot, Signature: "reboot", Impact: nodeops.ImpactReboot}
+	lightChange    = nodeops.Work{Kind: nodeops.KindConfig, Signature: "sysctl", Impact: nodeops.ImpactLight}
+	serviceRestart = nodeops.Work{Kind: nodeops.KindConfig, Signature: "restart"}
+	reboot         = nodeops.Work{Kind: nodeops.KindReboot, Signature: "reboot", Impact: nodeops.ImpactReboot}
 
 	blocked = nodeops.Blocked("Reason", blockerMessage)
 

@@ -19,7 +19,7 @@ func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	f := newFleet()
 	f.Get("cp2").Assessment.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "the install disk")
 	f.Get("a1").Assessment.Problem = f.Get("cp2").Assessment.Problem
-	f.Get("b1").Assessment.Current = before
+	f.Get("b1").Assessment.Current = before // an older Talos than the others, but no work
 
 	plan := schedule.NewPlan(schedule.Admit(f.Input))
 	check.EqualIn(t, "no worker is listed", []string{"cp2"}, plan.Unapplied)
@@ -96,7 +96,7 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 		"no work":              {change: unchanged, reason: upToDate, message: "All nodes are up to date"},
 		"no Machines":          {change: func(f *fleet) { f.Machines = nil }, reason: controlplanev1.NodesUnknownReason, message: "The Cluster has no Machines"},
 		"granted":              {change: func(f *fleet) { f.needs("a1", work) }, reason: running, message: "Machine a1: change it"},
-		"undoing a doubt":      {change: func(f *fleet) { f.runs("a1", work).Step = nodeops.StepUndo }, reason: running, message: "Machine a1: change it, step Undo"},
+		"undoing on suspicion": {change: func(f *fleet) { f.runs("a1", work).Step = nodeops.StepUndo }, reason: running, message: "Machine a1: change it, step Undo"},
 		"undoing a failure":    {change: failedAt(nodeops.StepUndo), reason: controlplanev1.OperationFailedReason, message: "Machine a1: it broke. Waiting for the node to recover"},
 		"uncordoning after it": {change: failedAt(nodeops.StepRestore), reason: running, message: "Machine a1: change it, step Restore"},
 		"an unhealthy node": {
@@ -129,7 +129,7 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 		},
 		"The change is still to be taken back on a2": func(f *fleet) {
 			f.Verdict.Orders = map[string]rolloutwatch.Orders{"a1": {TakeBack: true}, "a2": {TakeBack: true}}
-			f.runs("a1", restart).Step = nodeops.StepRetest
+			f.runs("a1", serviceRestart).Step = nodeops.StepRetest
 		},
 	} {
 		f := newFleet(workersNeed(upgrade))
@@ -142,7 +142,7 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	}
 }
 
-func TestPlanCountsADeletionAndReportsItsCause(t *testing.T) {
+func TestPlanCountsDeletedMachinesAsNotUpToDateAndReportsABlockedDeletionFirst(t *testing.T) {
 	f := newFleet()
 	f.onlyNeeds("a", upgrade)
 

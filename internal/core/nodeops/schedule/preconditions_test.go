@@ -55,19 +55,19 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 // a1 got a change an hour ago, and b2 just now. The gates are closed, and were last open at openAt. Every Machine has the same work.
 func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	withReboot := nodeops.Work{Kind: nodeops.KindConfig, Signature: "module", Impact: nodeops.ImpactReboot}
-	deleted, takenBack := withReboot, withReboot
-	deleted.Purpose, takenBack.Purpose = nodeops.PurposeRevert, nodeops.PurposeTakeBack
+	revert, takenBack := withReboot, withReboot
+	revert.Purpose, takenBack.Purpose = nodeops.PurposeRevert, nodeops.PurposeTakeBack
 
 	for name, test := range map[string]struct {
 		work    nodeops.Work
 		openAt  time.Time
 		granted []string
 	}{
-		"the patch is deleted":           {work: deleted, openAt: now.Add(-time.Minute), granted: []string{"b2"}},
+		"the patch is deleted":           {work: revert, openAt: now.Add(-time.Minute), granted: []string{"b2"}},
 		"the change is taken back":       {work: takenBack, openAt: now.Add(-time.Minute), granted: []string{"b2"}},
 		"another change":                 {work: withReboot, openAt: now.Add(-time.Minute), granted: nil},
-		"the gates have been open since": {work: deleted, openAt: now.Add(time.Minute), granted: nil},
-		"the gates have no record":       {work: deleted, granted: nil},
+		"the gates have been open since": {work: revert, openAt: now.Add(time.Minute), granted: nil},
+		"the gates have no record":       {work: revert, openAt: time.Time{}, granted: nil},
 	} {
 		f := newFleet()
 		f.needs(everyMachine, test.work)
@@ -97,14 +97,14 @@ func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 		"a1 has passed":            {given: a1Passed, granted: []string{"a1", "a2", "b1"}},
 	}.check(t, func(f *fleet) {
 		workersNeed(upgrade)(f)
-		f.maxUnavailable("100%")
+		f.maxUnavailable("100%") // all of a1 and a2 in pool a, and b1 and b2 in pool b
 		f.Each(everyMachine, func(m *nodeops.Machine) { m.Settings.Canary = nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}) })
 	})
 }
 
 func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 	grants{
-		"cp2 lacks them": {given: unchanged, granted: nil},
+		"cp2 lacks them": {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = false }, granted: nil},
 		"cp2 has them":   {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = true }, granted: []string{"a1"}},
 	}.check(t, func(f *fleet) {
 		f.onlyNeeds("a1", nodeops.Work{Kind: nodeops.KindConfig, Signature: "cas", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA})
@@ -141,7 +141,7 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 		"before the retry":               {postponed: notDue, granted: nil},
 		"a live change ignores a reboot": {postponed: due, other: reboot, granted: []string{"a1"}},
 		"a reboot waits for another":     {impact: nodeops.ImpactReboot, postponed: due, other: reboot, granted: nil},
-		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: restart, granted: []string{"a1"}},
+		"a reboot ignores a live change": {impact: nodeops.ImpactReboot, postponed: due, other: serviceRestart, granted: []string{"a1"}},
 		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: notDue, granted: []string{"a1"}},
 		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: notDue.Until, Urgent: true}, granted: nil},
 	} {
@@ -166,18 +166,18 @@ func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
 func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testing.T) {
 	grants{
 		"neither has started":    {given: unchanged, granted: []string{"cp2"}},
-		"the change has started": {given: func(f *fleet) { f.runs("a1", restart) }, granted: nil},
+		"the change has started": {given: func(f *fleet) { f.runs("a1", serviceRestart) }, granted: nil},
 		"the reboot has started": {given: func(f *fleet) { f.runs("cp2", reboot) }, granted: nil},
 		"the reboot is stuck":    {given: func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, granted: []string{"a1"}},
 		"the reboot is held":     {given: func(f *fleet) { f.Get("cp2").Settings.Hold = nodeops.Queued("locked") }, granted: []string{"a1"}},
 	}.check(t, func(f *fleet) {
 		f.Machines = f.Machines[1:] // without cp1
 		f.onlyNeeds("cp2", reboot)
-		f.needs("a1", restart)
+		f.needs("a1", serviceRestart)
 	})
 }
 
-func TestGatesAreAwaitedFromAChangeUntilTheyAreOpen(t *testing.T) {
+func TestGatesAreRecheckedAfterAConfigChangeUntilTheyAreRecordedAsOpen(t *testing.T) {
 	f := newFleet()
 	f.Get("a1").State.History.Changed = now
 	check.EqualIn(t, "no gates", false, f.AwaitsOpenGates())

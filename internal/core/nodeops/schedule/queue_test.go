@@ -25,8 +25,8 @@ func newQueue() (*fleet, *schedule.Queue) {
 		f.Machines = append(f.Machines, nodeops.Machine{Name: fmt.Sprintf("w%02d", i)})
 	}
 
-	f.onlyNeeds("w", sysctl)
-	f.finished("a1", sysctl)
+	f.onlyNeeds("w", lightChange)
+	f.finished("a1", lightChange)
 	f.Each("w", func(m *nodeops.Machine) {
 		m.Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "now", Cron: now.UTC().Format("4 15 * * *"), DurationMinutes: 60}} // it opens now
 	})
@@ -47,7 +47,7 @@ func (f *fleet) lease(admissions []schedule.Admission) {
 }
 
 func (f *fleet) finish(m *nodeops.Machine) {
-	f.finished(m.Name, sysctl)
+	f.finished(m.Name, lightChange)
 	m.Leased = false
 }
 
@@ -59,8 +59,8 @@ var setbacks = map[string]func(*nodeops.Machine){
 	"unhealthy":   func(m *nodeops.Machine) { m.Unhealthy = "under pressure" },
 	"blocked":     func(m *nodeops.Machine) { m.Assessment.Problem = blocked },
 	"in doubt":    func(m *nodeops.Machine) { m.State.History.Trial.Doubt.Phase = nodeops.DoubtUndoing },
-	"failed":      func(m *nodeops.Machine) { m.State.Failure = nodeops.Failure{Kind: sysctl.Kind, Message: "failed"} },
-	"stuck":       func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: sysctl, Stuck: true} },
+	"failed":      func(m *nodeops.Machine) { m.State.Failure = nodeops.Failure{Kind: lightChange.Kind, Message: "failed"} },
+	"stuck":       func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: lightChange, Stuck: true} },
 }
 
 // w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is still valid.
@@ -83,6 +83,7 @@ func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
 	check.EqualIn(t, "a control-plane Machine changes", false, queue.Update(f.Get("cp1")))
 }
 
+// The queue fills the slots for light changes without reading all Machines again. It must agree with Admit for as long as it is valid.
 func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 	for seed := range uint64(200) {
 		g, random := NewWithT(t), rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // The runs must be reproducible.

@@ -15,13 +15,14 @@ import (
 )
 
 // cp1 holds the lease and is restarting, which may take 5 minutes. The Machine of each case has an urgent take-back with some impact.
-func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
+// A worker's reboot waits instead for the Kubernetes API, and for urgent work on the control plane. By default, cp2 serves the API.
+func TestUrgentWorkWaitsForARestartingControlPlaneNodeOnlyIfItInterruptsAnotherOne(t *testing.T) {
 	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.Each("cp1", change) } }
 	holderAt := func(step nodeops.Step, age time.Duration) func(*fleet) {
 		return holder(func(m *nodeops.Machine) { m.State.Record.Step, m.State.Record.Since = step, now.Add(-age) })
 	}
 	cp2Down := func(f *fleet) { f.Vitals.APIServers[0].NotReady = "down" }
-	holderIsLight := holder(func(m *nodeops.Machine) { m.State.Record.Work = sysctl })
+	holderIsLight := holder(func(m *nodeops.Machine) { m.State.Record.Work = lightChange })
 	holderDeleted := func(f *fleet) { holderIsLight(f); f.Get("cp1").Deleting = true }
 	endpointDown := func(f *fleet) { f.Verdict.EndpointDown = "down" }
 	noRouteToCP2 := func(f *fleet) {
@@ -43,7 +44,7 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 		"a worker":                              {machine: "a1", impact: nodeops.ImpactReboot, change: unchanged, granted: true},
 		"a worker without the API":              {machine: "a1", impact: nodeops.ImpactReboot, change: func(f *fleet) { f.Disconnected = true }, granted: false},
 		"a live change without the API":         {machine: "a1", impact: nodeops.ImpactRestart, change: func(f *fleet) { f.Disconnected = true }, granted: true},
-		"a worker after the control plane": {
+		"a worker, while the holder's work is urgent too": {
 			machine: "a1", impact: nodeops.ImpactReboot, change: holder(func(m *nodeops.Machine) { m.State.Record.Work.Purpose = nodeops.PurposeUrgentTakeBack }), granted: false,
 		},
 		"the holder restarts nothing":     {machine: "cp2", impact: nodeops.ImpactReboot, change: holderIsLight, granted: true},
@@ -60,16 +61,16 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNode(t *testing.T) {
 		f.onlyNeeds(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
 		f.Timing, f.Vitals.APIServers = nodeops.DefaultTiming(), health.APIServers{{Machine: "cp2", Responded: true}}
 		f.Verdict.Orders = map[string]rolloutwatch.Orders{test.machine: {Urgent: true}}
-		f.Get("cp1").Leased, f.Get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: restart, Step: nodeops.StepTry, Since: now}
+		f.Get("cp1").Leased, f.Get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: serviceRestart, Step: nodeops.StepTry, Since: now}
 		test.change(f)
 
 		check.EqualIn(t, name, test.granted, slices.Contains(f.granted(), test.machine))
 	}
 }
 
-func TestSecondAttemptPrecedesOtherNodes(t *testing.T) {
+func TestNodeThatUndidASuspectedChangeGetsItAgainBeforeOtherNodes(t *testing.T) {
 	f := newFleet()
-	f.onlyNeeds("b", restart)
+	f.onlyNeeds("b", serviceRestart)
 	f.Get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone // b2 awaits its second attempt; otherwise b1 would go first
 
 	check.Equal(t, []string{"b2"}, f.granted())
@@ -84,7 +85,7 @@ func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
 	check.Equal(t, true, schedule.Plan{}.WithHealth(&f.Input).TakingBack)
 }
 
-func TestFailedChangeStopsRevertsUnlessItHasCutItsNodeOff(t *testing.T) {
+func TestFailedConfigChangeStopsTheRevertsOfOtherNodesUnlessItHasCutItsNodeOff(t *testing.T) {
 	changeFailedOnB1 := func(f *fleet) { f.Get("b1").State.Failure.Kind = nodeops.KindConfig }
 	revertFailedOnB1 := func(f *fleet) { changeFailedOnB1(f); f.Get("b1").State.History.Trial.Reverts = true }
 	b1Unreachable := func(f *fleet) { f.Get("b1").Assessment = nodeops.Assessment{} }
@@ -97,6 +98,8 @@ func TestFailedChangeStopsRevertsUnlessItHasCutItsNodeOff(t *testing.T) {
 	}.check(t, func(f *fleet) { f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart) })
 }
 
+// A revert is the user's return to an earlier config, and a take-back is Ichor's after a failed rollout. Either is urgent if the cluster is
+// too unhealthy for the ordinary steps. To pass an obstacle is to start despite it. Only one worker may be unavailable.
 func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
 	workerDown := func(f *fleet) { f.Get("b1").Unavailable = true }
 	workerBusy := func(f *fleet) { f.runs("b1", reboot) }

@@ -51,6 +51,7 @@ type model struct {
 	hop   int
 }
 
+// Five nodes upgrade Talos and Kubernetes in any order that the path allows. No minor is skipped, and no hop begins before the last has ended.
 func TestRandomSequencesOfUpgradePathsStaySupportedAndArrive(t *testing.T) {
 	for seed := range tier.Pick[uint64](30, 1000) {
 		t.Run(fmt.Sprint(seed+1), func(test *testing.T) {
