@@ -31,23 +31,25 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 	failedBefore := func(o *operation) { o.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*operation) { return func(o *operation) { o.State.Record.Step = step } }
 
-	const notRun, skipped, fails = "", "no status", "the API server port probe can no longer run: no status"
+	type result struct{ Problem, Skipped string }
 
-	variants[string]{
-		"Apply precedes the change": {given: all(step(nodeops.StepApply), ranBefore, failedBefore), want: skipped},
-		"Prepare precedes it too":   {given: all(step(nodeops.StepPrepare), ranBefore), want: skipped},
-		"Try":                       {given: ranBefore, want: fails},
-		"Verify":                    {given: all(step(nodeops.StepVerify), ranBefore), want: fails},
-		"Retest":                    {given: all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), want: fails},
-		"Undo":                      {given: step(nodeops.StepUndo), want: notRun},
-		"could not run before":      {want: skipped},
-		"failed before":             {given: failedBefore, want: "it already failed before the change"},
-	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (result string) {
+	notRun, skipped, fails := result{}, result{Skipped: "no status"}, result{Problem: "the API server port probe can no longer run: no status"}
+
+	variants[result]{
+		"Apply precedes the change":   {given: all(step(nodeops.StepApply), ranBefore, failedBefore), want: skipped},
+		"Prepare precedes it too":     {given: all(step(nodeops.StepPrepare), ranBefore), want: skipped},
+		"Try":                         {given: ranBefore, want: fails},
+		"Verify":                      {given: all(step(nodeops.StepVerify), ranBefore), want: fails},
+		"Retest in a later operation": {given: all(step(nodeops.StepRetest), ranBefore, func(o *operation) { o.State.Record.ID = "take-back" }), want: fails},
+		"Undo":                        {given: step(nodeops.StepUndo), want: notRun},
+		"could not run before":        {want: skipped},
+		"failed before":               {given: failedBefore, want: result{Skipped: "it already failed before the change"}},
+	}.check(t, at(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(o *operation) (got result) {
 		for _, check := range o.runProbes(t.Context(), talos.Node{Err: errors.New("no status")}) {
-			result += check.Problem + check.Skipped
+			got = result{Problem: got.Problem + check.Problem, Skipped: got.Skipped + check.Skipped}
 		}
 
-		return result
+		return got
 	})
 }
 

@@ -76,7 +76,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 
 // A worker gets a change for a minute in try mode. If only an application fails, or an interruptible (spot) node is lost, the change is
 // undone for a comparison and gets a second attempt of 5 minutes. Other harm fails it at once. "Abandoned" is neither success nor failure.
-func TestChangeIsBlamedForAnApplicationOutageOnlyIfThatFollowsIt(t *testing.T) {
+func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing.T) {
 	const always = true
 
 	unreachableInTryIf := func(n *busyNode, lost bool) {
@@ -124,7 +124,7 @@ func TestChangeIsBlamedForAnApplicationOutageOnlyIfThatFollowsIt(t *testing.T) {
 
 			n.failIf(n.changed(), cannotStartOnNode(webApp))
 		}, attempts: 2, outcome: "Failed"},
-		"a suspect cannot be read without the change": {given: func(n *busyNode) {
+		"an unreadable workload stays a suspect": {given: func(n *busyNode) {
 			n.failIf(n.changed(), cannotStartOnNode(webApp))
 			n.failIf(!n.changed(), nodeops.UnreadOutage(webApp))
 		}, attempts: 2, outcome: "Failed"},
