@@ -206,7 +206,7 @@ type History struct {
 	// Canary is the signature of the last change after which the canary pod passed on the node.
 	Canary string `json:"canary,omitempty"`
 
-	// Applied is the SHA-256 of the last config that was sent to the node. A node that runs it has not drifted.
+	// Applied is the SHA-256 of the last config that was sent to the node, or of the stage that it went back to. A node that runs it has not drifted.
 	Applied string `json:"applied,omitempty"`
 
 	// Upgraded is the goal of the last successful upgrade. A node that stops meeting it was rolled back.

@@ -24,6 +24,10 @@ const lateCrash = 20 * time.Second
 // fatalError returns the error with which a component exits after running for age, or "". Talos itself accepts the configs that cause these
 // errors. Source: Kubernetes, the validation of kube-apiserver's authorization config and of the PodSecurity admission config.
 func (b *boot) fatalError(one component, age time.Duration) string {
+	if broken := b.node.Faults().ImageCrashes; broken != "" && strings.Contains(one.image, broken) {
+		return "the image is broken"
+	}
+
 	if one.id != k8s.APIServerID {
 		return ""
 	}

@@ -85,6 +85,8 @@ type Faults struct {
 	KubeletCSRPending bool
 	// APIServerCrashesWith is a flag with which kube-apiserver exits 20 seconds after each start.
 	APIServerCrashesWith string
+	// ImageCrashes makes a control-plane component exit at once if its image's reference contains it.
+	ImageCrashes string
 	// NodeNotReady makes the kubelet report its Node as not ready, as without a network plugin.
 	NodeNotReady bool
 }

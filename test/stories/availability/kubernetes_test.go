@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -65,6 +66,30 @@ func TestNoNodeIsUpgradedUntilTheWholeControlPlaneHasItsImages(t *testing.T) {
 		c.Expect(c.Audit.Transcript()).NotTo(ContainSubstring("calls Apply"))
 
 		upgradeInPlace(c, previous)
+	})
+}
+
+func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		setFaults := func(faults talossim.Faults) {
+			for _, node := range c.Nodes("cp") {
+				node.SetFaults(faults)
+			}
+		}
+
+		setFaults(talossim.Faults{ImageCrashes: "kube-scheduler:" + bubble.KubernetesNext})
+		upgradeInPlace(c, bubble.KubernetesNext)
+		c.Stops("kube-scheduler keeps exiting")
+		c.Expect(strings.Count(c.Audit.Transcript(), "to upgrade kube-controller-manager, kube-scheduler")).To(Equal(1))
+
+		for _, node := range c.Nodes("cp") {
+			state, _ := nodeops.StateOf(c.Machine(node.Name()))
+			c.Expect(state.History.Applied).To(Equal(nodeops.Hash(node.ActiveConfig())), "the config of the first pass is no drift on %s", node.Name())
+		}
+
+		setFaults(talossim.Faults{})
+		c.Retry()
+		awaitComponents(c, bubble.KubernetesNext)
 	})
 }
 

@@ -190,6 +190,11 @@ func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.Sta
 		s.History.Changed = nodeops.Stamp(o.Now)
 	}
 
+	// If only a later stage was reverted, the node runs the config of the stage before it, which is no drift.
+	if before := previous.Before.ConfigHash; reachedNode && before != previous.Trial.Previous && before == nodeops.Hash(o.Node.Active) {
+		s.History.Applied = before
+	}
+
 	ineffective := nodeops.Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
 	if previous.Final() && ineffective {
 		s = s.WithRetry(work)
