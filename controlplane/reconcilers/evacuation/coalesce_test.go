@@ -31,7 +31,7 @@ func TestNewMachinesShareALaterReconcileButADeletionGetsOneAtOnce(t *testing.T) 
 		machineEvents.Update(t.Context(), event.UpdateEvent{ObjectOld: deleted, ObjectNew: deleted}, clusters)
 		g.Expect(clusters.Len()).To(Equal(1), "the deleted Machine's Cluster is queued at once")
 
-		time.Sleep(2 * coalesce)
+		<-time.After(2 * coalesce)
 		g.Expect(clusters.Len()).To(Equal(2), "both are queued after the coalescing delay")
 	})
 }

@@ -49,7 +49,10 @@ var Upgrade = nodeops.Work{
 type Health string
 
 // The states of Health.
-const Up, Down Health = "up", "down"
+const (
+	Up   Health = "up"
+	Down Health = "down"
+)
 
 // Etcd returns the members of the Machines cp0, cp1 and so on.
 func Etcd(states ...Health) etcd.Cluster {
