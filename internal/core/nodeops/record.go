@@ -296,6 +296,18 @@ type Failure struct {
 
 	// Retest is the zero value until the node has its previous config again, and Check has been repeated.
 	Retest Retest `json:"retest,omitzero"`
+
+	// NewImages is true if the work upgraded Kubernetes components.
+	NewImages bool `json:"newImages,omitempty"`
+}
+
+// RetryAdvice returns the command that retries the work on a node, and what must precede it. Talos never pulls a tag again that it has.
+func (f Failure) RetryAdvice(node string) string {
+	if f.NewImages {
+		return prose.Command("retry", node) + ". If an image was faulty, first remove it from all nodes with 'talosctl image remove'"
+	}
+
+	return prose.Command("retry", node)
 }
 
 // Retest is the result of repeating a failed check with the previous config.

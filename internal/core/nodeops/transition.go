@@ -92,7 +92,7 @@ func (r Retries) Delay(first time.Duration) time.Duration {
 // WithFailure stops the rollout. The first failure of an operation is the cause of any later one, so it stays.
 func (s State) WithFailure(format string, args ...any) State {
 	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
-		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...))}
+		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...)), NewImages: work.Component != ""}
 	}
 
 	return s

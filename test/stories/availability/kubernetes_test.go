@@ -79,7 +79,7 @@ func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T)
 
 		setFaults(talossim.Faults{ImageCrashes: "kube-scheduler:" + bubble.KubernetesNext})
 		upgradeInPlace(c, bubble.KubernetesNext)
-		c.Stops("kube-scheduler keeps exiting")
+		c.Stops("kube-scheduler keeps exiting", "talosctl image remove")
 		c.Expect(strings.Count(c.Audit.Transcript(), "to upgrade kube-controller-manager, kube-scheduler")).To(Equal(1))
 
 		for _, node := range c.Nodes("cp") {

@@ -67,7 +67,7 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 		lines = append(lines, "Correct or revert the edit. If you delete an object, add --prune")
 	}
 
-	lines = append(lines, "If you have fixed the cause elsewhere, run "+prose.Command("retry", consent.HostOf(m)))
+	lines = append(lines, "If you have fixed the cause elsewhere, run "+state.Failure.RetryAdvice(consent.HostOf(m)))
 
 	if id := f.latest.plan.InsistID; id != "" {
 		lines = append(lines, "As a last resort, to apply the change whatever it breaks, run "+prose.Command("insist", id))

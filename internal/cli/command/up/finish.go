@@ -117,7 +117,11 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 		upgrades = append(upgrades, "Talos "+talosAfter)
 	}
 
-	if before.Spec.Version != after.Spec.Version {
+	// An earlier run may have set the version of a Machine whose kubelet only this one has upgraded.
+	old, now := before.Status.NodeInfo, after.Status.NodeInfo
+	newKubelet := old != nil && now != nil && old.KubeletVersion != now.KubeletVersion
+
+	if before.Spec.Version != after.Spec.Version || newKubelet && now.KubeletVersion == after.Spec.Version {
 		upgrades = append(upgrades, "Kubernetes "+after.Spec.Version+" in place")
 	}
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -310,4 +311,9 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 
 	after.machines[worker].Annotations = map[string]string{controlplanev1.OperationHistoryAnnotation: `{"last":"config-1"}`}
 	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"))
+
+	before.machines[worker].Spec.Version = "v1.36.1"
+	before.machines[worker].Status.NodeInfo = &corev1.NodeSystemInfo{KubeletVersion: "v1.35.4"}
+	after.machines[worker].Status.NodeInfo = &corev1.NodeSystemInfo{KubeletVersion: "v1.36.1"}
+	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"), "after a resumed run")
 }

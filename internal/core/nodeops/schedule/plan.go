@@ -209,7 +209,7 @@ func rowOf(admission Admission) Row {
 }
 
 func (r *Row) fail(m *nodeops.Machine, recovery string) {
-	remedy := "The rollout is stopped: change the target, or run " + prose.Command("retry", m.Name)
+	remedy := "The rollout is stopped: change the target, or run " + m.State.Failure.RetryAdvice(m.Name)
 
 	r.Failure, r.Recovery = m.State.Failure.Message, recovery
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
