@@ -202,8 +202,10 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 			NodeRef:    clusterv1.MachineNodeReference{Name: "node-1"},
 			Conditions: []metav1.Condition{{Type: "Deleting", Status: "True", Reason: "WaitingForPreTerminateHook"}},
 			Addresses: []clusterv1.MachineAddress{
-				{Type: "InternalIP", Address: "fd00::11"}, {Type: "InternalIP", Address: "10.0.0.11"},
-				{Type: "ExternalIP", Address: "::ffff:10.0.0.11"}, {Type: "Hostname", Address: "node-1"}, // a duplicate, and no IP address
+				{Type: "InternalIP", Address: "fd00::11"},
+				{Type: "InternalIP", Address: "10.0.0.11"},
+				{Type: "ExternalIP", Address: "::ffff:10.0.0.11"},
+				{Type: "Hostname", Address: "node-1"}, // a duplicate, and no IP address
 			},
 		},
 	}

@@ -61,6 +61,7 @@ type change func(*fixture)
 
 func withoutObjects(names ...string) change { return func(f *fixture) { f.Remove(names...) } }
 func disrupted(nodes ...string) change      { return func(f *fixture) { f.request.Disrupted = nodes } }
+
 func lossAccepted(osd string) change {
 	return func(f *fixture) { f.request.AcceptedLosses = []string{osd} }
 }
