@@ -53,6 +53,10 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), member: 3,
 			want: match{Evidence: etcd.NoEvidence},
 		},
+		"an address and a name of two machines are weak evidence": {
+			hosts: append(edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = nil }), etcd.Host{Name: "other", Addresses: []string{"10.0.0.3"}}), member: 3,
+			want: match{"other", etcd.ByNameOrAddress},
+		},
 		"an address that two machines have is weak evidence": {
 			hosts: append(unreachableAndUnrecorded(healthyNodes(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
@@ -170,10 +174,11 @@ func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 	}
 }
 
-func TestMemberWhoseNodeRunsNoEtcdReportsTheCause(t *testing.T) {
+func TestUnhealthyMemberReportsTheCause(t *testing.T) {
 	for want, view := range map[string]etcd.View{
-		"has lost its data":       noData,
-		"is not running: crashed": {Answered: true, Data: etcd.DataPresent, Problem: "crashed"},
+		"has lost its data":                          noData,
+		"is not running: crashed":                    {Answered: true, Data: etcd.DataPresent, Problem: "crashed"},
+		"follows a different leader than the quorum": {Answered: true, Data: etcd.DataPresent, Self: memberOfCP3, Members: healthyNodes(3)[0].View.Members, Leader: 2},
 	} {
 		m, _ := etcd.Assess(edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(memberOfCP3)
 		check.Equal(t, want, m.Problem)

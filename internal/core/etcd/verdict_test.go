@@ -268,3 +268,10 @@ func TestRebootNeedsAQuorumOfOtherMembersThatAreAllHealthy(t *testing.T) {
 		check.Equal(t, want, etcd.Assess(hosts).MayReboot("cp1").Reason)
 	}
 }
+
+func TestQuorumNeedsAHealthyMajority(t *testing.T) {
+	failing := func(h *etcd.Host) { h.View.Errors = []string{"unhealthy"} }
+
+	check.Equal(t, etcd.OK, etcd.Assess(edited(healthyNodes(3), "cp3", failing)).HasQuorum().Reason)
+	check.Equal(t, etcd.QuorumAtRisk, etcd.Assess(edited(healthyNodes(2), "cp2", failing)).HasQuorum().Reason)
+}

@@ -85,6 +85,9 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 		}
 
 		check.EqualIn(t, name, test.blocker, d.Check().Reason)
+
+		d.Request.AllowDowntime = true
+		check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
 	}
 }
 
@@ -133,5 +136,8 @@ func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWit
 		}
 
 		check.EqualIn(t, name, test.blocker, d.Check().Reason)
+
+		d.Request.AllowDowntime = true
+		check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
 	}
 }

@@ -175,3 +175,16 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 		check.EqualIn(t, name, test.awaited, awaited)
 	}
 }
+
+// The workers a1 and a2 await an upgrade, and a1 goes first. A true value adds the taint, and a false one removes it.
+func TestNodeThatIsDrainedLaterIsTaintedWhileItsRolloutProgresses(t *testing.T) {
+	type byNode = map[string]bool
+
+	first, later := &nodeops.Machine{NodeName: "a1"}, schedule.Admission{Machine: &nodeops.Machine{NodeName: "a2"}, AwaitsDrain: true}
+	starts, queued := schedule.Admission{Machine: first, AwaitsDrain: true, Granted: true}, schedule.Admission{Machine: first, AwaitsDrain: true}
+	postponed := schedule.Admission{Machine: first, AwaitsDrain: true, Blocker: nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason}}
+
+	check.EqualIn(t, "a1 starts", byNode{"a2": true}, schedule.TaintChanges([]schedule.Admission{starts, later}, byNode{"a1": false, "a2": false}))
+	check.EqualIn(t, "between operations", byNode{}, schedule.TaintChanges([]schedule.Admission{queued, later}, byNode{"a2": true}))
+	check.EqualIn(t, "a1 is postponed", byNode{"a2": false}, schedule.TaintChanges([]schedule.Admission{postponed, later}, byNode{"a2": true}))
+}

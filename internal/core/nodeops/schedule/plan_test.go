@@ -3,6 +3,7 @@
 package schedule_test
 
 import (
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -175,4 +176,15 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	m.Leased, m.State.Record.Step = true, nodeops.StepRecover
 
 	g.Expect(plan().Nodes).To(ConsistOf(HaveField("Recovery", "Waiting for the node to recover: no response")))
+}
+
+func TestPlanReportsANodeThatStaysCordonedUnlessARepairIsPending(t *testing.T) {
+	for work, reported := range map[*nodeops.Work]bool{{}: true, &upgrade: true, &reboot: false} {
+		f := newFleet()
+		f.needs("a1", *work)
+		f.Get("a1").State.History.Owed = &nodeops.Record{}
+
+		message := schedule.NewPlan(schedule.Admit(f.Input)).Message
+		check.EqualIn(t, "pending: "+string(work.Kind), reported, strings.Contains(message, "stays cordoned"))
+	}
 }
