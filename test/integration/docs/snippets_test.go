@@ -23,7 +23,7 @@ import (
 )
 
 // snippetPages lists the pages whose Go snippets must compile.
-var snippetPages = []string{"test/README.md", "test/sim/longhornsim/README.md"}
+var snippetPages = []string{"test/framework/README.md", "test/sim/longhornsim/README.md"}
 
 // snippetImports maps the package names that snippets may use to import paths.
 var snippetImports = map[string]string{
