@@ -48,7 +48,7 @@ func TestClusterBootstrapsAndSurvivesANodeOutage(t *testing.T) {
 }
 
 func TestReadmeScenariosMatchTheTests(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
+	page, err := os.ReadFile(filepath.Join("..", "README.md"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	own, err := os.ReadFile("readme_test.go")
