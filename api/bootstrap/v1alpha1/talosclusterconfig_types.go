@@ -313,7 +313,7 @@ type Registry struct {
 	Username string `json:"username,omitempty"`
 
 	// authSecretRef names a Secret in this namespace with exactly one of the keys "password" (with username), "auth",
-	// "identityToken".
+	// "identityToken", or an image pull secret of type kubernetes.io/dockerconfigjson with an entry for host.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	AuthSecretRef *corev1.LocalObjectReference `json:"authSecretRef,omitempty"`

@@ -25,9 +25,11 @@ const (
 
 // attributeAll turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
 func (r *render) attributeAll(findings []rules.Finding) []error {
+	setters := r.setters()
+
 	errs := make([]error, 0, maxAttributed+1)
 	for i, culprit := range r.culprits(findings[:min(len(findings), maxAttributed)], r.settledFindings) {
-		errs = append(errs, r.attribute(findings[i], culprit))
+		errs = append(errs, r.attribute(withTwin(findings[i], setters), culprit))
 	}
 
 	if rest := len(findings) - maxAttributed; rest > 0 {

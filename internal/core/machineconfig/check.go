@@ -54,11 +54,12 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
 		Proposed: r.in.Proposed, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
 		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
-		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents,
+		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents, TalosAssumed: r.talosVersion() == "",
 	}
 
 	if config := r.in.ClusterConfig; config != nil {
 		r.machine.KubePrismPort = config.Spec.Network.KubePrismPort
+		r.machine.Registries = registryHosts(config)
 	}
 
 	if schematic := r.settings.Schematic; schematic != nil {
@@ -175,16 +176,21 @@ func (r *render) describe(findings []rules.Finding) []string {
 	for _, found := range findings {
 		source := setters[address{found.Document, found.Field}]
 
-		id, pointer := found.Twin()
-		if other, ok := setters[address{id, pointer}]; ok && other != source {
-			found.Advice = "the other one is set in the " + other.String()
-		}
-
-		warnings = append(warnings, newError(ReasonValidationFailed, source, found).Error())
+		warnings = append(warnings, newError(ReasonValidationFailed, source, withTwin(found, setters)).Error())
 		r.warned = append(r.warned, Warned{found.Rule, source})
 	}
 
 	return warnings
+}
+
+// withTwin names the source of the field that a finding conflicts with, unless both fields have the same.
+func withTwin(found rules.Finding, setters map[address]Source) rules.Finding {
+	id, pointer := found.Twin()
+	if other, ok := setters[address{id, pointer}]; ok && other != setters[address{found.Document, found.Field}] {
+		found.Advice = "the other one is set in the " + other.String()
+	}
+
+	return found
 }
 
 // setters replays the steps and returns, for each field, the source that last set it or anything below it.

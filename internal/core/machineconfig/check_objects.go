@@ -6,9 +6,11 @@ import (
 	"errors"
 
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/expression"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -22,7 +24,27 @@ func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []stri
 	layer := &system{in: &Input{Contract: version.Newest(), Machine: Machine{ControlPlane: true}}}
 	err = errors.Join(layer.registries(object), layer.cni(object), reservedUses(object))
 
-	return layer.warnings, err
+	return append(layer.warnings, registryWarnings(object, layer.contributions)...), err
+}
+
+// registryWarnings are no errors, because a patch may still correct the settings.
+func registryWarnings(object *bootstrapv1.TalosClusterConfig, contributions []contribution) []string {
+	var (
+		documents []config.Document
+		warnings  []string
+	)
+
+	for _, each := range contributions {
+		if each.document != nil {
+			documents = append(documents, each.document)
+		}
+	}
+
+	for _, found := range rules.CheckRegistries(documents, registryHosts(object)) {
+		warnings = append(warnings, newError(ReasonValidationFailed, registrySource(object, found.Document.Name), found).Error())
+	}
+
+	return warnings
 }
 
 // CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The source locates the

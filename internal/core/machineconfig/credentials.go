@@ -134,7 +134,7 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 	for i := range config.Spec.Registries {
 		registry := &config.Spec.Registries[i]
 
-		source := clusterConfigSource(LayerSystem, config, fmt.Sprintf("spec.registries[%s]", registry.Host))
+		source := registrySource(config, registry.Host)
 
 		resolved, errs := resolveRegistry(source, registry, secrets)
 		credentials.registries[registry.Host], faults = resolved, append(faults, errs...)
@@ -162,7 +162,7 @@ func resolveRegistry(source Source, registry *bootstrapv1.Registry, secrets map[
 	}
 
 	if ref := registry.AuthSecretRef; ref != nil {
-		report("authSecretRef", resolved.setAuth(registry.Username, ref.Name, secrets))
+		report("authSecretRef", resolved.setAuth(registry, ref.Name, secrets))
 	}
 
 	if ref := registry.TLS.CASecretRef; ref != nil {
@@ -188,7 +188,7 @@ func resolveRegistry(source Source, registry *bootstrapv1.Registry, secrets map[
 	return resolved, errs
 }
 
-func (c *registryCredentials) setAuth(username, name string, secrets map[string]Object) error {
+func (c *registryCredentials) setAuth(registry *bootstrapv1.Registry, name string, secrets map[string]Object) error {
 	data, err := dataOf(secrets, name)
 	if err != nil {
 		return err
@@ -202,14 +202,19 @@ func (c *registryCredentials) setAuth(username, name string, secrets map[string]
 		return !ok
 	})
 
+	// A Docker config counts only on its own, because the Secret may also serve as an image pull secret.
+	if _, isDockerConfig := data[corev1.DockerConfigJsonKey]; isDockerConfig && len(present) == 0 {
+		present = []string{corev1.DockerConfigJsonKey}
+	}
+
 	switch {
 	case len(present) == 0:
-		return fmt.Errorf("secret %q has none of the keys %s: set exactly one", name, quoted(forms))
+		return fmt.Errorf("secret %q has none of the keys %s: set exactly one", name, quoted(append(forms, corev1.DockerConfigJsonKey)))
 	case len(present) > 1:
 		return fmt.Errorf("secret %q has the keys %s: exactly one is allowed, remove the others", name, quoted(present))
 	}
 
-	key := present[0]
+	key, username := present[0], registry.Username
 
 	values, err := secretValues(secrets, name, machineconfigv1alpha1.MaxCredential, key)
 	if err != nil {
@@ -230,6 +235,8 @@ func (c *registryCredentials) setAuth(username, name string, secrets map[string]
 		c.auth = values[key]
 	case bootstrapv1.RegistryIdentityTokenKey:
 		c.identityToken = values[key]
+	case corev1.DockerConfigJsonKey:
+		return c.setDockerAuth(registry.Host, name, values[key])
 	}
 
 	return nil

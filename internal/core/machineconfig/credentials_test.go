@@ -41,7 +41,7 @@ func TestRegistryCredentialsAreResolvedOrRejected(t *testing.T) {
 		},
 		"none of the keys": {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")}, secret: map[string][]byte{"Password": []byte(registryPassword)},
-			want: `authSecretRef: secret "creds" has none of the keys "password", "auth", "identityToken": set exactly one`,
+			want: `authSecretRef: secret "creds" has none of the keys "password", "auth", "identityToken", ".dockerconfigjson": set exactly one`,
 		},
 		"two of the keys": {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 
@@ -14,30 +15,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-const (
-	// anyRegistry matches every host that has no entry of its own.
-	anyRegistry = "*"
-
-	// Images named after dockerHub are pulled from dockerHubEndpoint.
-	dockerHub         = "docker.io"
-	dockerHubEndpoint = "registry-1.docker.io"
-)
-
 // registries generates the documents for TalosClusterConfig.spec.registries. Every supported Talos version accepts these
 // kinds, regardless of the contract.
 func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 	var errs []error
 
-	hosts := map[string]bool{}
-	for i := range config.Spec.Registries {
-		hosts[config.Spec.Registries[i].Host] = true
-	}
-
 	for i := range config.Spec.Registries {
 		registry := &config.Spec.Registries[i]
-		source := clusterConfigSource(LayerSystem, config, fmt.Sprintf("spec.registries[%s]", registry.Host))
+		source := registrySource(config, registry.Host)
 
-		errs = append(errs, s.mirror(source, registry, hosts))
+		errs = append(errs, s.mirror(source, registry))
 
 		credentials := s.in.Credentials.registries[registry.Host]
 
@@ -51,13 +38,12 @@ func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 		}
 
 		s.registryTLS(source, registry, credentials)
-		s.warnOfContactedHost(source, registry)
 	}
 
 	return errors.Join(errs...)
 }
 
-func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map[string]bool) error {
+func (s *system) mirror(source Source, registry *bootstrapv1.Registry) error {
 	if len(registry.Endpoints) == 0 && registry.SkipFallback == nil {
 		return nil
 	}
@@ -75,10 +61,6 @@ func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map
 			errs = append(errs, renderError(source, field, err))
 
 			continue
-		}
-
-		if !hosts[parsed.Host] {
-			s.warn(source, "%s: host %s has no entry in spec.registries, so it is contacted without credentials and TLS settings", field, parsed.Host)
 		}
 
 		document.RegistryEndpoints = append(document.RegistryEndpoints, cri.RegistryEndpoint{
@@ -123,16 +105,10 @@ func (s *system) registryTLS(source Source, registry *bootstrapv1.Registry, cred
 	s.put(source, document)
 }
 
-// warnOfContactedHost warns about credentials for a host that nodes never contact.
-func (s *system) warnOfContactedHost(source Source, registry *bootstrapv1.Registry) {
-	if registry.AuthSecretRef == nil {
-		return
-	}
+func registryHosts(config *bootstrapv1.TalosClusterConfig) []string {
+	return xslices.Map(config.Spec.Registries, func(registry bootstrapv1.Registry) string { return registry.Host })
+}
 
-	switch registry.Host {
-	case dockerHub:
-		s.warn(source, "credentials belong to the host that is contacted, which for %s is %s: give that host an entry with authSecretRef", dockerHub, dockerHubEndpoint)
-	case anyRegistry:
-		s.warn(source, "credentials belong to one host; a wildcard entry never sends them: give each host its own entry with authSecretRef")
-	}
+func registrySource(config *bootstrapv1.TalosClusterConfig, host string) Source {
+	return clusterConfigSource(LayerSystem, config, fmt.Sprintf("spec.registries[%s]", host))
 }

@@ -266,8 +266,9 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 			"TalosClusterConfig", "{clusterName: a, registries: [{host: docker.io, authSecretRef: {name: s}, endpoints: [{url: 'https://m.example.com'}], tls: {insecureSkipVerify: true}}]}",
 			[]string{
 				"spec.registries[docker.io].tls.insecureSkipVerify: an attacker between",
-				"System layer: TalosClusterConfig x spec.registries[docker.io]: endpoints[0].url: host m.example.com has no entry",
-				"System layer: TalosClusterConfig x spec.registries[docker.io]: credentials belong to the host that is contacted",
+				"System layer: TalosClusterConfig x spec.registries[docker.io]: RegistryMirrorConfig/docker.io: /endpoints/0/url: is contacted without the credentials",
+				"System layer: TalosClusterConfig x spec.registries[docker.io]: RegistryAuthConfig/docker.io: only pods use the credentials",
+				"System layer: TalosClusterConfig x spec.registries[docker.io]: RegistryTLSConfig/docker.io: Talos looks up the TLS settings",
 			},
 		},
 		"install where nothing is installed": {

@@ -14,6 +14,7 @@ const (
 	brokenISCSI defect = iota + 1 // The iscsi-tools extension has open-iscsi 2.1.12 without Sidero's compatibility patch.
 	brokenSchedulerPlugins
 	brokenSchedulerNumbers
+	brokenRegistryTLS
 
 	patchedISCSI = "v1.13.9" // The first stable release with that patch.
 	iscsiSource  = "https://github.com/siderolabs/extensions/issues/1182"
@@ -37,6 +38,16 @@ func ISCSIRemark(talos Talos) string {
 
 	return "Longhorn's manual warns of open-iscsi 2.1.12, which Talos " + patchedISCSI + " has; its iscsi-tools extension is patched to read " +
 		"the iSCSI records of earlier releases (" + iscsiSource + ")"
+}
+
+// RegistryTLSProblem returns why a release needs both a client certificate and a CA in a RegistryTLSConfig, or "".
+func RegistryTLSProblem(talos Talos) string {
+	if talos.facts().badReleases[talos.String()] != brokenRegistryTLS {
+		return ""
+	}
+
+	return "Talos " + talos.String() + " cannot pull with a RegistryTLSConfig that lacks a client certificate or a CA: use v1.12.2 or later, " +
+		"or set machine.registries.config in a patch (https://github.com/siderolabs/talos/issues/12571)"
 }
 
 // placementMinor is the version of Kubernetes whose scheduler knows the extension points that Talos v1.13.2 adds to each list of plugins.

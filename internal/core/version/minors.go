@@ -37,7 +37,7 @@ var minors = map[uint64]facts{
 			{"OOMConfig", "/strictCgroupClassOrdering", mustTalos("v1.12.9")},
 		},
 		newValues:   []valueRule{},
-		badReleases: map[string]defect{},
+		badReleases: map[string]defect{"v1.12.0": brokenRegistryTLS, "v1.12.1": brokenRegistryTLS},
 	},
 	13: {
 		kubernetes:    "v1.36.3",

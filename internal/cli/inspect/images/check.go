@@ -17,7 +17,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/siderolabs/gen/xslices"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/registries"
 )
 
 const (
@@ -53,7 +56,7 @@ func (c *Checker) Add(rendered []byte, images []string) error {
 		return err
 	}
 
-	registries := Registries{config}
+	settings := registriesOf(config)
 
 	if c.queued == nil {
 		c.queued = map[string]bool{}
@@ -62,11 +65,12 @@ func (c *Checker) Add(rendered []byte, images []string) error {
 	for _, image := range images {
 		key := image
 		if reference, err := name.ParseReference(image); err == nil {
-			key = fmt.Sprint(image, registries.endpoints(hostOf(reference)), registries.config.TrustedRoots().ExtraTrustedRootCertificates())
+			host := registries.HostOf(reference)
+			key = fmt.Sprint(image, xslices.Map(settings.endpoints(host), registries.Endpoint.Root), settings.check(host), settings.extraRoots)
 		}
 
 		if !c.queued[key] {
-			c.queued[key], c.lookups = true, append(c.lookups, lookup{image, registries})
+			c.queued[key], c.lookups = true, append(c.lookups, lookup{image, settings})
 		}
 	}
 
@@ -106,18 +110,23 @@ func (l lookup) problem(ctx context.Context) string {
 		return "it is not a valid image reference"
 	}
 
+	host := registries.HostOf(image)
+	if err := l.registries.check(host); err != nil {
+		return "Talos cannot pull it: " + err.Error()
+	}
+
 	var problems []string
 
-	for _, endpoint := range l.registries.endpoints(hostOf(image)) {
-		err := l.find(ctx, endpoint, image)
+	for _, endpoint := range l.registries.endpoints(host) {
+		err := l.find(ctx, endpoint.Root(), image)
 		if err == nil {
 			return ""
 		}
 
-		problems = append(problems, fmt.Sprintf("%s %v", endpoint, err))
+		problems = append(problems, fmt.Sprintf("%s %v", endpoint.Root(), err))
 	}
 
-	return cmp.Or(strings.Join(problems, "; "), "no mirror is configured for "+hostOf(image))
+	return cmp.Or(strings.Join(problems, "; "), "no mirror is configured for "+host)
 }
 
 func (l lookup) find(ctx context.Context, endpoint *url.URL, image name.Reference) error {
@@ -148,9 +157,10 @@ func (l lookup) find(ctx context.Context, endpoint *url.URL, image name.Referenc
 // head requests an image's manifest as containerd does, and returns the HTTP status.
 func (l lookup) head(ctx context.Context, endpoint *url.URL, image name.Reference) (int, error) {
 	tlsConfig, tlsErr := l.registries.tlsConfig(endpoint.Host)
+	authenticator, authErr := l.registries.authenticator(endpoint.Host)
 	registry, err := name.NewRegistry(endpoint.Host, name.Insecure)
 
-	if err := errors.Join(tlsErr, err); err != nil {
+	if err := errors.Join(tlsErr, authErr, err); err != nil {
 		return 0, err
 	}
 
@@ -160,13 +170,13 @@ func (l lookup) head(ctx context.Context, endpoint *url.URL, image name.Referenc
 	_, project, _ := strings.Cut(endpoint.Path, "/v2/")
 	scope := registry.Repo(path.Join(project, image.Context().RepositoryStr())).Scope(transport.PullScope)
 
-	authorized, err := transport.NewWithContext(ctx, registry, l.registries.authenticator(endpoint.Host), atEndpoint{endpoint, base}, []string{scope})
+	authorized, err := transport.NewWithContext(ctx, registry, authenticator, atEndpoint{endpoint, base}, []string{scope})
 	if err != nil {
 		return 0, err
 	}
 
 	manifest := endpoint.JoinPath(image.Context().RepositoryStr(), "manifests", image.Identifier())
-	manifest.RawQuery = url.Values{"ns": {hostOf(image)}}.Encode()
+	manifest.RawQuery = url.Values{"ns": {registries.HostOf(image)}}.Encode()
 
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, manifest.String(), nil)
 	if err != nil {

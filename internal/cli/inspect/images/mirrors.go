@@ -6,83 +6,57 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net/url"
-	"path"
-	"strings"
 
 	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/siderolabs/talos/pkg/machinery/config"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/registries"
 )
 
-// Registries holds the mirrors and credentials of a machine config. Its lookups follow Talos' internal/pkg/containers/image.
-type Registries struct{ config config.Provider }
+// Registries holds the registry settings and the trusted roots of a machine config.
+type Registries struct {
+	registries.Settings
 
-// dockerHub is the name of Docker Hub in machine configs.
-const dockerHub = "docker.io"
-
-func hostOf(image name.Reference) string {
-	if host := image.Context().RegistryStr(); host != name.DefaultRegistry {
-		return host
-	}
-
-	return dockerHub
+	extraRoots []string
 }
 
-// endpoints returns the API roots at which a node looks for the images of a host, without the fallback to the host itself. A host that
-// serves as a mirror, or has its own credentials or TLS settings, is private and is its own endpoint.
-func (r Registries) endpoints(host string) []*url.URL {
-	for _, key := range []string{host, "*"} {
-		if endpoints := r.mirrorsOf(key); len(endpoints) > 0 {
-			return endpoints
-		}
+func registriesOf(c config.Provider) Registries {
+	return Registries{registries.Of(c.Documents()), c.TrustedRoots().ExtraTrustedRootCertificates()}
+}
+
+// endpoints returns where a node looks for the images of a host, without the fallback to a public registry. A host that serves as a
+// mirror, or has its own credentials or TLS settings, is private.
+func (r Registries) endpoints(host string) []registries.Endpoint {
+	mirrors := r.Endpoints(r.MirrorFor(host))
+	private := r.IsEndpoint(host) || host != registries.DockerHub && r.HasSettings(host)
+
+	if private && len(mirrors) == 0 {
+		return r.Route(host)
 	}
 
-	for key := range r.config.RegistryMirrorConfigs() {
-		for _, endpoint := range r.mirrorsOf(key) {
-			if endpoint.Host == host {
-				return []*url.URL{{Scheme: "https", Host: host, Path: "/v2"}}
-			}
-		}
-	}
+	return mirrors
+}
 
-	if host != dockerHub && (r.config.RegistryAuthConfigs()[host] != nil || r.config.RegistryTLSConfigs()[host] != nil) {
-		return []*url.URL{{Scheme: "https", Host: host, Path: "/v2"}}
+// check returns why Talos tries no endpoint for the images of a host.
+func (r Registries) check(host string) error {
+	for _, endpoint := range r.Route(host) {
+		if err := r.Check(endpoint); err != nil {
+			return err
+		}
 	}
 
 	return nil
 }
 
-func (r Registries) mirrorsOf(key string) (endpoints []*url.URL) {
-	mirror := r.config.RegistryMirrorConfigs()[key]
-	if mirror == nil {
-		return nil
-	}
-
-	for _, endpoint := range mirror.Endpoints() {
-		root, err := url.Parse(endpoint.Endpoint())
-		if err != nil {
-			continue // Rendering has rejected it.
-		}
-
-		root.User, root.Path = nil, strings.TrimSuffix(path.Clean("/"+root.Path), "/")
-		if !endpoint.OverridePath() && !strings.HasSuffix(root.Path, "/v2") {
-			root.Path += "/v2"
-		}
-
-		endpoints = append(endpoints, root)
-	}
-
-	return endpoints
-}
-
-func (r Registries) authenticator(host string) authn.Authenticator {
-	auth := r.config.RegistryAuthConfigs()[host]
+func (r Registries) authenticator(host string) (authn.Authenticator, error) {
+	auth := r.Auth[host]
 	if auth == nil {
-		return authn.Anonymous
+		return authn.Anonymous, nil
 	}
 
-	return authn.FromConfig(authn.AuthConfig{Username: auth.Username(), Password: auth.Password(), Auth: auth.Auth(), IdentityToken: auth.IdentityToken()})
+	config := authn.AuthConfig{Username: auth.Username(), Password: auth.Password(), Auth: auth.Auth(), IdentityToken: auth.IdentityToken()}
+
+	return authn.FromConfig(config), registries.CheckAuth(auth)
 }
 
 // trustedRoots adds the CAs of the TrustedRootsConfigs to the system's. A registry's own CA replaces them all.
@@ -92,7 +66,7 @@ func (r Registries) trustedRoots() *x509.CertPool {
 		roots = x509.NewCertPool()
 	}
 
-	for _, certificates := range r.config.TrustedRoots().ExtraTrustedRootCertificates() {
+	for _, certificates := range r.extraRoots {
 		roots.AppendCertsFromPEM([]byte(certificates))
 	}
 
@@ -102,7 +76,7 @@ func (r Registries) trustedRoots() *x509.CertPool {
 func (r Registries) tlsConfig(host string) (*tls.Config, error) {
 	result := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: r.trustedRoots()}
 
-	settings := r.config.RegistryTLSConfigs()[host]
+	settings := r.TLS[host]
 	if settings == nil {
 		return result, nil
 	}

@@ -32,13 +32,15 @@ func placeholder(object machineconfig.ObjectKey, observed inputs.Observed, bundl
 	return machineconfig.SecretObject(&corev1.Secret{Data: data})
 }
 
-// placeholderForm keeps manifests and files parsable, so that the rest of their document can be checked.
+// placeholderForm keeps manifests, files and registry logins parsable, so that the rest of their document can be checked.
 func placeholderForm(field string) string {
 	switch {
 	case field == "/manifest", strings.HasPrefix(field, "/cluster/inlineManifests/"):
 		return "{apiVersion: v1, kind: ConfigMap, metadata: {name: placeholder, namespace: default}, data: {digest: %q}}\n"
 	case strings.HasPrefix(field, "/machine/files/"):
 		return "# %s\n"
+	case strings.HasSuffix(field, "/auth"):
+		return "YTpi%s" // The base64 encoding of "a:b", which the digest continues.
 	default:
 		return "%s"
 	}

@@ -23,6 +23,7 @@ const (
 	ComponentConfig     ID = "component-config"
 	ComponentFlag       ID = "component-flag"
 	ConflictingForms    ID = "conflicting-forms"
+	ContainerdConfig    ID = "containerd-config"
 	ControlPlaneOnly    ID = "control-plane-only"
 	DataLoss            ID = "data-loss"
 	DiskEncryption      ID = "disk-encryption"
@@ -56,6 +57,7 @@ const (
 	PlaintextSecret     ID = "plaintext-secret"
 	PortConflict        ID = "port-conflict"
 	PossibleSecret      ID = "possible-secret"
+	RegistryPull        ID = "registry-pull"
 	RemovedSetting      ID = "removed-setting"
 	RequiredDocument    ID = "required-document"
 	RestrictedLabel     ID = "restricted-label"
@@ -122,15 +124,17 @@ var severities = map[ID]Severity{
 	NoAddress:         SeverityInstall,
 	NoRoom:            SeverityInstall,
 
-	ClusterSubnets: SeverityOutage,
-	EndpointPort:   SeverityOutage,
-	EndpointVIP:    SeverityOutage,
-	Firewall:       SeverityOutage,
-	KubeletSysctl:  SeverityOutage,
-	KubePrism:      SeverityOutage,
-	PinnedDigest:   SeverityOutage,
-	RemovedSetting: SeverityOutage,
-	TokenIssuer:    SeverityOutage,
+	ClusterSubnets:   SeverityOutage,
+	ContainerdConfig: SeverityOutage,
+	EndpointPort:     SeverityOutage,
+	EndpointVIP:      SeverityOutage,
+	Firewall:         SeverityOutage,
+	KubeletSysctl:    SeverityOutage,
+	KubePrism:        SeverityOutage,
+	PinnedDigest:     SeverityOutage,
+	RegistryPull:     SeverityOutage,
+	RemovedSetting:   SeverityOutage,
+	TokenIssuer:      SeverityOutage,
 
 	AnonymousAuth:       SeverityWarning,
 	ClearedValue:        SeverityWarning,

@@ -21,6 +21,10 @@ type Machine struct {
 	KubernetesVersion string
 	ControlPlane      bool
 	Platform          bootstrapv1.Platform
+	// TalosAssumed is set if no version is specified, so that Talos is only the first release of the contract.
+	TalosAssumed bool
+	// Registries are the hosts of spec.registries in the TalosClusterConfig.
+	Registries []string
 	// Documents is the contract whose documents the config uses, if that is not Contract.
 	Documents version.Contract
 	// Extensions are those of the machine's schematic, if its content is known.

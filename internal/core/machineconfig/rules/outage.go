@@ -26,6 +26,8 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 		tag(TokenIssuer, m.droppedIssuer(documents)),
 		tag(KubePrism, m.lostKubePrism(documents)),
 		tag(PinnedDigest, m.retaggedDigests(documents)),
+		tag(RegistryPull, m.unlessRunning(m.failingPulls, documents)),
+		tag(ContainerdConfig, m.unlessRunning(m.badContainerdParts, documents)),
 	)
 }
 
