@@ -161,7 +161,7 @@ func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error 
 
 	for _, extension := range extensions {
 		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
-			node.Schematic = metadata.Version
+			node.Schematic, node.SchematicYAML = metadata.Version, metadata.ExtraInfo
 		} else {
 			node.Extensions = append(node.Extensions, metadata.Name)
 		}

@@ -54,11 +54,17 @@ func (c Config) InstallerImage() string {
 
 // HasKernelArgs reports whether the config sets kernel arguments that only Talos' legacy Upgrade call passes to the installer.
 func (c Config) HasKernelArgs() bool {
-	install, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install"}).(map[string]any)
-	arguments, _ := install["extraKernelArgs"].([]any)
-	fromUKI, _ := install["grubUseUKICmdline"].(bool)
+	arguments, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "extraKernelArgs"}).([]any)
 
-	return len(arguments) > 0 && !fromUKI
+	return len(arguments) > 0 && !c.GRUBUsesImageArgs()
+}
+
+// GRUBUsesImageArgs reports whether the installer gives GRUB the kernel arguments of its image, and so those of the schematic. Otherwise
+// it uses only those of the config. Source: Talos, cmd/installer/cmd/installer/install.go.
+func (c Config) GRUBUsesImageArgs() bool {
+	fromImage, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "grubUseUKICmdline"}).(bool)
+
+	return fromImage || c.index("UnattendedInstallConfig", "") >= 0
 }
 
 // StaticPods returns the user's static pods as NAMESPACE/NAME.

@@ -26,6 +26,7 @@ const (
 	noKeySurvives   = "keeps no key that opens the volume today; restore the old key, add the new key in another slot, wait for the reboot, then remove the old key"
 	keyNotEnrolled  = "removes the key that opened the volume, and Talos failed to enroll another; restore the key and see talosctl get volumestatus -o yaml"
 	ignoredByUKI    = "has no effect on a node that boots a UKI; move the arguments to the schematic"
+	ignoredByGRUB   = "has no effect while GRUB takes the arguments of the image; move them to extraKernelArgs of the schematic in spec.talos"
 )
 
 var (
@@ -82,7 +83,9 @@ var identityRules = []rule{
 
 var installRules = []rule{
 	{effect: Immediate, at: installerImages},
-	{effect: Impossible, obstacle: ignoredByUKI, at: []string{"/machine/install/extraKernelArgs"}, when: (*comparison).addsIgnoredArguments},
+	{effect: Impossible, obstacle: ignoredByUKI, at: []string{"/machine/install/extraKernelArgs"}, when: (*comparison).addsArgumentsToUKI},
+	{effect: Impossible, obstacle: ignoredByGRUB, at: []string{"/machine/install/extraKernelArgs"}, when: (*comparison).addsArgumentsToImage},
+	{effect: Immediate, at: []string{"/machine/install/extraKernelArgs"}, when: (*comparison).keepsImageArguments},
 	{effect: Immediate, at: kernelArguments, when: (*comparison).bootsUKI},
 	{effect: Reinstall, at: kernelArguments},
 	{effect: Impossible, obstacle: fixedAtInstall, at: []string{"/machine/install", "UnattendedInstallConfig"}},
@@ -199,10 +202,20 @@ func (c *comparison) inNewDocument(change Change) bool {
 
 func (c *comparison) bootsUKI(Change) bool { return c.node.UKI }
 
-func (c *comparison) addsIgnoredArguments(change Change) bool {
+func (c *comparison) keepsImageArguments(Change) bool {
+	return c.running.GRUBUsesImageArgs() && c.desired.GRUBUsesImageArgs()
+}
+
+func (c *comparison) addsArgumentsToUKI(change Change) bool { return c.node.UKI && c.addsItem(change) }
+
+func (c *comparison) addsArgumentsToImage(change Change) bool {
+	return c.desired.GRUBUsesImageArgs() && c.addsItem(change)
+}
+
+func (c *comparison) addsItem(change Change) bool {
 	before, after := c.lists(change)
 
-	return c.node.UKI && slices.ContainsFunc(after, func(argument any) bool { return !containsValue(before, argument) })
+	return slices.ContainsFunc(after, func(item any) bool { return !containsValue(before, item) })
 }
 
 func (c *comparison) replacesAllCAs(change Change) bool {

@@ -20,6 +20,9 @@ type Node struct {
 	// UKI is true if the node booted a unified kernel image.
 	UKI bool
 
+	// SchematicYAML is the content of the image's schematic, if the image has it.
+	SchematicYAML string
+
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 	FailedKeySyncs map[string]int
 

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -284,12 +285,16 @@ func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDif
 
 	node.Version = cmp.Or(specified.Version, before.input.Contract.Talos().String())
 
+	if content := before.talos.Schematic; content != nil {
+		node.SchematicYAML = string(schematic.Canonical(content))
+	}
+
 	// Images that Sidero signs for Secure Boot always have a schematic.
 	if node.SecureBoot {
 		node.Schematic = cmp.Or(specified.Schematic, machineconfig.VanillaSchematic)
 	}
 
-	diff := s.diffFrom(object, assess.Subject{Node: node, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
+	diff := s.diffFrom(object, assess.Subject{Node: node, FromFiles: true, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
 	diff.addObjects(s, node, before.input.References.SecretValues())
 
 	// The output reports what the files specify, not what was assumed.

@@ -18,6 +18,9 @@ type Subject struct {
 	Node    nodeops.Node
 	History nodeops.History
 
+	// FromFiles is true if Node is what earlier manifests specify, so that its boot loader is unknown.
+	FromFiles bool
+
 	// Input renders the desired config. InputErr is set if it could not be resolved.
 	Input    machineconfig.Input
 	InputErr error
@@ -58,6 +61,7 @@ type assessor struct {
 	running version.Talos
 	active  configchange.Config
 	changes configchange.Changes
+	remarks []string
 }
 
 // newAssessor sets the Problem if the node's version or config cannot be parsed.

@@ -53,7 +53,7 @@ func ForecastOf(subject Subject) Forecast {
 		config, configProblem = a.config()
 	}
 
-	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect()}
+	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect(), Remarks: a.remarks}
 	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
 	f.Problems = slices.DeleteFunc([]nodeops.Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b nodeops.Blocker) bool { return !b.Blocks() })
 

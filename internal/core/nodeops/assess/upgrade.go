@@ -63,18 +63,29 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocker{} // the Machine's own installer image overrides the schematic
 	}
 
-	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
+	ignored, only := a.ignoredArguments(settings, rendered.Bytes)
+	if only && !a.FromFiles {
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the upgrade would have no effect: %s", argumentsIgnoredByGRUB)
+	}
 
-	impact := nodeops.ImpactReboot
-	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
-		impact = nodeops.ImpactLegacyUpgrade
+	if ignored {
+		a.remarks = append(a.remarks, argumentsIgnoredByGRUB)
 	}
 
 	return nodeops.Work{
-		Kind: nodeops.KindUpgrade, Goal: goal, Key: nodeops.Digest(installer), Signature: goal, Impact: impact,
+		Kind: nodeops.KindUpgrade, Goal: goal, Key: nodeops.Digest(installer), Signature: goal, Impact: a.upgradeImpact(),
 		Summary:   describeUpgrade(a.Current, a.Target, target.Compare(a.running) < 0),
 		Installer: installer, Target: a.Target,
 	}, nodeops.Blocker{}
+}
+
+func (a *assessor) upgradeImpact() nodeops.Impact {
+	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
+	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
+		return nodeops.ImpactLegacyUpgrade
+	}
+
+	return nodeops.ImpactReboot
 }
 
 func describeUpgrade(from, to nodeops.System, earlier bool) string {
