@@ -67,8 +67,8 @@ func (s *scope) observeClaimant(ctx context.Context, reader client.Reader) error
 	s.paused = s.paused || ptr.Deref(s.cluster.Spec.Paused, false) || hosts.Paused(hostMachine)
 	s.Claimant = hosts.Claimant{
 		HostMachine: presenceOf(hostMachine), Machine: presenceOf(s.machine), Host: s.machine.Labels[infrastructurev1.HostLabel],
-		HasBootstrapData: s.machine.Spec.Bootstrap.DataSecretName != nil, Drained: drained(s.machine), DrainSkipped: drainSkipped(s.machine),
-		Teardown: presenceOf(s.cluster) != hosts.Present,
+		HasBootstrapData: s.machine.Spec.Bootstrap.DataSecretName != nil, Drained: drained(s.machine),
+		DrainSkipped: drainSkipped(s.machine, hostMachine), Teardown: presenceOf(s.cluster) != hosts.Present,
 	}
 
 	return s.observeControlPlane(ctx)
@@ -114,11 +114,15 @@ func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-func drainSkipped(machine *clusterv1.Machine) bool {
+// drainSkipped also holds if the TalosHostMachine was deleted before the drain. Cluster API 1.14 then skips the drain, but 1.13 does not.
+func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()
+	foreground := slices.Contains(machine.Finalizers, metav1.FinalizerDeleteDependents)
+	deletedFirst := hostMachine.DeletionTimestamp.Before(machine.DeletionTimestamp)
+	inOrder := started && !deletedFirst
 
-	return machine.Status.NodeRef.IsDefined() && !excluded && !started
+	return machine.Status.NodeRef.IsDefined() && (foreground || !excluded && !inOrder)
 }
 
 // observeHost probes the host. An unreachable host is data, not an error.

@@ -110,7 +110,7 @@ func (s Snapshot) whyRetain() string {
 	case s.Claimant.Teardown && policy != infrastructurev1.ReleaseReset:
 		return "Cluster " + s.Record.Claim.ClusterName + " or its control plane was deleted"
 	case s.Claimant.DrainSkipped && !s.Claimant.Teardown:
-		return "Cluster API did not drain Machine " + s.Record.Claim.MachineName + ", as happens if its TalosHostMachine is deleted first"
+		return "Cluster API did not drain Machine " + s.Record.Claim.MachineName + " before its TalosHostMachine was deleted"
 	default:
 		return ""
 	}

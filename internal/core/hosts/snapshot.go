@@ -55,8 +55,8 @@ type Claimant struct {
 	// remove the etcd member.
 	Drained bool
 
-	// DrainSkipped is true if the Machine has a Node that was neither drained nor excluded from draining. Cluster API skips the drain if
-	// the TalosHostMachine is deleted first.
+	// DrainSkipped is true if the Machine has a Node that was neither drained before the deletion of the TalosHostMachine nor excluded from
+	// draining, or if it is deleted in the foreground.
 	DrainSkipped bool
 
 	// Teardown is true if the Cluster, or the control plane of a control-plane Machine, is being deleted or is gone. Nothing is then
