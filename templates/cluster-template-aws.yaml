@@ -104,11 +104,22 @@ metadata:
 spec:
   layer: Cluster
   clusterName: ${CLUSTER_NAME}
-  documents:
-  # AWS' own cloud controller manager finds an instance only if the Node has its private DNS name.
-  - kind: KubeNodeConfig
-    kubeNodeConfig:
-      registerWithFQDN: true
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    # AWS' own cloud controller manager finds an instance only if the Node has its private DNS name.
+    - kind: KubeNodeConfig
+      kubeNodeConfig:
+        registerWithFQDN: true
+  - documents: &talos12
+    - &legacy
+      kind: Config
+      config:
+        machine:
+          kubelet:
+            registerWithFQDN: true
+  - documents: &talos13 [*legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
@@ -118,16 +129,32 @@ spec:
   layer: Role
   role: ControlPlane
   clusterName: ${CLUSTER_NAME}
-  documents:
-  # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
-  - kind: KubeTalosAPIAccessConfig
-    kubeTalosAPIAccessConfig:
-      allowedRoles: [os:reader]
-      allowedKubernetesNamespaces: [kube-system]
-  - kind: KubeExternalManifestConfig
-    kubeExternalManifestConfig:
-      name: ccm
-      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
+    - kind: KubeTalosAPIAccessConfig
+      kubeTalosAPIAccessConfig:
+        allowedRoles: [os:reader]
+        allowedKubernetesNamespaces: [kube-system]
+    - kind: KubeExternalManifestConfig
+      kubeExternalManifestConfig:
+        name: ccm
+        url: &ccm ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  - documents: &talos12
+    - &legacy
+      kind: Config
+      config:
+        machine:
+          features:
+            kubernetesTalosAPIAccess:
+              enabled: true
+              allowedRoles: [os:reader]
+              allowedKubernetesNamespaces: [kube-system]
+        cluster:
+          extraManifests: [*ccm]
+  - documents: &talos13 [*legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

@@ -80,11 +80,21 @@ spec:
   layer: Role
   role: ControlPlane
   clusterName: ${CLUSTER_NAME}
-  documents:
-  - kind: KubeExternalManifestConfig
-    kubeExternalManifestConfig:
-      name: ccm
-      url: ${HCLOUD_CCM_URL:=https://raw.githubusercontent.com/hetznercloud/hcloud-cloud-controller-manager/v1.35.0/deploy/ccm.yaml}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    - kind: KubeExternalManifestConfig
+      kubeExternalManifestConfig:
+        name: ccm
+        url: &ccm ${HCLOUD_CCM_URL:=https://raw.githubusercontent.com/hetznercloud/hcloud-cloud-controller-manager/v1.35.0/deploy/ccm.yaml}
+  - documents: &talos12
+    - &legacy
+      kind: Config
+      config:
+        cluster:
+          extraManifests: [*ccm]
+  - documents: &talos13 [*legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

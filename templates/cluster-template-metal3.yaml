@@ -72,37 +72,56 @@ spec:
   layer: Role
   role: ControlPlane
   clusterName: ${CLUSTER_NAME}
-  documents:
-  - kind: Layer2VIPConfig
-    layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CLUSTER_APIENDPOINT_HOST}}"
-      link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
-  # The cloud controller manager reads each node's metadata through the Talos API.
-  - kind: KubeTalosAPIAccessConfig
-    kubeTalosAPIAccessConfig:
-      allowedRoles: [os:reader]
-      allowedKubernetesNamespaces: [kube-system]
-  # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the default one.
-  - kind: KubeInlineManifestConfig
-    kubeInlineManifestConfig:
-      name: ccm-1-config
-      manifest: |
-        apiVersion: v1
-        kind: ConfigMap
-        metadata:
-          name: talos-cloud-controller-manager
-          namespace: kube-system
-        data:
-          ccm-config.yaml: |
-            transformations:
-            - name: metal3
-              platformMetadata:
-                ProviderID: "metal3://${NAMESPACE}/{{ .InstanceID }}/{{ .Hostname }}"
-  # The DaemonSet needs no pod network.
-  - kind: KubeExternalManifestConfig
-    kubeExternalManifestConfig:
-      name: ccm-2-deployment
-      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    - &vip
+      kind: Layer2VIPConfig
+      layer2VIPConfig:
+        name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CLUSTER_APIENDPOINT_HOST}}"
+        link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
+    # The cloud controller manager reads each node's metadata through the Talos API.
+    - kind: KubeTalosAPIAccessConfig
+      kubeTalosAPIAccessConfig:
+        allowedRoles: [os:reader]
+        allowedKubernetesNamespaces: [kube-system]
+    # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the default one.
+    - kind: KubeInlineManifestConfig
+      kubeInlineManifestConfig:
+        name: ccm-1-config
+        manifest: &ccm-config |
+          apiVersion: v1
+          kind: ConfigMap
+          metadata:
+            name: talos-cloud-controller-manager
+            namespace: kube-system
+          data:
+            ccm-config.yaml: |
+              transformations:
+              - name: metal3
+                platformMetadata:
+                  ProviderID: "metal3://${NAMESPACE}/{{ .InstanceID }}/{{ .Hostname }}"
+    # The DaemonSet needs no pod network.
+    - kind: KubeExternalManifestConfig
+      kubeExternalManifestConfig:
+        name: ccm-2-deployment
+        url: &ccm ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  - documents: &talos12
+    - *vip
+    - &legacy
+      kind: Config
+      config:
+        machine:
+          features:
+            kubernetesTalosAPIAccess:
+              enabled: true
+              allowedRoles: [os:reader]
+              allowedKubernetesNamespaces: [kube-system]
+        cluster:
+          inlineManifests: [{name: ccm-1-config, contents: *ccm-config}]
+          extraManifests: [*ccm]
+  - documents: &talos13 [*vip, *legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

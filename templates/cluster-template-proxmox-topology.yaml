@@ -71,17 +71,35 @@ spec:
   layer: Role
   role: ControlPlane
   clusterName: ${CLUSTER_NAME}
-  documents:
-  - kind: Layer2VIPConfig
-    layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
-      link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
-  # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
-  - kind: KubeTalosAPIAccessConfig
-    kubeTalosAPIAccessConfig:
-      allowedRoles: [os:reader]
-      allowedKubernetesNamespaces: [kube-system]
-  - kind: KubeExternalManifestConfig
-    kubeExternalManifestConfig:
-      name: ccm
-      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    - &vip
+      kind: Layer2VIPConfig
+      layer2VIPConfig:
+        name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
+        link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
+    # The Talos cloud controller manager reads the provider IDs through the Talos API. Its DaemonSet needs no pod network.
+    - kind: KubeTalosAPIAccessConfig
+      kubeTalosAPIAccessConfig:
+        allowedRoles: [os:reader]
+        allowedKubernetesNamespaces: [kube-system]
+    - kind: KubeExternalManifestConfig
+      kubeExternalManifestConfig:
+        name: ccm
+        url: &ccm ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager-daemonset.yml}
+  - documents: &talos12
+    - *vip
+    - &legacy
+      kind: Config
+      config:
+        machine:
+          features:
+            kubernetesTalosAPIAccess:
+              enabled: true
+              allowedRoles: [os:reader]
+              allowedKubernetesNamespaces: [kube-system]
+        cluster:
+          extraManifests: [*ccm]
+  - documents: &talos13 [*vip, *legacy]
+  documents: *talos${TALOS_VERSION:3:2}

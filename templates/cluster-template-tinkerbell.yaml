@@ -89,12 +89,27 @@ metadata:
 spec:
   layer: Cluster
   clusterName: ${CLUSTER_NAME}
-  documents:
-  # The provider replaces this placeholder in the bootstrap data.
-  - kind: KubeletConfig
-    kubeletConfig:
-      extraArgs:
-        provider-id: [PROVIDER_ID]
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    # The provider replaces this placeholder in the bootstrap data.
+    - kind: KubeletConfig
+      kubeletConfig:
+        extraArgs:
+          provider-id: [PROVIDER_ID]
+  - documents: &talos12
+    - &legacy
+      kind: Config
+      config:
+        machine:
+          kubelet:
+            extraArgs:
+              provider-id: [PROVIDER_ID]
+          # These versions require a disk, although the image is already written. No disk has this name.
+          install:
+            disk: /dev/disk/by-id/written-by-tinkerbell
+  - documents: &talos13 [*legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch

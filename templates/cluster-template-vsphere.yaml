@@ -68,39 +68,52 @@ spec:
   layer: Role
   role: ControlPlane
   clusterName: ${CLUSTER_NAME}
-  documents:
-  - kind: Layer2VIPConfig
-    layer2VIPConfig:
-      name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
-      link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
-  # The cloud controller manager sets the provider IDs, unless it takes the virtual IP for a Node's address.
-  # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the example.
-  - kind: KubeInlineManifestConfig
-    kubeInlineManifestConfig:
-      name: ccm-1-config
-      manifest: |
-        apiVersion: v1
-        kind: ConfigMap
-        metadata:
-          name: vsphere-cloud-config
-          namespace: kube-system
-        data:
-          vsphere.conf: |
-            global:
-              secretName: vsphere-credentials
-              secretNamespace: kube-system
-            vcenter:
-              "${VSPHERE_SERVER}":
-                server: "${VSPHERE_SERVER}"
-                thumbprint: "${VSPHERE_TLS_THUMBPRINT}"
-                datacenters: ["${VSPHERE_DATACENTER}"]
-            nodes:
-              excludeInternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
-              excludeExternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
-  - kind: KubeExternalManifestConfig
-    kubeExternalManifestConfig:
-      name: ccm-2-deployment
-      url: ${VSPHERE_CCM_URL:=https://raw.githubusercontent.com/kubernetes/cloud-provider-vsphere/v1.36.0/releases/v1.36/vsphere-cloud-controller-manager.yaml}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    - &vip
+      kind: Layer2VIPConfig
+      layer2VIPConfig:
+        name: "${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}"
+        link: ${CONTROL_PLANE_ENDPOINT_LINK:=${VIP_NETWORK_INTERFACE:=eth0}}
+    # The cloud controller manager sets the provider IDs, unless it takes the virtual IP for a Node's address.
+    # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the example.
+    - kind: KubeInlineManifestConfig
+      kubeInlineManifestConfig:
+        name: ccm-1-config
+        manifest: &ccm-config |
+          apiVersion: v1
+          kind: ConfigMap
+          metadata:
+            name: vsphere-cloud-config
+            namespace: kube-system
+          data:
+            vsphere.conf: |
+              global:
+                secretName: vsphere-credentials
+                secretNamespace: kube-system
+              vcenter:
+                "${VSPHERE_SERVER}":
+                  server: "${VSPHERE_SERVER}"
+                  thumbprint: "${VSPHERE_TLS_THUMBPRINT}"
+                  datacenters: ["${VSPHERE_DATACENTER}"]
+              nodes:
+                excludeInternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
+                excludeExternalNetworkSubnetCidr: ${CONTROL_PLANE_ENDPOINT_HOST:=${CONTROL_PLANE_ENDPOINT_IP}}/32
+    - kind: KubeExternalManifestConfig
+      kubeExternalManifestConfig:
+        name: ccm-2-deployment
+        url: &ccm ${VSPHERE_CCM_URL:=https://raw.githubusercontent.com/kubernetes/cloud-provider-vsphere/v1.36.0/releases/v1.36/vsphere-cloud-controller-manager.yaml}
+  - documents: &talos12
+    - *vip
+    - &legacy
+      kind: Config
+      config:
+        cluster:
+          inlineManifests: [{name: ccm-1-config, contents: *ccm-config}]
+          extraManifests: [*ccm]
+  - documents: &talos13 [*vip, *legacy]
+  documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

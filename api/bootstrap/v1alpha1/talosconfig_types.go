@@ -39,8 +39,8 @@ const (
 // TalosConfigSpec is the desired machine config of one Machine or MachinePool. The machine type is not
 // here: it comes from the Machine's control-plane label.
 type TalosConfigSpec struct {
-	// platform selects how the config is validated. Defaults to Metal if install is set, otherwise Cloud. On a TalosHost,
-	// Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
+	// platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal disk image,
+	// otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
 	// +optional
 	Platform Platform `json:"platform,omitempty"`
 

@@ -19,7 +19,7 @@ func (r *render) platform() bootstrapv1.Platform {
 	switch spec := r.in.TalosConfig.Spec; {
 	case spec.Platform != "":
 		return spec.Platform
-	case spec.Install.Disk != "" || spec.Install.DiskSelector != "":
+	case spec.Install.Disk != "" || spec.Install.DiskSelector != "", r.bootsMetalImage():
 		return bootstrapv1.PlatformMetal
 	default:
 		return bootstrapv1.PlatformCloud
@@ -34,7 +34,7 @@ func (r *render) addressing() rules.Addressing {
 	switch schematic := r.settings.Schematic; {
 	case r.platform() != bootstrapv1.PlatformMetal, schematic != nil && rules.ConfiguresIP(schematic.ExtraKernelArgs):
 		return rules.AddressedElsewhere
-	case onHost && (platform == "" || platform == "metal"):
+	case onHost && (platform == "" || platform == metalPlatform):
 		return rules.AddressedByConfig
 	default:
 		return rules.AddressingUnknown

@@ -123,7 +123,9 @@ var errNoInstaller = errors.New("a patch sets the install disk, but the config h
 // warnOfMissingInstaller does not add the image, because that would change the configs of running nodes.
 func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
-	if !hasOwnInstaller || r.in.Machine.AwaitsHost || r.platform() == bootstrapv1.PlatformContainer {
+	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.in.Cluster.Spec.InfrastructureRef.Kind == tinkerbellCluster
+
+	if !hasOwnInstaller || r.in.Machine.AwaitsHost || isInstalled {
 		return
 	}
 

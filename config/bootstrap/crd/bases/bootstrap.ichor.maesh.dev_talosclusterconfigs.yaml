@@ -251,7 +251,7 @@ spec:
                     authSecretRef:
                       description: |-
                         authSecretRef names a Secret in this namespace with exactly one of the keys "password" (with username), "auth",
-                        "identityToken".
+                        "identityToken", or an image pull secret of type kubernetes.io/dockerconfigjson with an entry for host.
                       properties:
                         name:
                           default: ""

@@ -1311,8 +1311,8 @@ spec:
                             x-kubernetes-list-type: map
                           platform:
                             description: |-
-                              platform selects how the config is validated. Defaults to Metal if install is set, otherwise Cloud. On a TalosHost,
-                              Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
+                              platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal disk image,
+                              otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
                             enum:
                             - Metal
                             - Cloud

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package templates_test checks the released cluster templates against each supported Talos minor. It starts no server.
+package templates_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/crypto/x509"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/validation"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"sigs.k8s.io/cluster-api/cmd/clusterctl/client/yamlprocessor"
+	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/cli/command/report"
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+const folder = "../../../templates/"
+
+// settings are parts of the templates' patches, which have a form for each Talos minor.
+var settings = []string{"PROVIDER_ID", "os:reader", "registerWithFQDN: true", "ccm-1-config", "https://raw.githubusercontent.com/", "Layer2VIPConfig"}
+
+func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
+	files, err := filepath.Glob(folder + "cluster-template-*.yaml")
+	NewWithT(t).Expect(files, err).To(ContainElement(HaveSuffix("-tinkerbell.yaml")))
+
+	for _, file := range files {
+		flavor := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(file), "cluster-template-"), ".yaml")
+
+		t.Run(flavor, func(t *testing.T) {
+			t.Parallel()
+
+			g, template, mode := NewWithT(t), read(t, file), nodeMode("cloud")
+			if provider, isTopology := strings.CutSuffix(flavor, "-topology"); isTopology {
+				template += "\n---\n" + read(t, folder+"clusterclass-ichor-"+provider+".yaml")
+			}
+
+			if flavor == "tinkerbell" || strings.HasPrefix(flavor, "hosts") {
+				mode = "metal"
+			}
+
+			wanted := slices.DeleteFunc(slices.Clone(settings), func(setting string) bool { return !strings.Contains(template, setting) })
+
+			for _, minor := range version.Supported() {
+				var configs string
+
+				for _, machine := range render(t, generate(t, template, minor.String()+".1")) {
+					g.Expect(validate(t, minor, mode, machine.Config)).To(Succeed(), "%s on Talos %s", machine.Name, minor)
+					configs += machine.Config
+				}
+
+				for _, setting := range wanted {
+					g.Expect(strings.Contains(configs, setting)).To(BeTrue(), "%s on Talos %s", setting, minor)
+				}
+			}
+		})
+	}
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+
+	content, err := os.ReadFile(file)
+	check.NoError(t, err)
+
+	return string(content)
+}
+
+// generate substitutes the variables and encodes the objects again, as clusterctl does. Only the providers read the unlisted variables.
+func generate(t *testing.T, template, talos string) []byte {
+	t.Helper()
+
+	ca, err := x509.NewSelfSignedCertificateAuthority(x509.ECDSA(true))
+	check.NoError(t, err)
+
+	certificate, key := base64.StdEncoding.EncodeToString(ca.CrtPEM), base64.StdEncoding.EncodeToString(ca.KeyPEM)
+	values := map[string]string{
+		"CLUSTER_NAME": "c", "NAMESPACE": "default", "TALOS_VERSION": talos, "KUBERNETES_VERSION": "v1.35.2",
+		"CONTROL_PLANE_MACHINE_COUNT": "3", "WORKER_MACHINE_COUNT": "2", "CONTROL_PLANE_ENDPOINT_HOST": "192.0.2.2", "INSTALL_DISK": "/dev/sda",
+		"DNS_SERVERS": "[192.0.2.1]", "OPENSTACK_FLAVOR": "large", "NODE_IP_RANGES": "[192.0.2.10-192.0.2.99]", "TEMPLATE_VMID": "100",
+		"KUBERNETES_CA_CERT_B64": certificate, "KUBERNETES_CA_KEY_B64": key, "ETCD_CA_CERT_B64": certificate, "ETCD_CA_KEY_B64": key,
+	}
+
+	processor := yamlprocessor.NewSimpleProcessor()
+	defaults, err := processor.GetVariableMap([]byte(template))
+	check.NoError(t, err)
+
+	processed, err := processor.Process([]byte(template), func(name string) (string, error) {
+		if value, listed := values[name]; listed {
+			return value, nil
+		}
+
+		if value, known := defaults[name]; known && value == nil {
+			return "example", nil
+		}
+
+		return "", errors.New("not set")
+	})
+	check.NoError(t, err)
+
+	objects, err := utilyaml.ToUnstructured(processed)
+	check.NoError(t, err)
+
+	manifests, err := utilyaml.FromUnstructured(objects)
+	check.NoError(t, err)
+
+	return manifests
+}
+
+func render(t *testing.T, manifests []byte) []report.RenderedMachine {
+	t.Helper()
+
+	g := NewWithT(t)
+	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
+	streams.In = bytes.NewReader(manifests)
+	g.Expect(cli.Main([]string{"clusterctl-ichor", "render", "--show-secrets", "-o", "json", "-f", "-"}, "test", streams)).To(BeZero(), "%s", errOut)
+	g.Expect(errOut.String()).NotTo(ContainSubstring("[rule:"))
+
+	var rendered report.RenderResult
+
+	check.NoError(t, json.Unmarshal(out.Bytes(), &rendered))
+	g.Expect(rendered.Machines).To(HaveLen(2))
+
+	return rendered.Machines
+}
+
+// nodeMode is the mode in which Talos validates a config.
+type nodeMode string
+
+func (m nodeMode) String() string        { return string(m) }
+func (m nodeMode) RequiresInstall() bool { return m == "metal" }
+func (nodeMode) InContainer() bool       { return false }
+
+// validate uses the machinery of the Talos minor itself.
+func validate(t *testing.T, minor version.Contract, mode nodeMode, config string) error {
+	t.Helper()
+
+	if minor == version.Newest() {
+		loaded, err := configloader.NewFromBytes([]byte(config))
+		if err == nil {
+			_, err = loaded.ValidateAsClient(mode, validation.WithLocal())
+		}
+
+		return err
+	}
+
+	validator, err := tools.Path(t.Context(), tools.Validator(minor))
+	check.NoError(t, err)
+
+	command := exec.CommandContext(t.Context(), validator, "-mode", mode.String())
+	command.Stdin = strings.NewReader(config)
+
+	if verdict, err := command.CombinedOutput(); err != nil {
+		return errors.Join(err, errors.New(string(verdict)))
+	}
+
+	return nil
+}
