@@ -78,6 +78,7 @@ func TestConvertCarriesOverTheImage(t *testing.T) {
 	for name, tc := range map[string]struct {
 		edits                          []string
 		message, file, notInFile, node string
+		strictExit                     int
 	}{
 		"one installer": {edits: both(installs(factoryInstaller)), file: "schematicID: abab", notInFile: "image:|pools", node: factoryInstaller + " wipe: true"},
 		"Talos 1.14":    {edits: both(unattended, "v1.11", "v1.14"), file: "diskSelector: disk.rot", notInFile: "image:", node: newer + ".*wipe: true"},
@@ -100,6 +101,7 @@ func TestConvertCarriesOverTheImage(t *testing.T) {
 		"a custom image": {edits: both(installs("example.com/own:v1.13.6")), notInFile: "TalosClusterConfig", node: "example.com/own"},
 		"an old Talos": {
 			edits: both(installs("ghcr.io/siderolabs/installer:v1.9.5")), message: "v1.9.5, which is too old.*first upgrade Talos.*migrate", notInFile: "TalosClusterConfig",
+			strictExit: ExitFindings, // The installer is older than the contract.
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +112,7 @@ func TestConvertCarriesOverTheImage(t *testing.T) {
 			g.Expect(messages).To(MatchRegexp(tc.message))
 			g.Expect(flat(out)).To(And(MatchRegexp(tc.file), Not(MatchRegexp(tc.notInFile))))
 
-			exits(g, 0, "validate", "--strict", "-f", tempFile(t, out))
+			exits(g, tc.strictExit, "validate", "--strict", "-f", tempFile(t, out))
 			config, _ := exits(g, 0, "render", "--machine", "pool", "-f", tempFile(t, out))
 			g.Expect(flat(config)).To(MatchRegexp(tc.node))
 		})

@@ -61,6 +61,7 @@ func TestSettingsThatFailWithAReleaseGetAWarning(t *testing.T) {
 	}
 	number, plugins := scheduler("parallelism: 8"), scheduler("profiles: [{plugins: {score: {disabled: [{name: ImageLocality}]}}}]")
 	installer := on("v1.13.9, configContract: v1.13", "{machine: {install: {disk: /dev/vda, image: 'ghcr.io/siderolabs/installer:v1.13.9'}}}")
+	installer = append(installer, "ProxmoxCluster", "OtherCluster") // This installer is for metal, which does not suit Proxmox.
 
 	runCAPICases(t, textOf(t, proxmoxCluster), map[string]capiCase{
 		"a number":              {command: "validate --strict", before: on("v1.13.3", number), exit: 1, want: "starts no API server"},

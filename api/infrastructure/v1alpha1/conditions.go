@@ -54,6 +54,9 @@ const (
 	// ConfigRejectedReason means that the host rejected its config.
 	ConfigRejectedReason = "ConfigRejected"
 
+	// InstallFailedReason means that the host returned to maintenance mode instead of starting with its config.
+	InstallFailedReason = "InstallFailed"
+
 	// ConfigLostReason means that a provisioned host is in maintenance mode again.
 	ConfigLostReason = "ConfigLost"
 

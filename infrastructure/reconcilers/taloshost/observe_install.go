@@ -10,6 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
 )
@@ -32,6 +33,10 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 
 	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, schedule.CheckSchematics(clusterConfig).Message
 	s.Install.Config, s.Install.Disks = talos.DescribeConfig(s.config()), talos.SelectedDisks(s.config(), s.Node)
+
+	// Rendering reports invalid settings.
+	settings, _ := machineconfig.TalosFor(clusterConfig, s.machine.Labels)
+	s.Install.SchematicID, s.Install.Schematic = settings.SchematicID, settings.Schematic
 
 	if clusterConfig != nil {
 		s.Install.Schematics = schematic.IDs(&clusterConfig.Spec.Talos)

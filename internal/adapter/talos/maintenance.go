@@ -124,12 +124,12 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 		return hosts.Node{}, &nodeError{ErrNotReady, "its node is starting"}
 	}
 
-	version, platform, err := c.version(ctx)
+	node := hosts.Node{Mode: hosts.Maintenance, Boot: c.pinned()}
+
+	err := c.readVersion(ctx, &node)
 	if err != nil {
 		return hosts.Node{}, err
 	}
-
-	node := hosts.Node{Mode: hosts.Maintenance, Boot: c.pinned(), Version: reportable(version), Platform: reportable(platform)}
 
 	if err := readSystem(ctx, c.state, &node); err != nil {
 		return hosts.Node{}, err
@@ -144,25 +144,28 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 	return node, err
 }
 
-// version falls back to resources, because Talos 1.12 does not serve the call in maintenance mode.
-func (c *maintenanceConnection) version(ctx context.Context) (version, platform string, err error) {
+// readVersion falls back to resources, because Talos 1.12 does not serve the call in maintenance mode.
+func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Node) error {
 	response, err := c.machine.Version(ctx, &emptypb.Empty{})
 	for _, message := range response.GetMessages() {
-		version, platform = message.GetVersion().GetTag(), message.GetPlatform().GetName()
+		into.Version, into.Platform = reportable(message.GetVersion().GetTag()), reportable(message.GetPlatform().GetName())
+		into.Architecture = reportable(message.GetVersion().GetArch())
 	}
 
 	if codeOf(err) != codes.Unimplemented {
-		return version, platform, err
+		return err
 	}
 
 	release, releaseErr := safe.StateGet[*runtimeres.Version](ctx, c.state, runtimeres.NewVersion().Metadata())
 	metadata, metadataErr := safe.StateGetByID[*runtimeres.PlatformMetadata](ctx, c.state, runtimeres.PlatformMetadataID)
 
 	if err := cmp.Or(releaseErr, metadataErr); err != nil {
-		return "", "", err
+		return err
 	}
 
-	return release.TypedSpec().Version, metadata.TypedSpec().Platform, nil
+	into.Version, into.Platform = reportable(release.TypedSpec().Version), reportable(metadata.TypedSpec().Platform)
+
+	return nil
 }
 
 // ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then installs Talos if

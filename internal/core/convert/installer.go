@@ -3,77 +3,21 @@
 package convert
 
 import (
-	"cmp"
 	"fmt"
 	"path"
-	"regexp"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/version"
-)
-
-const (
-	publicFactory = "factory.talos.dev"
-
-	// defaultPlatform is the platform of an installer whose name has none.
-	defaultPlatform = "metal"
-
-	releaseTag = `:(v1\.\d{1,3}\.\d{1,3}(?:-(?:alpha|beta|rc)\.\d{1,3})?)$`
-)
-
-var (
-	releasedInstaller = regexp.MustCompile(`^ghcr\.io/siderolabs/installer` + releaseTag)
-
-	// customInstaller matches any image whose tag starts with a release.
-	customInstaller = regexp.MustCompile(strings.TrimSuffix(releaseTag, "$") + `(?:[-_@][^/]*)?$`)
-
-	// factoryInstaller matches <registry>/[<platform>-]installer[-secureboot]/<schematic>:<version>.
-	factoryInstaller = regexp.MustCompile(`^([\w.:/-]+)/(?:([a-z0-9-]+)-)?installer(-secureboot)?/([0-9a-f]{64})` + releaseTag)
 )
 
 // installerPointers locate the installer image in each kind that has one.
 var installerPointers = map[string]string{
 	merge.LegacyKind:                    "/machine/install/image",
 	runtime.UnattendedInstallConfigKind: "/installer/image",
-}
-
-// StockInstaller returns the settings from which Ichor derives an equivalent image. For a custom image, it returns false and at most
-// the version.
-func StockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
-	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
-
-	if match := releasedInstaller.FindStringSubmatch(image); match != nil {
-		talos.Version = match[1]
-
-		return talos, true
-	}
-
-	match := factoryInstaller.FindStringSubmatch(image)
-	if match == nil {
-		if tag := customInstaller.FindStringSubmatch(image); tag != nil {
-			talos.Version = tag[1]
-		}
-
-		return talos, false
-	}
-
-	registry, platform, secureBoot := match[1], match[2], match[3] != ""
-	talos.SchematicID, talos.Version = match[4], match[5]
-	talos.Installer.Platform = cmp.Or(platform, defaultPlatform)
-
-	if registry != publicFactory {
-		talos.Installer.Registry = registry
-	}
-
-	if secureBoot {
-		talos.Installer.SecureBoot = bootstrapv1.Enabled
-	}
-
-	return talos, true
 }
 
 // extractInstaller moves a stock installer image out of a document, with notes about what replaces it. In a patch, it would override
@@ -89,7 +33,7 @@ func (c *converter) extractInstaller(s *source) {
 		return
 	}
 
-	talos, stock := StockInstaller(node.Value)
+	talos, stock := installer.Stock(node.Value)
 	if !stock {
 		c.note(place, "is not a stock installer with a release tag, so it stays in the patch and overrides spec.talos of the TalosClusterConfig: "+
 			"an upgrade waits until its tag equals spec.talos.version")

@@ -10,6 +10,7 @@ import (
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
@@ -33,6 +34,10 @@ type Install struct {
 
 	// Schematics are the IDs of all that the Cluster specifies, and ToRegister of those that Ichor registers.
 	Schematics, ToRegister []string
+
+	// SchematicID is the one that spec.talos specifies for the Machine, or empty. Schematic is its content, if that is specified too.
+	SchematicID string
+	Schematic   *bootstrapv1.Schematic
 }
 
 // Data is the state of a Machine's bootstrap data.
@@ -86,30 +91,25 @@ func (s Snapshot) doomed() Status {
 		return Status{}
 	}
 
-	unsuitable := func(problem string, args ...any) Status {
-		return s.status(infrastructurev1.ConfigUnsuitableReason, problem+", then delete Machine %s", append(args, s.Record.Claim.MachineName)...)
-	}
-
 	subnet, inSubnet := SubnetContaining(install.Cluster, s.Spec.Address)
-	installed := s.Node.InContainer() || slices.ContainsFunc(s.Node.Disks, func(d infrastructurev1.HostDisk) bool { return d.Use == infrastructurev1.DiskSystem })
 
 	switch {
 	case inSubnet:
-		return unsuitable("has address %s in the %s subnet %s, which Talos gives neither to etcd nor to the kubelet; change %s of the Cluster",
+		return s.unsuitable("has address %s in the %s subnet %s, which Talos gives neither to etcd nor to the kubelet; change %s of the Cluster",
 			s.Spec.Address, subnet.Kind, subnet.Prefix, subnet.Field())
 	case !s.hasServiceFamily():
-		return unsuitable("has no address in the IP family of a service subnet, so its kubelet would get no node IP; " +
+		return s.unsuitable("has no address in the IP family of a service subnet, so its kubelet would get no node IP; " +
 			"change spec.clusterNetwork of the Cluster")
 	case install.Config.NodeIDKey && IsPlaceholderUUID(s.Node.SystemUUID):
-		return unsuitable("has the placeholder UUID %q, from which Talos derives no nodeID key; encrypt its volumes with another key", s.Node.SystemUUID)
+		return s.unsuitable("has the placeholder UUID %q, from which Talos derives no nodeID key; encrypt its volumes with another key", s.Node.SystemUUID)
 	case install.SameHostname != "":
-		return unsuitable("would get hostname %s, which TalosHost %s has too; give each its own", install.Config.Hostname, install.SameHostname)
+		return s.unsuitable("would get hostname %s, which TalosHost %s has too; give each its own", install.Config.Hostname, install.SameHostname)
 	case install.SameAddress != "":
-		return unsuitable("would get the address of TalosHost %s as a static one; correct its patch", install.SameAddress)
-	case installed:
+		return s.unsuitable("would get the address of TalosHost %s as a static one; correct its patch", install.SameAddress)
+	case s.Node.hasTalos():
 		return Status{}
 	case s.Record.Schematic != "" && !slices.Contains(install.Schematics, s.Record.Schematic):
-		return unsuitable("would install schematic %.8s, which the TalosClusterConfig no longer has; check the new one", s.Record.Schematic)
+		return s.unsuitable("would install schematic %.8s, which the TalosClusterConfig no longer has; check the new one", s.Record.Schematic)
 	case install.awaitedSchematic() != "":
 		return s.status(infrastructurev1.WaitingForSchematicReason, "is waiting for its installer: %s", install.SchematicProblem)
 	default:

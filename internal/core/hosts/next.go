@@ -93,7 +93,7 @@ func (s Snapshot) claimed() Decision {
 
 	s.Record.Schematic = cmp.Or(s.Record.Schematic, s.Install.awaitedSchematic())
 
-	if problem := s.doomed(); problem.isSet() {
+	if problem := cmp.Or(s.unsuitableImage(), s.doomed()); problem.isSet() {
 		return s.stay(problem)
 	}
 
@@ -117,6 +117,7 @@ func (s Snapshot) install() Decision {
 
 	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
 	s.Record.Container, s.Record.Disks = s.Node.InContainer(), s.Install.Disks
+	s.Record.Attempts.Boot = s.Node.Boot
 
 	return s.call(ApplyConfig, s.starting())
 }
@@ -133,6 +134,7 @@ func (s Snapshot) provisioning() Decision {
 
 	if s.Node.Mode == Member && s.Node.Installed && !s.Node.Busy && !s.wrongUUID().isSet() {
 		s.Record.Phase, s.Record.Problem = infrastructurev1.HostProvisioned, ""
+		s.Record.Attempts = Attempts{}
 
 		return s.provisioned()
 	}
@@ -141,12 +143,7 @@ func (s Snapshot) provisioning() Decision {
 		return s.stay(cmp.Or(s.wrongUUID(), s.starting()))
 	}
 
-	// The call was lost or rejected, or the installation failed and the host booted its medium again.
-	if problem := s.notConfigurable(); problem.isSet() {
-		return s.stay(problem)
-	}
-
-	return s.install()
+	return s.retryInstall()
 }
 
 // starting describes a host that has been sent its config.

@@ -39,6 +39,9 @@ type Record struct {
 	// Disks are those that the last config that was sent writes to.
 	Disks Disks `json:"disks,omitzero"`
 
+	// Attempts is set while the host is provisioning.
+	Attempts Attempts `json:"attempts,omitzero"`
+
 	// LastCall is when a config or a reset was last sent, and Released when the release began.
 	LastCall time.Time `json:"lastCall,omitzero"`
 	Released time.Time `json:"released,omitzero"`

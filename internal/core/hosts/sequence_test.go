@@ -3,6 +3,7 @@
 package hosts_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -37,13 +38,14 @@ type model struct {
 	// everDrained is true if Cluster API has finished draining the current Machine.
 	everDrained bool
 
-	resets, configs int
+	resets, configs, failedInstalls int
 }
 
 func (m *model) chance(oneIn int) bool { return m.random.IntN(oneIn) == 0 }
 
 func (m *model) observe() hosts.Node {
 	node := hosts.Node{Mode: hosts.Member, SystemUUID: ownUUID, Installed: m.hardware != installing, Busy: m.hardware != running}
+	node.Boot = fmt.Sprint(m.resets + m.failedInstalls)
 
 	switch {
 	case m.off:
@@ -139,6 +141,10 @@ func (m *model) disturb() {
 		}
 	case 11, 12, 13, 14, 15, 16, 17, 18:
 		m.off, m.swapped, m.Duplicate = false, false, ""
+	case 19, 20, 21:
+		if m.hardware == installing {
+			m.hardware, m.failedInstalls = unconfigured, m.failedInstalls+1
+		}
 	}
 }
 
@@ -165,6 +171,7 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 				"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != ""),
 				"a config reaches only an empty host":      decision.Call == hosts.ApplyConfig && m.hardware != unconfigured,
 				"a config is sent only for a live Machine": decision.Call == hosts.ApplyConfig && m.Claimant.Machine != hosts.Present,
+				"a failed install is not repeated at once": decision.Call == hosts.ApplyConfig && m.Now.Sub(decision.Record.Attempts.LastFailure) < time.Minute,
 				"a reset follows the drain and the policy": decision.Call == hosts.Reset && (!m.everDrained || !policyResets),
 				"a host with secrets is never freed":       freed && m.hardware != unconfigured,
 			} {

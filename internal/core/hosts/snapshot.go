@@ -103,6 +103,9 @@ type Node struct {
 
 	Version, Platform, SystemUUID string
 
+	// Architecture is set in maintenance mode, from Talos 1.13 on.
+	Architecture string
+
 	// Boot identifies the current boot: by the certificate fingerprint in maintenance mode, and by the boot ID otherwise. A call is made
 	// only to the boot that it was decided for.
 	Boot string

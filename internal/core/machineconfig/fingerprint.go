@@ -85,6 +85,8 @@ type machineFacts struct {
 	// Only the values that a patch uses count.
 	Values     values.Set `json:"-"`
 	AwaitsHost bool       `json:"-"`
+
+	InfrastructureKind string `json:"-"`
 }
 
 type patchFacts struct {

@@ -128,6 +128,9 @@ type Machine struct {
 
 	// AwaitsHost is true if the machine is to run on a TalosHost whose values are not known yet.
 	AwaitsHost bool
+
+	// InfrastructureKind is that of the infrastructure machine object. Only validation reads it, so no fingerprint includes it.
+	InfrastructureKind string `json:"-"`
 }
 
 // NewMachine extracts the render inputs from a Machine.
@@ -136,7 +139,8 @@ func NewMachine(machine *clusterv1.Machine) Machine {
 	own := values.OfMachine(machine.Annotations)
 
 	// The CLI's machines still refer to a template.
-	onHost := strings.TrimSuffix(machine.Spec.InfrastructureRef.Kind, "Template") == infrastructurev1.TalosHostMachineKind
+	infrastructureKind := strings.TrimSuffix(machine.Spec.InfrastructureRef.Kind, "Template")
+	onHost := infrastructureKind == infrastructurev1.TalosHostMachineKind
 
 	return Machine{
 		Name:               machine.Name,
@@ -148,6 +152,7 @@ func NewMachine(machine *clusterv1.Machine) Machine {
 		ControlPlane:       controlPlane,
 		Values:             own,
 		AwaitsHost:         onHost && own[values.HostAddress] == "",
+		InfrastructureKind: infrastructureKind,
 	}
 }
 
@@ -161,6 +166,7 @@ func NewMachinePool(pool *clusterv1.MachinePool) Machine {
 		Labels:             template.Labels,
 		KubernetesVersion:  template.Spec.Version,
 		InfrastructureName: template.Spec.InfrastructureRef.Name,
+		InfrastructureKind: template.Spec.InfrastructureRef.Kind,
 		Taints:             template.Spec.Taints,
 	}
 }

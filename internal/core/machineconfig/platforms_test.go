@@ -16,11 +16,13 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
-		contract, provider string
-		platform           bootstrapv1.Platform
-		running, rejected  bool
+		contract, provider, machine string
+		platform                    bootstrapv1.Platform
+		running, rejected           bool
 	}{
 		"Tinkerbell":                  {contract: "v1.13", provider: "TinkerbellCluster", rejected: true},
+		"only its machines":           {contract: "v1.12", machine: "TinkerbellMachine", rejected: true},
+		"other machines":              {contract: "v1.12", machine: "Metal3Machine"},
 		"no provider":                 {contract: "v1.12", rejected: true},
 		"contract that needs no disk": {contract: "v1.14", provider: "TinkerbellCluster"},
 		"node that runs":              {contract: "v1.13", provider: "TinkerbellCluster", running: true},
@@ -37,6 +39,7 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 			}
 
 			in.Cluster.Spec.InfrastructureRef.Kind, in.TalosConfig.Spec.Platform = tc.provider, tc.platform
+			in.Machine.InfrastructureKind = tc.machine
 			clusterConfig(&in).Spec.Talos.Installer.Platform = "metal"
 
 			if tc.rejected {
@@ -44,6 +47,34 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 			} else {
 				g.Expect(renderWarnings(t, in)).To(BeEmpty())
 			}
+		})
+	}
+}
+
+func TestInstallerMustSuitTheProviderAndTheContract(t *testing.T) {
+	t.Parallel()
+
+	for name, tc := range map[string]struct{ provider, platform, image, warning string }{
+		"the provider's platform":  {provider: "ProxmoxCluster", platform: "nocloud"},
+		"its second platform":      {provider: "KubevirtCluster", platform: "nocloud"},
+		"unknown provider":         {provider: "OtherCluster", platform: "metal"},
+		"custom image":             {provider: "ProxmoxCluster", image: "r.example/own:v1.13.2"},
+		"metal on Proxmox":         {provider: "ProxmoxCluster", platform: "metal", warning: "use an installer for nocloud"},
+		"stock image on vSphere":   {provider: "VSphereCluster", image: "ghcr.io/siderolabs/installer:v1.13.2", warning: "use an installer for vmware"},
+		"provider as the platform": {provider: "ProxmoxCluster", platform: "proxmox", warning: "proxmox is not a platform of Talos"},
+		"misspelled platform":      {platform: "no-cloud", warning: "installer.platform: no-cloud is not"},
+		"unsupported older image":  {image: "ghcr.io/siderolabs/installer:v1.11.5", warning: "cannot read config contract v1.13"},
+		"older custom image":       {image: "r.example/own:v1.12.6@sha256:" + schematic("a"), warning: "installs Talos v1.12.6"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			in := input(t, "v1.13", false)
+			in.Cluster.Spec.InfrastructureRef.Kind = tc.provider
+			in.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: tc.image}
+			clusterConfig(&in).Spec.Talos = bootstrapv1.TalosSpec{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: tc.platform}}
+
+			checkVerdict(t, in, "installer-image", verdict{warning: tc.warning})
 		})
 	}
 }

@@ -94,6 +94,7 @@ func renderConfig(in *Input) (Config, error) {
 
 	r.warnOfDeletedSettings()
 	r.warnOfMissingInstaller(merged)
+	r.warnOfUnsuitableInstaller(merged)
 	merged.Reuse(in.Previous.merged)
 
 	warnings, err := r.check(merged)

@@ -123,7 +123,7 @@ var errNoInstaller = errors.New("a patch sets the install disk, but the config h
 // warnOfMissingInstaller does not add the image, because that would change the configs of running nodes.
 func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
-	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.in.Cluster.Spec.InfrastructureRef.Kind == tinkerbellCluster
+	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.infrastructure() == tinkerbellCluster
 
 	if !hasOwnInstaller || r.in.Machine.AwaitsHost || isInstalled {
 		return

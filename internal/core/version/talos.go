@@ -41,6 +41,21 @@ func ParseTalos(s string) (Talos, error) {
 	return Talos{version: parsed}, nil
 }
 
+// TooNew reports whether a version is a release of a minor that is newer than this build knows.
+func TooNew(s string) bool {
+	parsed, err := parseRelease(s)
+	newerMinor := parsed.Major == talosMajor && parsed.Minor > Newest().Talos().Minor()
+
+	return err == nil && (newerMinor || parsed.Major > talosMajor)
+}
+
+// PredatesContract reports whether a version is a release that cannot read a contract. It need not be a supported one.
+func PredatesContract(s string, contract Contract) bool {
+	parsed, err := parseRelease(s)
+
+	return err == nil && parsed.Major == talosMajor && contract.AtLeast(int(parsed.Minor)+1) //nolint:gosec // A minor version is small.
+}
+
 // Contract returns the newest contract that the release can read, which is that of its minor version.
 func (t Talos) Contract() Contract {
 	if t.IsZero() {

@@ -18,7 +18,7 @@ const runningWorker = `---
 {apiVersion: cluster.x-k8s.io/v1beta2, kind: Machine, metadata: {name: on-worker, namespace: ns},
  spec: {clusterName: lab, version: v1.35.4, bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: on-worker}}}}
 ---
-{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: on-worker, namespace: ns}, spec: {}}
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: on-worker, namespace: ns}, spec: {install: {disk: /dev/sda}}}
 `
 
 func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -100,7 +101,7 @@ func load(node Node, options Options) (*Member, error) {
 		return nil, m.errorf("%w", err)
 	}
 
-	m.installer, m.stockInstaller = convert.StockInstaller(m.running.InstallerImage())
+	m.installer, m.stockInstaller = installer.Stock(m.running.InstallerImage())
 
 	return m, m.findTalos(options.TalosVersion)
 }

@@ -15,7 +15,7 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
@@ -71,7 +71,7 @@ func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 		return bootstrapv1.TalosSpec{}, nil
 	}
 
-	talos, stock := convert.StockInstaller(*t.installerField())
+	talos, stock := installer.Stock(*t.installerField())
 	if !stock {
 		return talos, errors.New("the installer is a custom image")
 	}

@@ -5,7 +5,7 @@ package sidero
 import (
 	"fmt"
 
-	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -17,14 +17,14 @@ var upgradeOrder = fmt.Sprintf("for a new cluster, raise the version; for a runn
 // adviseOnVersions reports what the user must decide about the versions of a converted object.
 func (c *conversion) adviseOnVersions(o *object, t *translation) {
 	oldest := version.Supported()[0]
-	installer, _ := convert.StockInstaller(*t.installerField())
-	installs, _ := version.ParseContract(minorVersion.FindString(installer.Version))
+	image, _ := installer.Stock(*t.installerField())
+	installs, _ := version.ParseContract(minorVersion.FindString(image.Version))
 
 	switch {
 	case isTooOld(t.input.Machine.KubernetesVersion):
 		c.warn(o, "Kubernetes %s is too old for Ichor: %s", t.input.Machine.KubernetesVersion, upgradeOrder)
 	case !installs.IsZero() && installs.Less(oldest):
-		c.warn(o, "the installer has Talos %s, which is too old for Ichor: %s", installer.Version, upgradeOrder)
+		c.warn(o, "the installer has Talos %s, which is too old for Ichor: %s", image.Version, upgradeOrder)
 	case installs.IsZero() && t.input.Contract.Less(oldest):
 		c.note(fmt.Sprintf("an old config contract can stay, but the machines must not boot a Talos before %s: %s", oldest, upgradeOrder))
 	}

@@ -42,6 +42,7 @@ const (
 	IneffectiveValue    ID = "ineffective-value"
 	InlineManifest      ID = "inline-manifest"
 	InstallDisk         ID = "install-disk"
+	InstallerImage      ID = "installer-image"
 	InvalidValue        ID = "invalid-value"
 	KubeletMount        ID = "kubelet-mount"
 	KubeletSysctl       ID = "kubelet-sysctl"
@@ -145,6 +146,7 @@ var severities = map[ID]Severity{
 	FirstBootTaint:      SeverityWarning,
 	FlagTypo:            SeverityWarning,
 	IneffectiveValue:    SeverityWarning,
+	InstallerImage:      SeverityWarning,
 	KubeletMount:        SeverityWarning,
 	KubernetesDiscovery: SeverityWarning,
 	LonghornSetting:     SeverityWarning,

@@ -68,6 +68,13 @@ type assessor struct {
 func newAssessor(subject Subject) *assessor {
 	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]string{}}}
 
+	if version.TooNew(a.Node.Version) {
+		a.Problem = nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the node runs Talos %s, but this release of Ichor knows only versions up to %s; "+
+			"upgrade Ichor, and until then, boot new machines from an image of %[2]s or older", a.Node.Version, version.Newest())
+
+		return a
+	}
+
 	var err error
 
 	a.running, err = version.ParseTalos(a.Node.Version)

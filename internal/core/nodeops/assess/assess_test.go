@@ -100,6 +100,7 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 		"unknown extensions":            {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Extensions = []string{"tailscale"} }, problem: "set spec.talos.schematic or schematicID"},
 		"kubelet too old":               {change: func(s *assess.Subject) { raiseTalos(s); s.KubeletVersion = "v1.31.0" }, problem: "v1.31.0"},
 		"unsupported release":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Version = "v1.9.5" }, problem: "runs an unsupported release"},
+		"newer release":                 {change: func(s *assess.Subject) { s.Node.Version = "v1.99.0" }, problem: "upgrade Ichor, and until then, boot"},
 		"unreadable config":             {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Active = []byte("{") }, problem: "failed to read the node's config"},
 		"own image":                     {change: upgradeWithImage("r.example/own:v1.14.1"), work: "r.example/own:v1.14.1"},
 		"outdated own image":            {change: upgradeWithImage("r.example/own:v1.13.9"), problem: "not tagged v1.14.1"},

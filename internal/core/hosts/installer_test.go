@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) {
+	var (
+		vanilla = &bootstrapv1.Schematic{}
+		drivers = &bootstrapv1.Schematic{Extensions: []string{"siderolabs/i915"}}
+		board   = &bootstrapv1.Schematic{Overlay: bootstrapv1.SchematicOverlay{Image: "siderolabs/sbc-raspberrypi", Name: "rpi_generic"}}
+	)
+
+	image := func(name string) change { return func(s *hosts.Snapshot) { s.Install.Config.Installer = name } }
+	factory := func(kind string, content *bootstrapv1.Schematic) change {
+		return image("factory.talos.dev/" + kind + "/" + schematic.ID(content) + ":v1.14.1")
+	}
+	specified := func(content *bootstrapv1.Schematic) change {
+		return func(s *hosts.Snapshot) {
+			factory("metal-installer", content)(s)
+			s.Install.SchematicID, s.Install.Schematic = schematic.ID(content), content
+		}
+	}
+	booted := func(content *bootstrapv1.Schematic) change {
+		return func(s *hosts.Snapshot) {
+			s.Node.SchematicID, s.Node.SchematicYAML, s.Node.Extensions = schematic.ID(content), string(schematic.Canonical(content)), content.Extensions
+		}
+	}
+	runs := func(talos string) change { return func(s *hosts.Snapshot) { s.Node.Version = talos } }
+	on := func(platform string) change { return func(s *hosts.Snapshot) { s.Node.Platform = platform } }
+	cpu := func(architecture string) change {
+		return func(s *hosts.Snapshot) { s.Node.Architecture = architecture }
+	}
+	secureBoot := func(s *hosts.Snapshot) { s.Node.SecureBoot = true }
+	installed := func(s *hosts.Snapshot) {
+		s.Node.Disks = []infrastructurev1.HostDisk{{Use: infrastructurev1.DiskSystem}}
+	}
+	plain, signed := factory("metal-installer", vanilla), factory("metal-installer-secureboot", vanilla)
+
+	for name, test := range map[string]struct {
+		given   given
+		problem string
+	}{
+		"the same image":             {given: given{runs("v1.14.1"), on("metal"), booted(drivers), specified(drivers)}},
+		"signed":                     {given: given{secureBoot, booted(vanilla), signed}},
+		"custom installer":           {given: given{secureBoot, on("nocloud"), booted(drivers), image("r.example/own:v1.14.1")}},
+		"already installed":          {given: given{secureBoot, installed, plain}},
+		"extensions dropped by name": {given: given{booted(drivers), specified(vanilla)}},
+		"board":                      {given: given{cpu("arm64"), booted(board), specified(board)}},
+		"older boot image":           {given: given{runs("v1.11.5"), plain}},
+
+		"unsigned":                {given{secureBoot, booted(vanilla), plain}, "secureBoot of the TalosClusterConfig to Enabled, then delete Machine m"},
+		"unsigned, with a digest": {given{secureBoot, image("ghcr.io/siderolabs/installer:v1.13.9@sha256:" + strings.Repeat("a", 64))}, "unsigned"},
+		"Talos' default":          {given{secureBoot, runs("v1.13.9")}, "unsigned"},
+		"own keys":                {given{secureBoot, signed}, "its own keys"},
+		"metal on nocloud":        {given{on("nocloud"), plain}, "platform of the TalosClusterConfig to nocloud"},
+		"aws on metal":            {given{on("metal"), factory("aws-installer", vanilla)}, "would install aws"},
+		"overlay on amd64":        {given{cpu("amd64"), specified(board)}, "architecture amd64"},
+		"overlay lost":            {given{booted(board), specified(drivers)}, "overlay rpi_generic, which its installer lacks"},
+		"extensions lost":         {given{booted(drivers), plain}, "siderolabs/i915, and would lose them"},
+		"newer boot image":        {given{runs("v1.99.0"), plain}, "or older, or upgrade Ichor"},
+		"newer installed Talos":   {given{runs("v2.0.0-alpha.1"), installed}, "or older, or upgrade Ichor"},
+		"newer installer":         {given{image("r.example/own:v1.99.0")}, "would install Talos v1.99.0"},
+	} {
+		for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
+			want := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
+			if test.problem != "" {
+				want = step{reason: infrastructurev1.ConfigUnsuitableReason, message: test.problem}
+			}
+
+			checkNextStep(t, phase, stepCases{name + " when " + string(phase): {append(given{inMaintenanceMode}, test.given...), want}})
+		}
+	}
+}
+
+// The host returns to maintenance mode in a new boot ten seconds after each config.
+func TestFailingInstallIsReportedAndRetriedWithAGrowingDelay(t *testing.T) {
+	s := hostIn(infrastructurev1.HostClaimed)
+
+	var (
+		delays   []time.Duration
+		reported time.Time
+	)
+
+	for ; len(delays) < 8; s.Now = s.Now.Add(10 * time.Second) {
+		decision := hosts.Next(s)
+		s.Record = storedAndRead(t, decision.Record)
+
+		if decision.Reason == infrastructurev1.InstallFailedReason && reported.IsZero() {
+			reported = s.Now
+		}
+
+		if decision.Call != hosts.ApplyConfig {
+			continue
+		}
+
+		if s.Now.After(start) {
+			delays = append(delays, s.Now.Sub(reported)/time.Minute)
+		}
+
+		s.Node.Boot, reported = s.Now.String(), time.Time{}
+	}
+
+	check.Equal(t, []time.Duration{1, 2, 4, 8, 16, 32, 32, 32}, delays)
+
+	s.Node.Mode = hosts.Member
+	check.Equal(t, hosts.Attempts{}, hosts.Next(s).Record.Attempts)
+}
+
+func TestOnlyAConfigThatWasAcceptedInAnEarlierBootCountsAsAFailedInstall(t *testing.T) {
+	sentTo := func(boot string) change { return func(s *hosts.Snapshot) { s.Record.Attempts.Boot = boot } }
+
+	checkNextStep(t, infrastructurev1.HostProvisioning, stepCases{
+		"earlier boot": {given{inMaintenanceMode, sentTo("earlier")}, step{reason: infrastructurev1.InstallFailedReason, message: "after 1 install,"}},
+		"same boot":    {given{inMaintenanceMode, sentTo("boot")}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}},
+		"rejected":     {given{inMaintenanceMode, sentTo("earlier"), lastCallRejected}, step{call: hosts.ApplyConfig, reason: infrastructurev1.ConfigRejectedReason}},
+	})
+}
+
+func storedAndRead(t *testing.T, record hosts.Record) hosts.Record {
+	t.Helper()
+
+	host := &infrastructurev1.TalosHost{}
+	check.NoError(t, record.Store(host))
+
+	read, err := hosts.RecordOf(host)
+	check.NoError(t, err)
+
+	return read
+}
