@@ -72,7 +72,7 @@ func kustomizeModule(module, directory string) func(job) error {
 		}
 		kustomization := filepath.Join(moduleDir, filepath.FromSlash(directory))
 		j.platform = "" // kustomize runs on this computer.
-		rendered, err := j.goCommand("-C", "../../..", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", kustomization)
+		rendered, err := j.goCommand("-C", "../../..", "run", "-buildvcs=false", "./internal/tools/kustomize", kustomization)
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 )
 
@@ -128,25 +127,4 @@ func (p Provider) Components(ctx context.Context, root, image string) ([]byte, e
 	}
 
 	return bytes.Replace(components, []byte(unnamedImage), []byte("image: "+image+"\n"), 1), nil
-}
-
-// Kustomize builds a directory under root with the kustomize version pinned in internal/tools.
-func Kustomize(ctx context.Context, root, directory string) ([]byte, error) {
-	// A test in virtual time cannot read a pipe while it waits for a process, so the output goes to a file.
-	output, err := os.CreateTemp("", "ichor-kustomize-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.Remove(output.Name()) //nolint:errcheck // It is a temporary file.
-
-	var failure bytes.Buffer
-
-	command := exec.CommandContext(ctx, "go", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", directory)
-	command.Dir, command.Stdout, command.Stderr = root, output, &failure
-
-	if err := errors.Join(command.Run(), output.Close()); err != nil {
-		return nil, fmt.Errorf("kustomize build %s: %w\n%s", directory, err, failure.String())
-	}
-
-	return os.ReadFile(output.Name())
 }
