@@ -92,7 +92,7 @@ func build(ctx context.Context, s state) error {
 		}
 	}
 
-	fmt.Fprintln(out, "Build 3 of 3: etcd, Kubernetes and Cluster API")
+	fmt.Fprintln(out, "Build 3 of 3: etcd, Cluster API, and Kubernetes if no build of it is at hand")
 
 	for _, name := range []string{
 		tools.Etcd, tools.KubeAPIServer, tools.KubeControllerManager, tools.Kubectl, tools.CAPICoreFastRetry, tools.CAPICoreComponents, tools.Clusterctl,

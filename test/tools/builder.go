@@ -33,6 +33,9 @@ type Builder struct {
 	// Platform, such as darwin_arm64, selects static and reproducible binaries for a release. Empty builds for this computer.
 	Platform string
 
+	// Kubernetes is a directory that LinkKubernetes has filled. If it is unset or has no links, the builder returns the pinned version.
+	Kubernetes string
+
 	// Progress receives a line when a build starts, periodically while it runs, and when it ends. Cached tools produce no output.
 	Progress io.Writer
 }
@@ -56,7 +59,7 @@ func NewBuilder(progress io.Writer) (*Builder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("test tools: cache %s: %w", cache, err)
 	}
-	return &Builder{Sources: filepath.Join(root, "test", "tools"), Cache: cache, Progress: progress}, nil
+	return &Builder{Sources: filepath.Join(root, "test", "tools"), Cache: cache, Kubernetes: os.Getenv(KubernetesEnv), Progress: progress}, nil
 }
 
 // Path returns the absolute path of the named tool, which is one of this package's constants, and builds it if it is not cached. Progress
@@ -101,16 +104,19 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	if i < 0 {
 		return "", fmt.Errorf("test tool %q: unknown, use one of %s", name, strings.Join(Names(), ", "))
 	}
+	if linked := filepath.Join(b.Kubernetes, name); b.Kubernetes != "" && isFile(linked) {
+		return linked, nil
+	}
 	t := catalog[i]
 	id, err := b.identify(t)
 	if err != nil {
 		return "", fmt.Errorf("test tool %s: %w", name, err)
 	}
-	path := filepath.Join(b.Cache, id.directory(), t.name)
+	path := b.cached(id)
 	if isFile(path) {
 		return path, nil
 	}
-	if installed := findInstalled(ctx, t, id.version); installed != "" && b.Platform == "" {
+	if installed := findInstalled(ctx, searchPath(), name, id.version); installed != "" && b.Platform == "" {
 		return installed, nil
 	}
 	if err := b.build(ctx, t, id, path); err != nil {
@@ -119,14 +125,22 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	return path, nil
 }
 
+// cached returns the path of a tool in the cache, whether or not it is built.
+func (b *Builder) cached(id identity) string { return filepath.Join(b.Cache, id.directory(), id.name) }
+
+// lock waits until no other process writes the named entry of the cache.
+func (b *Builder) lock(ctx context.Context, name string) (unlock func(), err error) {
+	if err := os.MkdirAll(b.Cache, 0o755); err != nil {
+		return nil, err
+	}
+	return lockFile(ctx, filepath.Join(b.Cache, "."+name+".lock"), func() {
+		b.printf("waiting for another process that builds %s\n", name)
+	})
+}
+
 // build builds one tool under a lock, so that concurrent processes build it only once.
 func (b *Builder) build(ctx context.Context, t tool, id identity, path string) error {
-	if err := os.MkdirAll(b.Cache, 0o755); err != nil {
-		return err
-	}
-	unlock, err := lockFile(ctx, filepath.Join(b.Cache, "."+t.name+".lock"), func() {
-		b.printf("waiting for another process that builds %s\n", t.name)
-	})
+	unlock, err := b.lock(ctx, t.name)
 	if err != nil {
 		return err
 	}

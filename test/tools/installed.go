@@ -7,8 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 )
 
 // versionArguments make the tools that users often have print their version.
@@ -20,22 +20,36 @@ var versionArguments = map[string][]string{
 	Clusterctl:            {"version", "--output", "short"},
 }
 
-// findInstalled returns a binary of exactly the pinned version from $KUBEBUILDER_ASSETS or $PATH, or an empty string.
-func findInstalled(ctx context.Context, t tool, version string) string {
-	arguments, known := versionArguments[t.name]
-	if !known {
-		return ""
-	}
-	for _, dir := range append([]string{os.Getenv("KUBEBUILDER_ASSETS")}, filepath.SplitList(os.Getenv("PATH"))...) {
-		if !filepath.IsAbs(dir) {
-			continue
-		}
-		command := exec.CommandContext(ctx, filepath.Join(dir, t.name), arguments...)
-		command.Env = append(os.Environ(), "CLUSTERCTL_DISABLE_VERSIONCHECK=true")
-		output, err := command.Output()
-		if err == nil && slices.ContainsFunc(strings.Fields(string(output)), func(word string) bool { return word == version || "v"+word == version }) {
-			return command.Path
+// printedVersion matches a version, with any suffix. Each tool prints its own first, and etcd prints it without the v.
+var printedVersion = regexp.MustCompile(`\d+\.\d+\.\d+\S*`)
+
+// searchPath lists the directories with installed tools: $KUBEBUILDER_ASSETS, and then $PATH.
+func searchPath() []string {
+	dirs := append([]string{os.Getenv("KUBEBUILDER_ASSETS")}, filepath.SplitList(os.Getenv("PATH"))...)
+	return slices.DeleteFunc(dirs, func(dir string) bool { return !filepath.IsAbs(dir) })
+}
+
+// findInstalled returns the first binary of exactly the given version in dirs, or an empty string.
+func findInstalled(ctx context.Context, dirs []string, name, version string) string {
+	for _, dir := range dirs {
+		if installedVersion(ctx, dir, name) == version {
+			return filepath.Join(dir, name)
 		}
 	}
 	return ""
+}
+
+// installedVersion returns the version of a tool in a directory, or an empty string if it is missing or does not run.
+func installedVersion(ctx context.Context, dir, name string) string {
+	arguments, known := versionArguments[name]
+	if !known {
+		return ""
+	}
+	command := exec.CommandContext(ctx, filepath.Join(dir, name), arguments...)
+	command.Env = append(os.Environ(), "CLUSTERCTL_DISABLE_VERSIONCHECK=true")
+	output, err := command.Output()
+	if err != nil || !printedVersion.Match(output) {
+		return ""
+	}
+	return "v" + string(printedVersion.Find(output))
 }

@@ -17,7 +17,7 @@ func TestInstalledToolOfThePinnedVersionIsUsed(t *testing.T) {
 	if got, err := Path(t.Context(), Etcd); got != etcd {
 		t.Errorf("Path with an empty cache = %q, %v; want the installed %q", got, err, etcd)
 	}
-	if got := findInstalled(t.Context(), tool{name: Etcd}, "v3.0.0"); got != "" {
+	if got := findInstalled(t.Context(), searchPath(), Etcd, "v3.0.0"); got != "" {
 		t.Errorf("%s was accepted for another version", got)
 	}
 }

@@ -33,6 +33,7 @@ func run(ctx context.Context, args []string) error {
 	asJSON := flags.Bool("print", false, "print the paths as JSON, by name, on the standard output")
 	output := flags.String("output", "", "also copy the tools into this directory")
 	platform := flags.String("platform", "", "build static binaries for a release, such as darwin_arm64")
+	links := flags.String("link-kubernetes", "", "build nothing, but fill this directory with links to any supported Kubernetes, for $"+tools.KubernetesEnv)
 	flags.Usage = func() {
 		fmt.Fprintf(flags.Output(), "Usage: build [FLAG...] [TOOL...]\n\nTools: %s\nCache: $%s, or ichor/test-tools in the user's cache directory\n\n",
 			strings.Join(tools.Names(), " "), tools.CacheEnv)
@@ -49,6 +50,12 @@ func run(ctx context.Context, args []string) error {
 	builder, err := tools.NewBuilder(os.Stderr)
 	if err != nil {
 		return err
+	}
+	if *links != "" {
+		return builder.LinkKubernetes(ctx, *links)
+	}
+	if *output != "" {
+		builder.Kubernetes = "" // An installation or a release always gets the pinned version.
 	}
 	builder.Platform = *platform
 	paths := make(map[string]string, len(names))
