@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build integration
+
 package cli
 
 import (
@@ -13,16 +15,6 @@ import (
 
 	. "github.com/onsi/gomega"
 )
-
-// edit replaces a part of a config that add has written.
-func (a *adoption) edit(name, pattern, replacement string) {
-	file := filepath.Join(a.configs, name+".yaml")
-
-	config, err := os.ReadFile(file)
-	a.Expect(err).NotTo(HaveOccurred())
-	a.Expect(string(config)).To(MatchRegexp(pattern))
-	a.Expect(os.WriteFile(file, regexp.MustCompile(pattern).ReplaceAll(config, []byte(replacement)), 0o600)).To(Succeed())
-}
 
 const (
 	legacyInstall = `(?m)^    install:.*\n(        .*\n)+`

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -67,6 +68,16 @@ func (a *adoption) succeeds(flags ...string) string {
 	exits(a, ExitFine, "validate", "-f", a.folder, "-f", a.secrets)
 
 	return output
+}
+
+// edit replaces a part of a config that add has written.
+func (a *adoption) edit(name, pattern, replacement string) {
+	file := filepath.Join(a.configs, name+".yaml")
+
+	config, err := os.ReadFile(file)
+	a.Expect(err).NotTo(HaveOccurred())
+	a.Expect(string(config)).To(MatchRegexp(pattern))
+	a.Expect(os.WriteFile(file, regexp.MustCompile(pattern).ReplaceAll(config, []byte(replacement)), 0o600)).To(Succeed())
 }
 
 func (a *adoption) file(name string) string {

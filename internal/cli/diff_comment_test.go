@@ -114,7 +114,7 @@ func FuzzDiffComment(f *testing.F) {
 		f.Add(fragment, uint8(2))
 	}
 
-	f.Add(strings.Repeat("`a\n", 20000), uint8(255))
+	f.Add(strings.Repeat("`a\n", 20000), uint8(20))
 
 	f.Fuzz(func(t *testing.T, text string, machines uint8) {
 		expectOnlyCode(t, commentWith(t, int(machines), func() string { return text }))

@@ -79,7 +79,7 @@ func newKeeperFixture(t *testing.T, refuse func(client.Object) error, objects ..
 			return c.Patch(ctx, object, patch, options...)
 		},
 	})
-	d.keeper = New(d.client, d.client, d.client, d.events, d.clock)
+	d.keeper = New(d.client, d.client, d.client, d.events, d.clock, secrets.WithECDSAServiceAccountKey())
 
 	return d
 }

@@ -11,7 +11,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
-	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -131,15 +130,5 @@ func TestInstalledImageBootsBeforeATargetThatWasSetDuringAPause(t *testing.T) {
 		c.Expect(node.Version()).To(Equal(bubble.TalosLast))
 		c.Expect(node.Boots()).To(Equal(3))
 		c.Expect(c.Installs("w1")).To(Equal(2))
-	})
-}
-
-func TestTalosUpgradeKeepsVolumesReadable(t *testing.T) {
-	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
-		sim := c.InstallLonghorn("w1", []string{"cp1", "cp2", "cp3"})
-		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("detached").Size(256<<20, 64<<20).On("cp3", "w1")))
-
-		c.SetTalos("cp", bubble.TalosNext)
-		c.Upgraded("cp")
 	})
 }

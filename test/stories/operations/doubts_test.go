@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package nodeoperations_test
+package operations_test
 
 import (
 	"testing"
